@@ -159,8 +159,8 @@ Reply GroupExecutor::vote(const Origin& origin, const Stage& stage, StageCommand
   given.is_urgent |= has_waited;
   std::vector<Part> own(1);
   own[0].steps = std::move(tried.steps);
-  holder.parts =
-      encode_staged_part({stage.participants, given.terms, stage.indivisible, encode_parts(own)});
+  holder.parts = encode_staged_part({stage.participants, given.terms, stage.indivisible,
+                                     own[0].steps.empty() ? Payload() : encode_parts(own)});
   shard_for_write(state_).locks.hold(std::move(holder));
   reserve_room(state_, stage.id, tried.growth);
   return encode_vote(given);

@@ -433,9 +433,9 @@ TEST(PausedCoordinator, NeitherReadsNorWritesHalfOfATransaction) {
     const bool reads = seed % 2 == 0;
     const std::string source = "return redis.call('mget', 'a', 'b')";  // it takes locks
     cluster.run({"script", "load", source});
-    const std::string source = "return {redis.call('incr', 'a'), redis.call('incr', 'b')}";
-    cluster.run({"script", "load", source});
-    const std::string raise = state::encoded({"eval", source, "2", "a", "b"});
+    const std::string raising = "return {redis.call('incr', 'a'), redis.call('incr', 'b')}";
+    cluster.run({"script", "load", raising});
+    const std::string raise = state::encoded({"eval", raising, "2", "a", "b"});
     const node::Ticket ticket = cluster.submit_encoded(
         reads ? state::encoded({"eval", source, "2", "a", "b"}) : raise, 1, 2);
     for (uint64_t i = 0; i < seed % 5; ++i) cluster.step();

@@ -5,6 +5,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
 
@@ -111,7 +112,10 @@ bool LockTable::is_free(const TransactionId& id, const LockSet& wanted, bool sha
 uint64_t LockTable::oldest_acknowledged() const {
   uint64_t oldest = 0;
   for (const auto& [id, one] : transactions_) {
-    if (one.stage == GroupTransaction::Stage::holding && !one.is_home && one.locks.slots.empty())
+    if (one.stage != GroupTransaction::Stage::holding || one.is_home || !one.locks.slots.empty())
+      continue;
+    const bool has_keys = !one.locks.names.empty() && one.locks.names[0] >> slot_shift < slots;
+    if (has_keys && !(one.is_staged() && decode_staged_part(one.parts).steps.empty()))
       oldest = oldest == 0 ? one.clock : std::min(oldest, one.clock);
   }
   return oldest;
