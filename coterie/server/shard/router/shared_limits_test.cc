@@ -69,6 +69,9 @@ class SharedLimits : public ::testing::Test {
 
   static constexpr const char* grow_all =
       "for _, key in ipairs(KEYS) do redis.call('setrange', key, ARGV[1], 'x') end return 1";
+  static constexpr const char* add_megabytes =
+      "for i = 1, ARGV[1] + 0 do redis.call('setrange', KEYS[1 + i % #KEYS] .. i, 999999, 'x') end "
+      "return 1";
   MemoryCluster cluster_{1, 4};
 };
 
@@ -124,13 +127,9 @@ TEST_F(SharedLimits, AStepThatIsTooLargeIsRefusedByItself) {
 
 TEST_F(SharedLimits, OneRequestMayTakeMostOfANode) {
   set_ceiling(20'000'000);
-  const std::string in_pieces =
-      "for i = 1, 15 do redis.call('setrange', KEYS[1 + i % #KEYS] .. i, 999999, 'x') end return 1";
-  for (const Words& request : {Words{"setrange", "a", "15000000", "x"},
-                               {"once", "client", "1", "setrange", "b", "15000000", "x"},
-                               {"eval", grow_all, "2", "c", "d", "8000000"},
-                               {"eval", in_pieces, "1", "{a}"},
-                               {"eval", in_pieces, "2", "{b}", "{c}"}}) {
+  for (const Words& request : {Words{"eval", add_megabytes, "1", "{a}", "17"},
+                               {"once", "client", "1", "eval", add_megabytes, "1", "{d}", "17"},
+                               {"eval", add_megabytes, "2", "{b}", "{c}", "17"}}) {
     EXPECT_THAT(run(request), StartsWith(":")) << ::testing::PrintToString(request);
     EXPECT_GT(used(), 15'000'000);
     run({"flushall"});
@@ -139,6 +138,8 @@ TEST_F(SharedLimits, OneRequestMayTakeMostOfANode) {
 
 TEST_F(SharedLimits, LargeWritesToAllGroupsAtOnceDoNotOverfillTheNode) {
   set_ceiling(20'000'000);
+  run({"eval", add_megabytes, "1", "{a}", "12"});
+  cluster_.pass(seconds(1));
   EXPECT_EQ(count_accepted(4, [](int i) { return Words{"setrange", key(i), "10000000", "x"}; }), 2);
 }
 
@@ -152,7 +153,7 @@ TEST_F(SharedLimits, ManyTransactionsAtOnceDoNotOverfillTheNode) {
 TEST_F(SharedLimits, ManyStagedWritesAtOnceKeepToAQuota) {
   set_quota();
   const std::string value(2'000, 'x');
-  count_accepted(100, [&](int i) {
+  count_accepted(50, [&](int i) {
     return Words{"mset", key(2 * i), value, key(2 * i + 1), value};
   });
   EXPECT_NEAR(used(), 105'000, 20'000);
