@@ -160,7 +160,7 @@ void Lane::look_at_overdue(Instant now) {
   for (const Batch& batch : batches_) {
     // A request that waits for a lock has no timeout in its group.
     if (batch.call != 0 && is_overdue) routing_.groups.unblock(batch.call);
-    if (now >= too_stale_at(first) && !routing_.groups.leader(batch.group))
+    if (now >= too_stale_at(first) && routing_.outages.is_down(batch.group))
       give_up_stale_reads(batch);
   }
   if (open_ == 0) end_round();

@@ -83,11 +83,13 @@ void ReadRun::turn(Instant now) {
   for (const auto& [group, part] : parts_) {
     if (lost ? group == lost : part.call != 0) obstacle_ = group;
   }
+  if (parts_.empty() && next_ == Next::nothing && !routing_.leaderless().empty())
+    obstacle_ = routing_.leaderless().back();
   const Duration excused =
       routing_.groups.busy_time() - busy_before_ + routing_.groups.slow_sync() * syncs_of_a_request;
   if (now >= plan_.deadline + excused)
     return end({{}, not_executed(routing_.trouble_with(obstacle_))});
-  if (lost && now >= plan_.too_stale_at)
+  if (now >= plan_.too_stale_at && routing_.outages.is_down(lost))
     return end({{}, too_stale_error(lost, *plan_.bounds), true});
   // The reads before the first one that must wait can be answered.
   const bool is_held_up = (lost && !plan_.stale) || refusals_ > pipeline_refusals_max;
