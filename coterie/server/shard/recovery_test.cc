@@ -111,7 +111,7 @@ class AfterALoss : public ::testing::Test {
     }
     replace(3, given_up);
     replace(1, copies);
-    pass(seconds(20));
+    pass(seconds(10));
     expect_whole();
   }
   void expect_whole() {
@@ -151,9 +151,9 @@ TEST_F(AfterALoss, AGroupThatHasMissedAPrefixRuleCatchesUp) {
   const Files control = copy_of(1), source = copy_of(2);
   cluster->change({.kind = Change::add_prefix, .tag = "a"});
   ASSERT_TRUE(cluster->settles());
-  go_on_from({{2, source}});
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, source}}));
   EXPECT_EQ(run({"dbsize"}), ":15\r\n");  // its old copies of the keys are gone
-  go_on_from({{1, control}});
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{1, control}}));
   EXPECT_EQ(run(exists), ":10\r\n");
 }
 
@@ -278,7 +278,7 @@ TEST_F(AfterALoss, ANeedlessRecoveryStopsOnlyItsOwnNode) {
     const Files copy = recovered(group, copy_of(group, 3));
     ASSERT_EQ(run({"incr", "{b}"}), ":3\r\n");
     replace(3, {{group, copy}});
-    pass(seconds(35));
+    pass(seconds(group == 1 ? 35 : 10));
     ASSERT_THAT(stop_reason(3), ::testing::HasSubstr("a majority"));
     EXPECT_EQ(run({"incr", "{b}"}), ":4\r\n");
   }

@@ -73,7 +73,8 @@ void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Ins
       ask_to_lead(record, *own, duty, now);
     }
   }
-  if (fresh && !stopping) record_members(now);
+  if (fresh && !stopping) return record_members(now);
+  for (auto& [group, duty] : duties_) duty.replace_at = Instant::never();  // it may be cut off
 }
 
 bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty,
@@ -181,15 +182,20 @@ bool Reconciler::may_replace(const state::GroupRecord& record, DataGroup& own, I
   if (own.replica()->raft().membership().voters() > 1 ||
       COTERIE_MUTANT("shard-needless-recovery-takes-over"))
     return true;
-  if (groups_.leader(record.id)) {
+  // A leader that has just lost its majority still counts as one for a while.
+  Duty& duty = duties_[record.id];
+  if (!groups_.leader(record.id)) {
+    duty.replace_at = std::min(duty.replace_at, now + scaled(usual_predecessor_patience));
+    return now >= duty.replace_at;
+  }
+  duty.replace_at = Instant::never();
+  duty.yield_at = std::min(duty.yield_at, now + scaled(usual_predecessor_patience) * 2);
+  if (now >= duty.yield_at) {
     own.stop_as_misplaced(
         "this replica was recovered, but its group still has a majority: delete these files, and "
         "start the node again");
-    return false;
   }
-  Instant& replace_at = duties_[record.id].replace_at;
-  replace_at = std::min(replace_at, now + scaled(usual_predecessor_patience));
-  return now >= replace_at;
+  return false;
 }
 
 // It changes the control group's own map, because the node's copy lacks the pins. If another node was

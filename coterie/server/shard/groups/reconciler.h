@@ -37,7 +37,9 @@ class Reconciler {
     std::optional<Instant> fit_since = {};
     Instant ask_at{INT64_MIN / 2};  // to lead
     unsigned asked = 0;
-    Instant replace_at = Instant::never();  // of a recovered replica: the former group
+    // Of a recovered replica: if the former group has no leader until then, or still has one then.
+    Instant replace_at = Instant::never();
+    Instant yield_at = Instant::never();
   };
 
   // Returns true if this node is the next to be removed.
