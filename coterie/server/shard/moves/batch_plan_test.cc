@@ -102,8 +102,9 @@ TEST_F(RuleSteps, ASnapshotKeepsARuleThatIsHalfDone) {
   want("add", "q:");
   step(20);
   Random random(1);
-  EXPECT_EQ(state::load(state::snapshot_of(log.state, random), random)->digest(),
-            log.state.digest());
+  const auto loaded = state::load(state::snapshot_of(log.state, random), random);
+  ASSERT_TRUE(loaded);
+  EXPECT_EQ(loaded->digest(), log.state.digest());
 }
 
 TEST_F(RuleSteps, OverlappingRulesAndTooManyAreRefused) {

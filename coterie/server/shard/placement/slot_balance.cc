@@ -153,18 +153,20 @@ class SlotBalance {
     SlotOwners even = even_owners(map_);
     if (!weights_.has_data && !weights_.has_requests) return even;
     // Two groups that are a tenth above and below the mean cost 0.02 more than equal ones.
-    const double tolerance =
-        COTERIE_MUTANT("shard-balance-follows-noise") ? 0 : 0.02 + 0.002 * weights_.groups();
+    const bool is_calm = !COTERIE_MUTANT("shard-balance-follows-noise");
+    const double tolerance = is_calm ? 0.02 + 0.002 * weights_.groups() : 0;
+    // It takes a larger difference between groups to start a rebalance than a rebalance leaves.
+    const double noticed_difference = is_calm ? 0.12 : 0, removed_difference = 0.02;
     SlotOwners kept = present_;
     for (size_t slot = 0; slot < state::slots; ++slot) {
       if (weights_.pinned[slot] || !std::ranges::binary_search(weights_.takers, kept[slot]))
         kept[slot] = even[slot];
     }
-    SlotOwners best = improved(kept);
-    if (SlotOwners other = improved(even); cost(other) < cost(best) - tolerance / 2)
-      best = std::move(other);
-    if (cost(kept) <= cost(best) + tolerance)
+    if (cost(kept) <= cost(improved(kept, noticed_difference)) + tolerance)
       return cost(even) <= cost(kept) + tolerance / 8 ? even : kept;
+    SlotOwners best = improved(kept, removed_difference);
+    SlotOwners from_even = improved(even, removed_difference);
+    if (cost(from_even) < cost(best) - tolerance / 2) best = std::move(from_even);
     if (cost(even) <= cost(best) + tolerance / 2) return even;
     // Otherwise the next run could find that evening out the numbers of slots does no harm.
     SlotOwners evened = even_owners(map_, best);
@@ -221,8 +223,9 @@ class SlotBalance {
     return pieces;
   }
 
-  // Gives each piece in turn to the group where it costs least, until none gains enough by moving.
-  SlotOwners improved(SlotOwners owners) const {
+  // Gives each piece in turn to the group where it costs least, until none moves. A piece leaves its present
+  // group only for one that has less by `difference`.
+  SlotOwners improved(SlotOwners owners, double difference) const {
     constexpr unsigned passes_max = 8;
     const std::vector<Piece> pieces = pieces_of(owners);
     std::map<GroupId, Weight> sums = weights_.of_groups(owners);
@@ -233,8 +236,7 @@ class SlotBalance {
         const GroupId home = present_[piece.first], from = owners[piece.first];
         sums[from] = sums[from] - piece.weight;
         room.take(home, from, -piece.bytes);
-        const double inertia =
-            weights_.product(piece.weight, {1, 1, 1}) * (piece.is_heavy ? 0.05 : 0.02);
+        const double inertia = weights_.product(piece.weight, {1, 1, 1}) * difference;
         const auto price = [&](GroupId group, const Weight& sum) {
           return weights_.product(piece.weight, sum) + (group == home ? 0 : inertia);
         };

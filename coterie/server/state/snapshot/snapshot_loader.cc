@@ -227,10 +227,10 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::views:
       if (read_views(state, in)) return {};
       return tl::unexpected(malformed("an impossible view"));
-    case FrameKind::prefixes:
     case FrameKind::room:
       if (read_room(state, in)) return {};
       return tl::unexpected(malformed("impossible shares of memory"));
+    case FrameKind::prefixes:
     case FrameKind::shard:
     case FrameKind::slot_import:
       return take_slots(kind, in);
