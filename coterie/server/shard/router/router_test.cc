@@ -234,8 +234,9 @@ TEST_F(Routed, WatchSpansGroups) {
 }
 
 TEST_F(Routed, OnceAndFenceHoldInEveryGroup) {
-  EXPECT_EQ(cluster_.run({"once", "client", "1", "incr", "a"}), ":1\r\n");
-  EXPECT_EQ(cluster_.run({"once", "client", "1", "incr", "b"}), ":1\r\n");
+  EXPECT_EQ(cluster_.run({"once", "client", "1", "mset", "a", "1", "b", "1"}), "+OK\r\n");
+  cluster_.run({"del", "b"});
+  EXPECT_EQ(cluster_.run({"once", "client", "1", "mset", "a", "1", "b", "1"}), "+OK\r\n");
   EXPECT_EQ(cluster_.run({"exists", "b"}), ":0\r\n");
   EXPECT_EQ(cluster_.run({"fence", "resource", "7", "set", "a", "x"}), "+OK\r\n");
   EXPECT_THAT(cluster_.run({"fence", "resource", "6", "set", "b", "x"}), StartsWith("-STALETOKEN"));
@@ -390,8 +391,8 @@ TEST_F(Routed, AGroupThatHasMissedAFunctionGetsItWithTheNextRequest) {
 
 TEST_F(Routed, APopWhoseReplyIsTooLargeTakesNothing) {
   fill("a", 5'000);
-  cluster_.log(state::control_group)
-      .apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
+  for (const GroupId group : {state::control_group, GroupId(5)})
+    cluster_.log(group).apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
   EXPECT_THAT(cluster_.run({"lmpop", "2", "b", "a", "LEFT", "COUNT", "5000"}).substr(0, 200),
               StartsWith("-"));
   EXPECT_THAT(cluster_
