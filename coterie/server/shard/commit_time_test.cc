@@ -54,7 +54,7 @@ TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {
   });
   ASSERT_TRUE(cluster_.until(
       [&] { return groups.local_state(GroupId(2))->data().shard->locks.holds_any(); }));
-  cluster_.simulation.crash(NodeId(3));
+  cluster_.simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
   const Instant began = cluster_.simulation.now();
   EXPECT_EQ(cluster_.run({"incr", "a"}), cluster_.run({"incr", "b"}));
   EXPECT_LT((cluster_.simulation.now() - began).ns, milliseconds(500).ns);

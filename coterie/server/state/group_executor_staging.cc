@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/stage_trial.h"
@@ -74,6 +75,14 @@ StageOutcome read_stage(const StateData& state, const Executor& executor, const 
   }
   commands.locks.add(asked);
   return StageOutcome::staged;
+}
+
+// A short script can leave many steps. Small parts are bounded by the number of clients.
+bool has_room_to_keep(const StateData& state, uint64_t bytes) {
+  constexpr uint64_t small_bytes_max = 16u << 10;
+  if (bytes <= small_bytes_max) return true;
+  for (const auto& [id, other] : state.shard->locks.all()) bytes += other.parts.size();
+  return bytes <= working_bytes(state);
 }
 
 GroupTransaction record_of(const Stage& stage) {
@@ -161,6 +170,8 @@ Reply GroupExecutor::vote(const Origin& origin, const Stage& stage, StageCommand
   own[0].steps = std::move(tried.steps);
   holder.parts = encode_staged_part({stage.participants, given.terms, stage.indivisible,
                                      own[0].steps.empty() ? Payload() : encode_parts(own)});
+  if (!has_room_to_keep(state_, holder.parts.size()))
+    return short_vote(state_, StageOutcome::needs_rehearsal);
   shard_for_write(state_).locks.hold(std::move(holder));
   reserve_room(state_, stage.id, tried.growth);
   return encode_vote(given);

@@ -170,6 +170,21 @@ TEST_F(Staged, AGroupThatFailsDuringTheVoteHoldsNoOtherKeys) {
   cluster_.expect_clean();
 }
 
+TEST_F(Staged, AGroupKeepsNoMoreStepsThanFitIntoItsWorkingMemory) {
+  const GroupId group(5);
+  cluster_.log(group).apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
+  for (uint64_t client = 1; client <= 12; ++client)
+    cluster_.submit({"del", fmt::format("{{a}}{:40000}", client), "b"}, client);
+  cluster_.node().lanes->turn();
+  cluster_.down = GroupId(2);
+  cluster_.settle();
+  uint64_t kept_bytes = 0;
+  for (const auto& [id, one] : cluster_.state(group).data().shard->locks.all())
+    kept_bytes += one.parts.size();
+  EXPECT_GT(kept_bytes, 200'000u);
+  EXPECT_LE(kept_bytes, 250'000u);
+}
+
 TEST(StagedContention, HotKeysNeitherDeadlockNorLoseAWrite) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     MemoryCluster cluster(seed, 4, 3);
