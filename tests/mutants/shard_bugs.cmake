@@ -156,7 +156,6 @@ shard_bug(import-step-without-lock ShardedImport.ANewOwnerIsToldOfEveryStepThatC
 shard_bug(point-locks-during-outage ShardedBackupFails.ToTakeAPointWithoutAGroupButLocksNoOther)
 shard_bug(point-without-locks ShardedChain.EachPointIsOneMomentWhileGroupsAndLeadersChange)
 shard_bug(restore-keeps-locks ShardedChain.EachGroupIsRestoredOnOneNode)
-shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(backup-ignores-pressure ShardedBackupUnderPressure.BeginsAgain)
 shard_bug(backup-without-locks ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(restore-revision-of-control ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)

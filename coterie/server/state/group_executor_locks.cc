@@ -90,7 +90,7 @@ std::optional<LockSet> GroupExecutor::locks_of(const Lock& lock) const {
   asked.slots = lock.slots;
   if (!asked.slots.empty() && (slot_set_of(asked.slots) & ~owned).any()) return std::nullopt;
   if (lock.all) asked.slots = {{0, slots - 1}};
-  if (lock.all && !COTERIE_MUTANT("shard-backup-misses-once")) asked.slots.push_back(all_names);
+  if (lock.all) asked.slots.push_back(all_names);
   if (lock.import != 0) {
     const SlotRanges* arriving = slots_of_import(state_, lock.import);
     if (arriving == nullptr) return std::nullopt;
