@@ -88,10 +88,10 @@ class Shards(harness.ClusterTest):
         self.check_data(node)
         self.assertEqual([fields["key"] for _, fields in node.client().xrange("changes")], ["fed:in_snapshot", "fed:in_log"])
 
-    def check_backup(self, cluster):
+    def check_backup(self, cluster, *flags):
         backup = cluster.directory / "stored" / "backup"
         run("backup", "verify", "--from", backup)
-        run("restore", "--from", backup, "--data", cluster[1].data)
+        run("restore", "--from", backup, "--data", cluster[1].data, *flags)
         self.check_data(cluster.start()[1])
 
     def test_the_directory_opens_and_its_move_ends(self):
@@ -99,6 +99,9 @@ class Shards(harness.ClusterTest):
 
     def test_the_backup_is_verified_and_restored(self):
         self.each(self.check_backup)
+
+    def test_the_backup_is_restored_with_its_groups(self):
+        self.each(lambda cluster: self.check_backup(cluster, "--nodes", "1"))
 
 
 if __name__ == "__main__":

@@ -318,7 +318,11 @@ TEST_F(ShardedChain, EachPointIsOneMomentWhileGroupsAndLeadersChange) {
 TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());
-  rounds(2);
+  rounds(1);
+  source.wait(seconds(3));
+  rounds(1);
+  source.wait(seconds(3));
+  rounds(1);
   const size_t objects = store.objects.size();
   rounds(2);
   EXPECT_EQ(store.objects.size(), objects) << "an idle cluster adds nothing";

@@ -89,11 +89,23 @@ class ShardedTransfers(ImportTest):
         self.assertIn("without the keys of group 3", reports[0]["warnings"][0])
         self.assertEqual(run(self.target(new[2]), "MGET {a} {b}", "ONCE teller 1 INCR {a}"), [[None, b"kept"], 1])
 
+    def test_a_recovered_group_begins_a_new_chain(self):
+        cluster = self.cluster(1, shards=2)
+        node = cluster[1]
+        backup = ["backup", "--url", node.url(), "--to", self.folder / "backup", "--verify"]
+        self.coterie(*backup)
+        node.kill()
+        subprocess.run([BINARY, "recover", "--data", node.data, "--group", "3", "--accept-loss"], capture_output=True, check=True)
+        cluster.start()
+        wait_until(lambda: node.client().set("{a}", 1), "the recovered group")
+        self.assertIn("group 3 was recovered", self.coterie(*backup)["snapshot_reason"])
+        self.assertEqual(self.coterie(*backup)["snapshots"], 0)
+
     def test_a_redis_moves_in_and_out(self):
         cluster, source, done = self.cluster(3, shards=2), self.redis(), []
         target = self.target(cluster[1], socket_timeout=PATIENCE_S)
         fill(source.client)
-        run(source.client, ("FUNCTION", "LOAD", LIBRARY))
+        run(source.client, ("FUNCTION", "LOAD", LIBRARY), ("SET", "several pieces", random.randbytes(2_500_000)))
         self.imported(Importer(self, self.saved(source), cluster[2]).result())
         self.assertEqual(contents(target), contents(source.client))
         self.assertIn("not empty", Importer(self, source.url, cluster[2]).result()[1]["refusals"][0])

@@ -34,6 +34,22 @@ Client* receiver_of_keys(const Services& services) {
   return nullptr;
 }
 
+void end_export(Client& client) {
+  client.info().rdb_transfer->abandon();
+  client.close_at_once();
+  client.touch();
+}
+
+// The listener gives up only on connections that are closing, and one with a relayed file is not.
+void end_export_if_stalled(Services& services) {
+  constexpr Duration stall_max = seconds(15);
+  Client* client = receiver_of_keys(services);
+  if (client != nullptr && client->info().rdb_transfer->is_relayed() &&
+      !client->pipeline().waiting() &&
+      services.now().monotonic - client->info().last_active > stall_max)
+    end_export(*client);
+}
+
 bool has_memory_for_export(const Services& services) {
   return services.view().memory_pressure() != node::MemoryPressure::critical;
 }
@@ -50,6 +66,7 @@ Reply begin_export(Services& services, Client& client) {
   if (state->keys_dropped()) return reply_error(node::loading_snapshot_error);
   if (transfer.wants_keys && !has_memory_for_export(services))
     return reply_error("TRYAGAIN this node is short of memory: wait, or ask another");
+  end_export_if_stalled(services);
   if (transfer.wants_keys && receiver_of_keys(services) != nullptr)
     return reply_error("TRYAGAIN this node is already sending an RDB file: wait, or ask another");
   const uint64_t seed = services.process().random_bits().value_or(state->applied().value);
@@ -62,10 +79,7 @@ Reply begin_export(Services& services, Client& client) {
 
 void end_export_if_memory_is_short(Services& services) {
   Client* client = has_memory_for_export(services) ? nullptr : receiver_of_keys(services);
-  if (client == nullptr) return;
-  client->info().rdb_transfer->abandon();
-  client->close_at_once();
-  client->touch();
+  if (client != nullptr) end_export(*client);
 }
 
 Outcome run_coterie_import(LocalCall& call) {

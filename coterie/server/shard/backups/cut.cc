@@ -101,6 +101,8 @@ void Cut::begin() {
   for (const state::GroupRecord& record : groups_.map()->groups) {
     if (std::ranges::count(request_.left_out, record.id) > 0) {
       unlocked_ |= state::slot_set_of(record.slots);
+    } else if (record.repair != state::GroupRecord::Repair::none) {
+      return restart(record.id, patience_ / 10);  // two groups may have the same slots
     } else if (record.id == state::control_group || !record.slots.empty()) {
       if (!groups_.leader(record.id) && !COTERIE_MUTANT("shard-point-locks-during-outage"))
         return restart(record.id, patience_ / 10);

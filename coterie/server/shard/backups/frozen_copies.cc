@@ -68,8 +68,11 @@ void FrozenCopies::make_piece(Copy& copy) const {
     copy.newest.last = copy.rdb->version().has_value();
     return;
   } else {
-    copy.newest.data = Payload::copy_of(copy.rdb->next(piece_bytes_));
-    copy.newest.last = copy.rdb->complete();
+    if (copy.unsent.empty()) copy.unsent = Payload::copy_of(copy.rdb->next(piece_bytes_));
+    const size_t bytes = std::min<size_t>(copy.unsent.size(), 2 * piece_bytes_);
+    copy.newest.data = copy.unsent.slice(0, bytes);
+    copy.unsent = copy.unsent.slice(bytes, copy.unsent.size() - bytes);
+    copy.newest.last = copy.rdb->complete() && copy.unsent.empty();
   }
   if (copy.newest.last) copy.pace.reset();
   // The groups are read one after the other, so those that wait for their turn share the progress.
@@ -90,6 +93,7 @@ void FrozenCopies::turn(Instant now) {
     if (std::exchange(copy.pace, nullptr) == nullptr) continue;
     copy.source.reset();
     copy.rdb.reset();
+    copy.unsent = {};
   }
 }
 
