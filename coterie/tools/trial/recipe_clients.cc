@@ -99,9 +99,7 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
 
 // A call across groups leaves its writes in the logs, and the reply that ONCE keeps.
 void RecipeClients::committed(const LoggedTransaction& transaction) {
-  // The time of a rehearsal follows the first three rounds of locks, and no step has an earlier one.
-  const std::vector<int64_t>& times_ms = transaction.times_ms;
-  int64_t now_ms = times_ms[std::min(transaction.first_grants + 2, times_ms.size()) - 1];
+  int64_t now_ms = transaction.time_ms;
   woken_.clear();
   for (const state::Step& step : transaction.steps) {
     const auto* write = std::get_if<state::CommandStep>(&step);

@@ -1,4 +1,4 @@
-"""Long work causes no election, restart or error in a sharded cluster either (docs/reference/develop/across-groups.md)."""
+"""Long work causes no election and no error in a sharded cluster either (docs/reference/develop/across-groups.md)."""
 
 import contextlib
 import unittest
@@ -30,8 +30,7 @@ class ShardedLongWork(ClusterTest):
             reads.execute_command(*command)
 
         def disturbances():
-            return [(n.status()["term"], n.log_text().count("lost the connection"), patient(n).info("everything")["shard_transactions_resolved"])
-                    for n in cluster.nodes]
+            return [(n.status()["term"], n.log_text().count("lost the connection"), n.log_text().count("has no majority")) for n in cluster.nodes]
 
         before = disturbances()
         with contextlib.ExitStack() as others:

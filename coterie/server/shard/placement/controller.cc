@@ -51,6 +51,10 @@ void Controller::turn() {
   const Instant now = groups_.now().monotonic;
   if (std::exchange(seen_version_, map->version) != map->version)
     look_at_ = std::min(look_at_, now + controller_delay);
+  // After long work of this node, its peers seem silent until it has read what they have sent.
+  const Duration work = groups_.busy_time(groups_.self());
+  if (work - std::exchange(own_work_, work) > controller_interval)
+    look_at_ = now + controller_delay;
   if (now < look_at_) return;
   look_at_ = now + controller_interval;
   if (groups_.leader(state::control_group) != groups_.self()) {

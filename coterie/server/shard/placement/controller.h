@@ -48,6 +48,7 @@ class Controller {
   Groups& groups_;
   const Options options_;
   Instant look_at_{0};
+  Duration own_work_;  // up to the last turn
   uint64_t seen_version_ = 0;
   CallId storing_ = 0;
   std::map<NodeId, Instant> down_since_;

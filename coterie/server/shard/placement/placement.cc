@@ -85,7 +85,8 @@ node::GroupStatus Placement::group_status(GroupId group) const {
   } else if (const HeardStatus* heard = statuses_.status_of(group)) {
     status = heard->status;
     const Duration patience = node::in_proportion(leader_silent_after, options_.election_timeout);
-    if (groups_.now().monotonic - heard->heard_at >= patience) status.leader = {};
+    if (groups_.now().monotonic - heard->heard_at >= patience && !groups_.leader(group))
+      status.leader = {};
   }
   return status;
 }

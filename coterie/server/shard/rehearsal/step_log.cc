@@ -87,7 +87,8 @@ Trial StepLog::trial(const OfGroup& group, const std::vector<Asked>& questions,
 void StepLog::move_steps_to(Rehearsed& result, int64_t time_ms) {
   for (auto& [id, group] : groups_) {
     for (Noted& noted : group.steps) {
-      if (auto* command = std::get_if<state::CommandStep>(&noted.step)) command->time_ms = time_ms;
+      auto* command = std::get_if<state::CommandStep>(&noted.step);
+      if (command != nullptr && command->time_ms != 0) command->time_ms = time_ms;
       if (auto* change = std::get_if<state::ResultStep>(&noted.step)) change->time_ms = time_ms;
       result.steps[id].push_back(std::move(noted.step));
       if (noted.grows) result.growing.insert(id);

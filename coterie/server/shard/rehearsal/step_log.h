@@ -40,7 +40,7 @@ class StepLog {
   // Each has the questions of a group, and the steps that its kept copy lacks.
   std::map<GroupId, Trial> trials(const Knowledge& known) const;
 
-  void move_steps_to(Rehearsed& result, int64_t time_ms);  // they all get that time
+  void move_steps_to(Rehearsed& result, int64_t time_ms);  // those with a time get this one
 
  private:
   struct OfGroup {

@@ -124,6 +124,8 @@ class Attempt {
   // The highest that any group has reported.
   int64_t time_ms() const { return time_ms_; }
   Revision revision() const { return revision_; }
+  // The commit raises the log time of all its groups to this, also of those that were only read.
+  void raise_time(int64_t to_ms) { time_ms_ = to_ms > time_ms_ ? to_ms : time_ms_; }
 
  private:
   void ask_next();

@@ -208,6 +208,20 @@ TEST_F(LongScripts, AreNotRestartedWhileNodesAreBusy) {
   EXPECT_EQ(counters().restarts, 0u);
 }
 
+TEST_F(LongScripts, KeepTheirLocksWhileTheirNodeIsBusy) {
+  fill("a", 10);
+  const node::Ticket ticket = cluster_.submit(script(drain(10)), 1, 2);
+  step_until_tried(1);
+  cluster_.paused = NodeId(2);
+  for (int i = 1; i <= 100; ++i) {
+    cluster_.busy_for = seconds(i);
+    cluster_.pass(seconds(1));
+  }
+  cluster_.paused = {};
+  EXPECT_EQ(cluster_.await(ticket), ":55\r\n");
+  EXPECT_EQ(counters().restarts, 0u);
+}
+
 class LargeValues : public LongScripts {};
 
 TEST_F(LargeValues, StayWithTheirOwnerIfOnlyAPartIsNeeded) {

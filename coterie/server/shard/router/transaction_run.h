@@ -61,7 +61,7 @@ class TransactionRun final : public Run {
 
   // In transaction_run_rehearsal.cc.
   const state::StateData& control_state() const;
-  void choose_time(bool has_new_keys);
+  void choose_time();
   void rehearse_locked_keys();
   void continue_rehearsal();
   bool has_all_keys() const { return !known_.whole_groups.empty() && plan_.shown.empty(); }

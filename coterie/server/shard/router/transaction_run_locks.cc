@@ -171,7 +171,6 @@ void TransactionRun::on_granted(const std::map<GroupId, std::vector<std::string>
     rehearsal_.emplace(routing_.waiting_room, known_, plan_.requests, reporting());
   }
   if (std::exchange(rules_, rules) != rules) rehearsal_->abandon();
-  const size_t keys_before = known_.keys.size();
   for (const auto& [group, locked] : result.granted) {
     known_.names.learn(group, locked);
     guards_hold_ &= locked.guards_hold;
@@ -182,7 +181,7 @@ void TransactionRun::on_granted(const std::map<GroupId, std::vector<std::string>
     known_.learn(group, locked.revision, asked, locked.fetched);
     routing_.counters.fetched_bytes += locked.fetched.records.size();
   }
-  choose_time(known_.keys.size() > keys_before);
+  choose_time();
   known_.has_control = with_control_;
   if (with_all_groups_ && lock_rounds_ == 1) {
     known_.all_groups.clear();

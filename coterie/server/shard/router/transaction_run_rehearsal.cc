@@ -34,13 +34,13 @@ const state::StateData& TransactionRun::control_state() const {
 // A transaction sees all its keys at one time, which no lock may be later than. A script that names a key
 // after the time would then find another key in every round. So after a few rounds the time is set a
 // little ahead, and the commit waits until it has come.
-void TransactionRun::choose_time(bool has_new_keys) {
+void TransactionRun::choose_time() {
   const int64_t behind_ms = attempt_->time_ms() - known_.time_ms;
   const bool is_early = lock_rounds_ <= timed_rounds_max;
-  if (lock_rounds_ == 1 ||
-      (has_new_keys && behind_ms > 0 && !COTERIE_MUTANT("shard-late-key-seen-at-old-time"))) {
+  if (lock_rounds_ == 1 || (behind_ms > 0 && !COTERIE_MUTANT("shard-late-key-seen-at-old-time"))) {
     const Duration lead = std::min(milliseconds(is_early ? 0 : 2 * behind_ms), time_lead_max);
     known_.time_ms = attempt_->time_ms() + lead.ms();
+    attempt_->raise_time(known_.time_ms);
     commit_at_ = routing_.groups.now().monotonic + lead;
     known_.forget_trials();
     rehearsal_->note_later_time();

@@ -222,6 +222,7 @@ void Oracle::note_operation(const state::Operation& operation, const Reply& repl
     if (known.empty()) return;  // it has lost a lock, and so explains no reply
     const auto transaction = std::make_shared<LoggedTransaction>(std::move(known.mapped()));
     transaction->position = request_begun_;
+    transaction->time_ms = std::max(transaction->time_ms, commit->own.time_ms);
     transaction->steps = commit->own.steps;
     for (const state::Part& part : commit->others)
       transaction->steps.insert(transaction->steps.end(), part.steps.begin(), part.steps.end());

@@ -24,7 +24,7 @@ const StagedTransactions::Followed* StagedTransactions::voted(const state::Stage
   if (vote.outcome == state::Vote::Outcome::guard_failed) {
     followed.whole = std::make_shared<LoggedTransaction>();
     followed.whole->guards_hold = false;
-    followed.whole->times_ms = {group.now_ms};
+    followed.whole->time_ms = group.now_ms;
     followed.replies.clear();
     followed.is_withdrawn = true;
     return &followed;
@@ -41,7 +41,7 @@ const StagedTransactions::Followed* StagedTransactions::voted(const state::Stage
     followed.replies.emplace_back(commands.names[i], vote.replies.at(i).text());
   if (followed.votes.size() < stage.participants.size()) return nullptr;
   const int64_t time_ms = latest_time_ms(followed.votes);
-  if (followed.whole != nullptr) followed.whole->times_ms = {time_ms};
+  if (followed.whole != nullptr) followed.whole->time_ms = time_ms;
   followed.is_committed = std::ranges::all_of(
       followed.votes, [&](const state::Terms& terms) { return time_ms < terms.before_ms; });
   return followed.is_committed ? &followed : nullptr;

@@ -56,7 +56,6 @@ bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& rep
 
 }  // namespace
 
-
 // A blocking command does not wait within EXEC.
 resp::Value reply_of_one_server(state::StateData& data, const state::CommandView& request,
                                 resp::Protocol protocol) {
@@ -64,9 +63,11 @@ resp::Value reply_of_one_server(state::StateData& data, const state::CommandView
       state::command_by_number(request.command())->kind == state::CommandClass::blocking;
   const Payload exec = blocks ? exec_request(request.db(), request.bytes()) : Payload();
   state::ApplyEffects effects;
+  const int64_t now_ms = std::exchange(data.now_ms, 0);  // a rehearsal's chance leaves the time out
+  state::Executor executor(data, effects);
+  data.now_ms = now_ms;
   const Reply reply =
-      state::Executor(data, effects)
-          .execute(SessionId(), 0, blocks ? state::CommandView::trusted(exec.view()) : request);
+      executor.execute(SessionId(), 0, blocks ? state::CommandView::trusted(exec.view()) : request);
   const resp::Value value = as_received(reply.view(), protocol);
   return blocks && !value.elements.empty() ? value.elements[0] : value;
 }
@@ -99,8 +100,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   holds_all |= lock.all;
   note_limits(*this, granted, group);
   guards_hold &= granted.guards_hold;
-  first_grants += lock.extends ? 0 : 1;
-  times_ms.push_back(std::max(granted.time_ms, times_ms.empty() ? 0 : times_ms.back()));
+  time_ms = std::max(time_ms, granted.time_ms);
   without_keys.applied = Index(mix_seed(lock.id.run, lock.id.number));  // the seed of its chance
   without_keys.revision = std::max(without_keys.revision, granted.revision);
   without_keys.feature_level = control.feature_level;
@@ -169,10 +169,8 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
   std::erase_if(committed_, [&](const auto& one) { return one->position < least; });
   for (const auto& transaction : committed_) {
     if (!transaction->holds(scope)) continue;
-    state::StateData data = transaction->as_one_server();
-    for (const int64_t time_ms : transaction->times_ms) {
-      if (std::exchange(data.now_ms, time_ms) != time_ms) replays.push_back({transaction, data});
-    }
+    replays.push_back({transaction, transaction->as_one_server()});
+    replays.back().state.now_ms = transaction->time_ms;
   }
   other_reply_.clear();
   std::optional<uint64_t> first;

@@ -40,9 +40,7 @@ struct LoggedTransaction {
   // By what its groups have offered. Below level 13 they offer nothing, and any refusal counts as right.
   bool has_limit = false, is_at_limit = false;
   state::StateData without_keys;
-  // After each grant. The coordinator has rehearsed at one of these times.
-  std::vector<int64_t> times_ms;
-  size_t first_grants = 0;  // those that extend no earlier one
+  int64_t time_ms = 0;  // at which it sees all keys: that of its commit, but not before any grant
   // Once it is committed.
   uint64_t position = 0;           // as in oracle.h
   std::vector<state::Step> steps;  // of all groups
