@@ -18,11 +18,11 @@ namespace coterie::state {
 inline constexpr uint16_t apply_eventual_number = 1260;
 // In a sharded cluster, the node asks its router for this transaction instead. Args: node, stream, an
 // error, then the writes. If the error is not empty, the writes fail with it and are not tried.
-inline constexpr uint16_t deliver_eventual_number = 1870;
+inline constexpr uint16_t deliver_eventual_number = 1268;
 inline constexpr size_t words_before_delivered_writes = 3;
 // That transaction's step in the control group. Args: node, stream, the new mark, and for each write
 // that has failed its number, time of acceptance, database, user, command, key and error.
-inline constexpr uint16_t mark_eventual_number = 1871;
+inline constexpr uint16_t mark_eventual_number = 1269;
 
 struct EventualWrite {
   uint64_t number = 0;
