@@ -140,7 +140,7 @@ TEST_F(SharedLimits, LargeWritesToAllGroupsAtOnceDoNotOverfillTheNode) {
   set_ceiling(20'000'000);
   run({"eval", add_megabytes, "1", "{a}", "12"});
   cluster_.pass(seconds(1));
-  EXPECT_EQ(count_accepted(4, [](int i) { return Words{"setrange", key(i), "10000000", "x"}; }), 2);
+  EXPECT_EQ(count_accepted(4, [](int i) { return Words{"setrange", key(i), "4000000", "x"}; }), 2);
 }
 
 TEST_F(SharedLimits, ManyTransactionsAtOnceDoNotOverfillTheNode) {
