@@ -4,7 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/testing/reply_value.h"
@@ -60,7 +62,9 @@ TEST_F(PrefixRule, ThatIsOlderThanTheShardsHoldsInEveryLaterGroup) {
   change({.kind = Kind::pin, .group = GroupId(4), .tag = "q:"});
   EXPECT_EQ(gathered(), keys);
   EXPECT_EQ(cluster.run({"incr", key(3)}), ":1\r\n");
-  EXPECT_EQ(cluster.health()->routing.transactions, 0u);
+  const state::State& newest = *cluster.at(1).node->groups().local_state(GroupId(4));
+  EXPECT_EQ(state::version_of(newest.data().keyspace.prefix_rules()),
+            1u);  // one step within one group
   EXPECT_NE(
       cluster.await([&](auto& node) { return node.shards()->change(drop); }).find("unpin it first"),
       std::string::npos);

@@ -171,6 +171,7 @@ Reply GroupExecutor::tell_room(const StateData& state) {
   if (state.room == nullptr) return reply_error("TRYAGAIN the group shares no limits");
   RoomReport report = report_room(state);
   report.owned = ranges_of(state.shard->owned);
+  report.prefix_rules = version_of(state.keyspace.prefix_rules());
   report.samples =
       sample_for_eviction(state, mix_seed(state.applied.value, state.shard->group.value));
   return encode(report);

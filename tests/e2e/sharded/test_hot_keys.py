@@ -12,7 +12,7 @@ from harness import Background, ClusterTest, wait_until
 BAD_STARTS = ["", "a b", "METRICS 1", "METRICS 0 CPU", "METRICS 3 CPU NET x", "METRICS 2 CPU CPU", "METRICS 2 NET NET", "METRICS 1 x"] + [
     f"METRICS 1 CPU {option}" for option in ("COUNT 0", "COUNT 65", "COUNT", "DURATION 0", "SAMPLE 0", "SAMPLE 2147483648", "SLOTS", "x y")]
 LOAD = ["SET a 1", "GET a", "LPUSH a x", "MSET b 1 cc 22", "MGET b cc a", "MULTI", "INCR d", "GET b", "EXEC", "PING", "PUBLISH channel x",
-        "EVAL return(redis.call('get','a')) 1 script", "OBJECT ENCODING cc"]
+        "EVAL return(redis.call('get','a')) 1 script", "XINFO GROUPS cc"]
 
 
 def answer(client, line):

@@ -66,7 +66,7 @@ class SharePlanner {
 
   const Survey& survey_;
   std::vector<GroupId> all_;
-  // Both have reported the same slots, because these were changing hands.
+  // Both may have reported the same keys, because slots were changing hands, or a prefix rule was moving them.
   std::vector<std::pair<GroupId, GroupId>> overlaps_;
   bool slots_add_up_ = true;
   std::map<GroupId, RoomShares> shares_;
@@ -83,6 +83,12 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
         if ((state::slot_set_of(report_of(other).owned) & owned).any())
           overlaps_.emplace_back(other, group);
       }
+    }
+    for (const GroupId other : all_) {
+      const state::RoomReport& report = report_of(other);
+      if (report.prefix_rules != one.report.prefix_rules && owned.any() && !report.owned.empty() &&
+          one.answered && survey.groups.at(other).answered)
+        overlaps_.emplace_back(other, group);
     }
     seen |= owned;
     all_.push_back(group);

@@ -27,7 +27,12 @@ TEST_F(SharePlan, EvictsNothingForKeysThatAreChangingHands) {
     report(group).evictable = true;
     report(group).samples = {{.bytes = 400}};
   }
-  const auto plan = plan_shares(survey_);
+  auto plan = plan_shares(survey_);
+  EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 0u);
+  report(first).owned = {{0, 0}};
+  report(second).owned = {{1, state::slots - 1}};
+  report(second).prefix_rules = 1;
+  plan = plan_shares(survey_);
   EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 0u);
 }
 

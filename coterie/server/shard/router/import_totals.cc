@@ -45,8 +45,11 @@ void ImportTotals::on_probes(node::Ticket ticket, const Probes::Answers& probes)
   if (const GroupId missing = waiting.probes.missing()) return give_up(missing);
   state::SlotSet slots;
   size_t owned = 0;
+  bool rules_differ = false;
   for (const auto& [group, one] : probes) {
     slots |= state::slot_set_of(one.owned);
+    rules_differ |=
+        !one.owned.empty() && one.prefix_rules != probes.at(state::control_group).prefix_rules;
     owned += state::slot_set_of(one.owned).count();
     if (one.catalog >= probes.at(state::control_group).catalog) continue;
     return routing_.coordinator.send_catalog(
@@ -54,8 +57,8 @@ void ImportTotals::on_probes(node::Ticket ticket, const Probes::Answers& probes)
           if (waiting_.contains(ticket)) is_error(sent) ? give_up(id) : probe(ticket);
         });
   }
-  // The keys of a slot that is being handed over would count twice, or not at all.
-  if (!slots.all() || owned != slots.size())
+  // Keys that are being handed over would count twice, or not at all.
+  if (!slots.all() || owned != slots.size() || rules_differ)
     return routing_.groups.now().monotonic < waiting.deadline ? probe(ticket) : give_up({});
   answer(ticket, waiting.reply.view().starts_with('+') ? waiting.reply : with_totals(probes));
 }

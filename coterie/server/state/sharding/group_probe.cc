@@ -48,6 +48,7 @@ GroupProbe probe_group(const StateData& state, bool with_slots) {
       continue;
     probe.holders.push_back({id, with_slots ? slots_with_locks(transaction.locks) : SlotRanges()});
   }
+  probe.prefix_rules = version_of(state.keyspace.prefix_rules());
   probe.keys = keys_of_all_databases(state);
   probe.used_bytes = state.keyspace.memory_bytes();
   probe.ceiling_bytes = state.settings.memory_ceiling;

@@ -30,7 +30,8 @@ struct GroupProbe {
   SlotRanges owned = {};
   std::vector<Holder> holders = {};
   uint64_t keys = 0, used_bytes = 0, ceiling_bytes = 0;
-  bool shared = false;  // as in ImportRecord
+  bool shared = false;        // as in ImportRecord
+  uint64_t prefix_rules = 0;  // their version
 
   bool is_locked_by(const TransactionId& id) const;
 };

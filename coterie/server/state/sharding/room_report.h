@@ -46,6 +46,7 @@ struct RoomReport {
   std::vector<QuotaReport> quotas = {};  // by name
   SlotRanges owned = {};
   std::vector<EvictionSample> samples = {};
+  uint64_t prefix_rules = 0;  // their version
 
   const QuotaReport* quota(std::string_view name) const;  // nullptr: it has no such quota
 };
