@@ -86,6 +86,8 @@ std::vector<Trap> traps() {
           {"shard-staged-script-keys-unlocked", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
+          {"shard-rehash-without-lock", accounts, {}},
+          {"shard-scan-misses-rehash", census, {}},
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
 
