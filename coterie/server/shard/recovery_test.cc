@@ -51,6 +51,12 @@ class AfterALoss : public ::testing::Test {
   std::string stop_reason(uint64_t id) {
     return cluster->simulation.stop_reason(NodeId(id)).value_or("");
   }
+  // So that node 1 applies the entries of a transaction one by one, even as a follower.
+  void slow_the_network() {
+    sim::LinkOptions slow;
+    slow.delay = sim::Delay::uniform(milliseconds(9), milliseconds(11));
+    cluster->simulation.set_links(slow);
+  }
   void begin_to_move(std::string_view key, uint64_t to) {
     const uint16_t slot = state::key_slot(key);
     cluster->change({.kind = Change::move, .group = GroupId(to), .slots = {slot, slot}});
@@ -180,11 +186,12 @@ TEST_F(AfterALoss, ACopyThatMissedHandoversDropsAndClaimsSlots) {
   move_slot_of("{a}", 2);
   ASSERT_EQ(run({"incr", "{b}"}), ":3\r\n");
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy}}));
-  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$-1\r\n$1\r\n3\r\n");
+  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n_\r\n$1\r\n3\r\n");
   EXPECT_EQ(run({"once", "client", "1", "incr", "{a}"}), ":1\r\n");
 }
 
 TEST_F(AfterALoss, ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived) {
+  slow_the_network();
   begin_to_move("{a}", 2);
   ASSERT_TRUE(cluster->until([&] {
     return state::import_footprint(groups().local_state(GroupId(2))->data()).nominal > 0;
@@ -236,6 +243,7 @@ TEST_F(AfterALoss, AllGroupsGoOnFromCopiesOfDifferentMoments) {
     SCOPED_TRACE(seed);
     found(seed);
     Random random(seed);
+    slow_the_network();
     begin_to_move("{a}", 2);
     std::map<uint64_t, Files> copies;
     for (uint64_t i = 0; i < 3; ++i) {
@@ -243,7 +251,7 @@ TEST_F(AfterALoss, AllGroupsGoOnFromCopiesOfDifferentMoments) {
         cluster->at(1).write(10 + i, {"mset", "{d}x", "1", "{b}x", "1"}, [](const auto&) {});
         cluster->at(1).write(20 + i, {"copy", "{b}", "{d}y", "replace"}, [](const auto&) {});
       });
-      cluster->simulation.run_for(microseconds(static_cast<int64_t>(random.below(20'000))));
+      cluster->simulation.run_for(microseconds(static_cast<int64_t>(random.below(200'000))));
       copies[1 + (seed + i) % 3] = copy_of(1 + (seed + i) % 3);
     }
     ASSERT_NO_FATAL_FAILURE(go_on_from(copies));
@@ -257,10 +265,11 @@ TEST_F(AfterALoss, ASkippedEntryLeavesTheOtherWritesOfItsGroup) {
   ASSERT_EQ(run({"set", "{b}later", "x"}), "+OK\r\n");
   pass(seconds(1));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}}, index));
-  EXPECT_EQ(run({"mget", "{b}poison", "{b}later"}), "*2\r\n$-1\r\n$1\r\nx\r\n");
+  EXPECT_EQ(run({"mget", "{b}poison", "{b}later"}), "*2\r\n_\r\n$1\r\nx\r\n");
 }
 
 TEST_F(AfterALoss, NoResolverRepeatsTheSkippedStepsOfATransaction) {
+  slow_the_network();
   // Both votes stand in the logs, and the entry that applies the steps is the last one of group 2.
   cluster->simulation.poke(NodeId(1), [this] {
     cluster->at(1).write(9, {"mset", "{a}poison", "x", "{b}poison", "x"}, [](const auto&) {});
@@ -269,7 +278,7 @@ TEST_F(AfterALoss, NoResolverRepeatsTheSkippedStepsOfATransaction) {
   const uint64_t keys = own.keys();
   ASSERT_TRUE(cluster->until([&] { return own.keys() > keys; }));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}, {3, copy_of(3)}}, own.applied()));
-  EXPECT_EQ(run({"mget", "{a}poison", "{b}poison"}), "*2\r\n$1\r\nx\r\n$-1\r\n");
+  EXPECT_EQ(run({"mget", "{a}poison", "{b}poison"}), "*2\r\n$1\r\nx\r\n_\r\n");
 }
 
 TEST_F(AfterALoss, ANeedlessRecoveryStopsOnlyItsOwnNode) {
@@ -300,7 +309,7 @@ TEST_F(AfterALoss, TheSlotsOfALostGroupBeginEmptyWithHigherTokens) {
   pass(seconds(4));
   cluster->change(removal);
   ASSERT_NO_FATAL_FAILURE(expect_whole());
-  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$1\r\n1\r\n$-1\r\n");
+  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$1\r\n1\r\n_\r\n");
   EXPECT_GT(new_token("{b}lock"), token);
 }
 
