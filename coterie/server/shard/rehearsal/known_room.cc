@@ -26,9 +26,9 @@ state::RoomUse reserved_in(const KnownRoom& room, GroupId group) {
 void KnownRoom::raise_to(const RoomNeed& need) {
   surveyed |= need.survey;
   // One whose growth depends on the data could be a little short every time.
-  const int64_t margin = raises == 0 ? 0 : int64_t{64} << std::min(2 * raises, 16u);
   for (const auto& [group, growth] : need.reserve) {
     state::RoomUse wanted = growth.gains();
+    const int64_t margin = reserve.contains(group) ? 64 + wanted.bytes / 64 : 0;
     wanted.bytes += margin;
     for (state::QuotaBytes& quota : wanted.quotas) quota.bytes += margin;
     raise_use(reserve[group], std::move(wanted));

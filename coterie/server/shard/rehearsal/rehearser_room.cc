@@ -49,7 +49,7 @@ Reply Rehearser::refusal_of_trial(const Call& call, GroupId group, uint64_t hash
       !x.may_grow(tried->second.asked_bytes))
     return reply.take();
   if (!tried->second.over_budget) return {};
-  room_->want(group, std::max(tried->second.asked_bytes, known_.room.budget_in(group)));
+  room_->want(group, tried->second.asked_bytes);
   stop();
   return reply_error(state::out_of_memory_error(scratch_));
 }

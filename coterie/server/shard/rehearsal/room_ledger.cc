@@ -127,7 +127,9 @@ void RoomLedger::want(GroupId group, uint64_t bytes) {
     wanted.bytes += static_cast<int64_t>(
         std::min<uint64_t>(not_below_zero(growth.bytes), left / 2 / by_group_.size()));
   }
-  wanted_[group].bytes += static_cast<int64_t>(bytes);
+  int64_t& wanted = wanted_[group].bytes;
+  wanted =
+      std::max(wanted + static_cast<int64_t>(bytes), static_cast<int64_t>(known_.budget_in(group)));
 }
 
 std::optional<RoomNeed> RoomLedger::need() const {
