@@ -69,7 +69,7 @@ class MessagesWorkload final : public Workload {
   static constexpr Duration listening_time = milliseconds(500);
   static constexpr const char* writes_and_publishes =
       "for _, key in ipairs(KEYS) do redis.call('INCR', key) end "
-      "return redis.call('PUBLISH', ARGV[1], ARGV[2])";
+      "return redis.call(unpack(ARGV))";
   struct Progress {
     std::string name;
     Instant until;
@@ -84,10 +84,10 @@ class MessagesWorkload final : public Workload {
     Talk::Pipeline pipeline;
     for (int64_t i = 1; i <= messages; ++i) {
       const uint64_t keys = talk.random().chance(0.6) ? 0 : 1 + talk.random().below(2);
-      Talk::Words words{"PUBLISH"};
+      Talk::Words words;
       if (keys > 0) words = {"EVAL", writes_and_publishes, std::to_string(keys)};
       for (uint64_t k = 0; k < keys; ++k) words.push_back(any("editions"));
-      words.insert(words.end(), {any(name), std::to_string(i)});
+      words.insert(words.end(), {"PUBLISH", any(name), std::to_string(i)});
       pipeline.push_back(std::move(words));
     }
     talk.ask_all(pipeline, {}, [=, &talk](const std::vector<Told>& all) {
