@@ -72,16 +72,15 @@ Result<void> RestoredGroups::take(GroupId group, state::State state) {
   return write_group(record, state.data());
 }
 
-// The old placement obeyed the zone rules, so it stays if all its nodes are there again.
+// The old placement obeyed the zone rules, so it stays if the nodes are the same.
 void RestoredGroups::place_groups(state::ShardMap& map) const {
   const auto groups = std::span(map.groups).subspan(1);
-  const bool stays = std::ranges::all_of(groups, [&](const state::GroupRecord& record) {
-    return !record.nodes.empty() &&
-           std::ranges::all_of(record.nodes, [&](NodeId one) { return nodes_.contains(one); });
-  });
+  std::set<NodeId> old;
+  for (const state::GroupRecord& record : groups)
+    old.insert(record.nodes.begin(), record.nodes.end());
   std::map<NodeId, uint64_t> replicas, led;
   for (state::GroupRecord& record : groups) {
-    if (!stays) {
+    if (old != nodes_ || record.nodes.empty()) {
       record.nodes.assign(nodes_.begin(), nodes_.end());
       std::ranges::stable_sort(record.nodes, {}, [&](NodeId one) { return replicas[one]; });
       record.nodes.resize(std::clamp<size_t>(record.copies, 1, nodes_.size()));

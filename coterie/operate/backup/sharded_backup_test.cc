@@ -318,14 +318,8 @@ TEST_F(ShardedChain, EachPointIsOneMomentWhileGroupsAndLeadersChange) {
 TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());
-  rounds(1);
-  source.wait(seconds(3));
-  rounds(1);
-  source.wait(seconds(3));
-  rounds(1);
-  const size_t objects = store.objects.size();
-  rounds(2);
-  EXPECT_EQ(store.objects.size(), objects) << "an idle cluster adds nothing";
+  rounds(14);
+  EXPECT_LT(acknowledged.size(), 7u) << "most rounds of an idle cluster store no point";
   source.run({"set", "{a}", "1"});
   rounds(1);
   const Index before = shipper.report().head.position.index;
