@@ -1,4 +1,6 @@
 // How long writes across groups take on whole nodes, in the simulator's time. A sync dwarfs all else.
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 #include "coterie/server/shard/groups/node_groups.h"
@@ -24,27 +26,29 @@ class CommitTime : public ::testing::Test {
       disk.set_options(options);
     }
   }
-  // On average, for a client that sends it again and again.
-  double syncs_of(const std::vector<std::string>& words) {
-    constexpr int64_t times = 20;
-    cluster_.run(words);
-    const Instant began = cluster_.simulation.now();
-    for (int64_t i = 0; i < times; ++i) EXPECT_FALSE(cluster_.run(words).starts_with('-'));
-    return static_cast<double>((cluster_.simulation.now() - began).ns) /
-           static_cast<double>(times * sync_time.ns);
+  // For a client that sends it again and again.
+  double median_time_of(const std::vector<std::string>& words) {
+    std::vector<int64_t> times_ns(15);
+    for (int64_t& ns : times_ns) {
+      const Instant began = cluster_.simulation.now();
+      EXPECT_FALSE(cluster_.run(words).starts_with('-'));
+      ns = (cluster_.simulation.now() - began).ns;
+    }
+    std::ranges::sort(times_ns);
+    return static_cast<double>(times_ns[times_ns.size() / 2]);
   }
 
   testing::ShardedProcesses cluster_{3, 1};
 };
 
 TEST_F(CommitTime, IsThatOfOneGroupOrTwiceAsLong) {
-  const double alone = syncs_of({"set", "a", "1"});
-  const double staged = syncs_of({"mset", "a", "1", "b", "1"}) / alone;
-  const double rehearsed = syncs_of({"msetex", "2", "a", "1", "b", "1"}) / alone;
+  const double alone = median_time_of({"set", "a", "1"});
+  const double staged = median_time_of({"mset", "a", "1", "b", "1"}) / alone;
+  const double rehearsed = median_time_of({"msetex", "2", "a", "1", "b", "1"}) / alone;
   RecordProperty("staged", std::to_string(staged));
   RecordProperty("rehearsed", std::to_string(rehearsed));
-  EXPECT_LT(staged, 1.3);
-  EXPECT_LT(rehearsed, 2.3);
+  EXPECT_LT(staged, 1.1);
+  EXPECT_LT(rehearsed, 2.1);
 }
 
 TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {

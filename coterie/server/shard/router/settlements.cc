@@ -11,7 +11,9 @@
 namespace coterie::shard {
 
 namespace {
-constexpr Duration forget_interval = milliseconds(100);
+// A Forget by itself joins another request only when it is nearly due. After each entry with an extra
+// request, the leader waits for as many again (node/replica/group_commit.h).
+constexpr Duration forget_interval = milliseconds(150), forget_early_by = milliseconds(50);
 }  // namespace
 
 CallId send_staging(Groups& groups, GroupId group, const state::StagingOperation& operation,
@@ -63,8 +65,10 @@ void Settlements::flush(GroupId group) {
 }
 
 void Settlements::send(GroupId group) {
-  const auto entry = pending_.extract(group);
-  if (entry.empty()) return;
+  const auto found = pending_.find(group);
+  if (found == pending_.end() || found->second.due > groups_.now().monotonic + forget_early_by)
+    return;
+  const auto entry = pending_.extract(found);
   for (state::Finish& part : entry.mapped().finishes) {
     // The home keeps nothing for a group that has only been read.
     Done done = [this, id = part.id, writes = !part.part.steps.empty()](const Reply& reply) {

@@ -32,7 +32,7 @@ class Settlements {
   void finish(const state::TransactionId& id, GroupId home, std::vector<state::Part> others,
               bool is_urgent, Applied applied = {}, uint64_t ticket = 0);
 
-  // Sends all that is pending for the group. flush() does so only if that releases locks.
+  // Sends what is soon due for the group. flush() does so only if that releases locks.
   void send(GroupId group);
   void flush(GroupId group);
   void turn(Instant now);
