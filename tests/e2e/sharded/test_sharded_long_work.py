@@ -4,7 +4,7 @@ import contextlib
 import unittest
 
 from harness import Background, ClusterTest
-from test_long_work import asking, loops_for, patient, slow_reads
+from test_long_work import asking, loops_for, patient, runs_for, slow_reads
 
 SCRIPT = "local n = 0 for i = 1, 2000000 * ARGV[1] do n = n + 1 end redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 
@@ -41,6 +41,16 @@ class ShardedLongWork(ClusterTest):
             self.assertEqual(client.eval(SCRIPT, 2, "{b}first", "{b}second", loops), 2)  # in one group
             reads.execute()
         self.assertEqual(disturbances(), before)
+
+    def test_requests_wait_for_a_script_of_many_round_trips(self):
+        cluster = self.cluster(4, ["--request-timeout", "2s", "--fsync", "never"], shards=1)
+        holders = cluster[1].shard_list()["groups"][0]["nodes"]
+        outsider = next(node for node in cluster.nodes if node.number not in holders)
+        patient(outsider).mset({f"user:{i}": 1 for i in range(200)})
+        scans = "for i = 1, ARGV[1] do local at = '0' repeat at = redis.call('SCAN', at, 'COUNT', 1)[1] until at == '0' end return 1"
+        count = runs_for(outsider, 5, ("EVAL", scans, 0, 1))
+        with Background(asking(cluster[holders[0]], "small")), Background(asking(outsider, "small")):
+            self.assertEqual(patient(outsider).eval(scans, 0, count), 1)
 
 
 class ShardedScripts(ClusterTest):

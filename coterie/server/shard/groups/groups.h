@@ -55,7 +55,8 @@ enum class Topic : uint8_t {
   disks,
   copies,
   logs,
-  loads
+  loads,
+  work
 };
 
 // While disks are slow, time limits grow by so many syncs. A commit can wait for an earlier write and
@@ -100,6 +101,8 @@ class Groups {
   // as much as this does while they run.
   virtual Duration busy_time(NodeId /*peer*/) const { return {}; }
   Duration busy_time() const { return busy_time(NodeId()); }
+  // For long work that is spread over many turns. While it is called often, all nodes count this one as busy.
+  virtual void tell_of_work() {}
   virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
   // Tells this node's replica that a copy of it has been frozen. REQUIRES: local_state(group)
   virtual node::ApplyPace::Handle add_frozen_copy(GroupId /*group*/) {

@@ -50,9 +50,7 @@ NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlG
       replicas_(held, {world, *this, control, clients, answers_}) {}
 
 Result<void> NodeGroups::open() {
-  listen(Topic::disks, [this](NodeId from, const Payload& message) {
-    slow_syncs_.on_message(from, message, world_.now().monotonic);
-  });
+  listen_for_delays();
   COTERIE_TRY(files, world_.disk().list());
   if (std::ranges::count(files, node::shard_map_file, &world::FileInfo::name) > 0) {
     if (std::optional<StoredMap> stored = file_.load()) {
@@ -462,23 +460,7 @@ void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
   for (const auto& [group, link] : links_) link->on_link(peer, change);
 }
 
-void NodeGroups::on_peer_busy(NodeId peer) {
-  if (!control_.is_peer(peer)) return;
-  for (const auto& [group, replica] : replicas_.all()) replica->on_peer_busy(peer);
-  const Now now = world_.now();
-  for (const auto& [group, link] : links_) link->on_peer_busy(peer, now);
-  busy_.on_sign(peer, now.monotonic, control_.election_timeout());
-}
-
 // Turns ---------------------------------------------------------------------------------------------
-
-void NodeGroups::excuse_own_work(Now now) {
-  const Duration total = world_.long_work();
-  const Duration time = total - std::exchange(own_work_, total);
-  if (time.ns == 0) return;
-  for (const auto& [group, link] : links_) link->excuse(time, now);
-  for (const auto& [group, replica] : replicas_.all()) replica->touch();
-}
 
 // Once in each tend_interval. It slows the time limits of calls down, so that those which are under way
 // when the disks turn slow get the longer limit too.

@@ -60,6 +60,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   }
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
   Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
+  void tell_of_work() override;
   node::MemoryPressure memory_pressure() const override;
   node::ApplyPace::Handle add_frozen_copy(GroupId group) override;
   void send(NodeId to, Topic topic, Payload message) override;
@@ -149,6 +150,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void deliver_to_link(Received&& received, Now now);
   void call_back();
   void tend(Instant now);
+  void listen_for_delays();
   void excuse_own_work(Now now);
   void excuse_slow_syncs();
   // These four are in node_groups_news.cc.
@@ -182,6 +184,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::map<Topic, Listener> listeners_;
   std::optional<Now> calls_at_;  // of this turn
   BusyTimes busy_;
+  Instant tell_of_work_at_{INT64_MIN};
   Duration own_work_ = world_.long_work();
   Instant tend_at_{INT64_MIN};
   bool control_was_called_ = false;  // since its last turn

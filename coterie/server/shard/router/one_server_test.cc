@@ -45,7 +45,11 @@ bool may_block(const Words& words) {
 
 class Comparison {
  public:
-  explicit Comparison(uint64_t seed) : random_(seed), plain_(seed), cluster_(seed, 4) {
+  // One in three is at the level of a cluster that has not been upgraded yet.
+  explicit Comparison(uint64_t seed)
+      : random_(seed),
+        plain_(seed),
+        cluster_(seed, 4, 2, nullptr, seed % 3 == 0 ? 12 : feature_level_known) {
     one_.now_ms = MemoryCluster::start_ms;
     cluster_.node(2).has_replicas = seed % 2 == 0;
     one_.acknowledge_all = true;

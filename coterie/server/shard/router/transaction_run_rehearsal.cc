@@ -104,10 +104,13 @@ void TransactionRun::lock_more(const Rehearsed& missing) {
   lock(keys, false);
 }
 
-// A round that is answered is work, and does not count toward the request timeout.
+// A round that is answered is work, and does not count toward the request timeout. In a long rehearsal
+// that also goes for those who wait for its keys.
 void TransactionRun::ask_owners(const Rehearsed& missing) {
   stage_ = Stage::trying;
   stage_ends_at_ = Instant::never();
+  if (routing_.groups.now().monotonic - locked_since_ > routing_.options.request_timeout / 4)
+    routing_.groups.tell_of_work();
   queries_->ask(missing, [this, asked_at = idle_clock()] {
     if (!queries_->trouble()) plan_.deadline = plan_.deadline + (idle_clock() - asked_at);
     continue_rehearsal();

@@ -117,11 +117,12 @@ class MemoryCluster {
   // Data groups 2 and up share the slots evenly. Node 1 leads them all.
   // `clients`: those of node 1. They outlive the cluster.
   MemoryCluster(uint64_t seed, unsigned groups, unsigned nodes = 2,
-                node::ClientSink* clients = nullptr)
+                node::ClientSink* clients = nullptr, uint16_t level = feature_level_known)
       : random_(seed) {
     state::ShardMap map = state::unsharded_map();
     for (uint64_t id = 1; id <= groups + 1; ++id) {
       groups_[GroupId(id)].now_ms = start_ms;
+      groups_[GroupId(id)].feature_level = level;
       groups_[GroupId(id)].acknowledge_all = true;
       if (id > 1) map.groups.push_back({.id = map.last_group = GroupId(id)});
     }
