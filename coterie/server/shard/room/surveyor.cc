@@ -14,6 +14,7 @@ namespace {
 
 constexpr Duration room_watch_interval = milliseconds(5);
 constexpr unsigned survey_readings_max = 8;
+constexpr uint64_t bytes_of_a_survey = 4u << 20;
 
 Duration pause_before_survey(SurveyNeed need) {
   return need == SurveyNeed::now    ? room_watch_interval
@@ -56,7 +57,11 @@ void Surveyor::begin_if_due(Instant now) {
     });
   }
   if (waiting_for_next_.empty() && now < due_at_) return;
-  waiting_ = std::exchange(waiting_for_next_, {});
+  for (uint64_t bytes = 0; !waiting_for_next_.empty() && bytes < bytes_of_a_survey;) {
+    Waiter next = std::move(waiting_for_next_.extract(waiting_for_next_.begin()).mapped());
+    bytes += next.bytes;
+    waiting_.push_back(std::move(next.done));
+  }
   readings_ = 0;
   enter(Stage::reading, now);
 }

@@ -20,8 +20,11 @@ class Surveyor {
   // `patience`: how long a survey waits for a group. `groups` outlives it, and calls nothing afterwards.
   Surveyor(Groups& groups, Duration patience) : groups_(groups), patience_(patience) {}
 
-  // Calls `done` with OK in a later turn, after a survey that begins after this call.
-  void survey(Done done) { waiting_for_next_.push_back(std::move(done)); }
+  // Calls `done` with OK in a later turn, after a survey that begins after this call. `bytes`: what the request
+  // sends or reserves. One survey makes room for only so much, so it lets the oldest requests go on.
+  void survey(Instant deadline, uint64_t bytes, Done done) {
+    waiting_for_next_.emplace(deadline, Waiter{bytes, std::move(done)});
+  }
   // Before and after the lanes have their turn. Both REQUIRE: groups.map()
   void turn(Instant now);
   void begin_if_due(Instant now);
@@ -29,6 +32,10 @@ class Surveyor {
 
  private:
   enum class Stage : uint8_t { idle, reading, writing };
+  struct Waiter {
+    uint64_t bytes = 0;
+    Done done;
+  };
   // A group that this node leads.
   struct Led {
     Index applied;
@@ -51,7 +58,8 @@ class Surveyor {
   Stage stage_ = Stage::idle;
   unsigned readings_ = 0;  // of this survey
   Instant stage_ends_at_ = Instant::never();
-  std::vector<Done> waiting_, waiting_for_next_;
+  std::vector<Done> waiting_;
+  std::multimap<Instant, Waiter> waiting_for_next_;
   std::map<GroupId, state::RoomReport> reports_;  // the newest of each group
   // GroupRoom::claims_ended and ::claim, when the reading began.
   std::map<GroupId, std::pair<uint64_t, uint64_t>> known_claims_;

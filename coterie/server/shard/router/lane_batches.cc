@@ -173,7 +173,9 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
       return routing_.coordinator.send_catalog(group, of_round([](const Reply& /*reply*/) {}));
     case Refusal::needs_survey:
       if (std::exchange(request.surveyed, true)) ++refusals_;
-      return routing_.surveyor.survey(of_round([](const Reply& /*reply*/) {}));
+      return routing_.surveyor.survey(request.arrived + routing_.options.request_timeout,
+                                      request.bytes.size(),
+                                      of_round([](const Reply& /*reply*/) {}));
     case Refusal::needs_script:
       request.past_log = false;
       request.sends_scripts = true;

@@ -33,7 +33,10 @@ void TransactionRun::restart_for_room(const RoomNeed& need) {
   if (!need.survey) return;
   stage_ = Stage::probing;
   stage_ends_at_ = Instant::never();
-  routing_.surveyor.survey(guarded([this, pause](const Reply& /*reply*/) { restart(pause); }));
+  uint64_t bytes = 0;
+  for (const auto& [group, use] : known_.room.reserve) bytes += static_cast<uint64_t>(use.bytes);
+  routing_.surveyor.survey(plan_.deadline, bytes,
+                           guarded([this, pause](const Reply& /*reply*/) { restart(pause); }));
 }
 
 }  // namespace coterie::shard

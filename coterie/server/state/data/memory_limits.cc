@@ -52,6 +52,15 @@ uint64_t hard_limit_bytes(const StateData& state) {
          working_bytes(state);
 }
 
+// In a burst, new shares wait in line behind the writes. So a large group of a full cache keeps to its grant
+// on the node by evicting its own keys, as one server would. REQUIRES: state.room
+bool evicts_beyond_grant(const StateData& state) {
+  const RoomShares& shares = state.room->shares;
+  return shares.node.limit > 0 && shares.memory.limit == data_limit_bytes(state) &&
+         own_limit_bytes(state) <= std::min(shares.memory.grant, shares.node.grant) &&
+         counted_bytes(state) > working_bytes(state) && evictable_keys(state) > 0;
+}
+
 }  // namespace
 
 NearestLimit nearest_limit(const StateData& state) {
@@ -84,7 +93,10 @@ uint64_t bytes_to_evict(const StateData& state) {
   const NearestLimit limit = nearest_limit(state);
   const uint64_t excess = bytes_above(counted_bytes(state) + limit.beside, limit.bytes);
   if (state.room == nullptr) return excess;
-  return std::min(excess, bytes_above(state.room->shares.evict_until, state.room->evicted));
+  const RoomShares& shares = state.room->shares;
+  const uint64_t beyond =
+      evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), shares.node.grant) : 0;
+  return std::min(excess, std::max(beyond, bytes_above(shares.evict_until, state.room->evicted)));
 }
 
 uint64_t evictable_in(const StateData& state, uint8_t db) {
@@ -170,8 +182,12 @@ uint64_t working_bytes(const StateData& state) {
 }
 
 uint64_t eviction_mark_bytes(const StateData& state) {
-  // A group's next write may be the one that tells it to evict.
-  if (!can_evict(state) || state.room != nullptr) return UINT64_MAX;
+  if (!can_evict(state)) return UINT64_MAX;
+  if (state.room != nullptr) {
+    // Any other group must not hold writes back, since the next may be the one that tells it to evict.
+    const RoomShares& shares = state.room->shares;
+    return evicts_beyond_grant(state) ? shares.node.grant + shares.slack / 4 + 1 : UINT64_MAX;
+  }
   return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
 }
 

@@ -43,7 +43,9 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
   };
   // In a cache, other writers could use up every new grant first.
   const bool has_waited = options_.surveyed && can_evict(state_);
-  if (is_used_up(shares.node) || (is_used_up(shares.memory) && !has_waited)) return doubt();
+  if ((is_used_up(shares.node) || (is_used_up(shares.memory) && !has_waited)) &&
+      eviction_mark_bytes(state_) == UINT64_MAX)
+    return doubt();
   // A transaction cannot wait half way, so it asks now for what its arguments may take.
   if (!is_full) allows_growth(true, 2 * request_bytes);
   return !in_doubt_;
