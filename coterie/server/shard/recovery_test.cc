@@ -165,7 +165,7 @@ TEST_F(AfterALoss, AGroupThatHasMissedAPrefixRuleCatchesUp) {
 
 TEST_F(AfterALoss, ADataGroupGoesOnFromOneCopyWithHigherTokens) {
   const Files copy = copy_of(2);
-  for (int i = 0; i < 3; ++i) {  // node 2 sees terms that the copy lacks
+  for (int i = 0; i < 6; ++i) {  // node 2 sees terms that the copy lacks
     for (const uint64_t id : {1, 3}) cluster->simulation.crash(NodeId(id));
     pass(seconds(1));
     for (const uint64_t id : {1, 3}) cluster->simulation.start(NodeId(id));
