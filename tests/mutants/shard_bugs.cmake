@@ -167,6 +167,7 @@ shard_bug(eventual-without-lock ShardedBacklog.IsAppliedOnceIfTwoNodesDeliverIt)
 # Reads across groups, and lanes
 shard_bug(bound-ignores-groups WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
 shard_bug(stale-read-needs-leader WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
+shard_bug(stale-read-torn UnlockedReads.AStaleOneSeesNoPartOfATransaction)
 shard_bug(token-ignores-groups WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
 shard_bug(broadcast-begins-late WholeNodes.HearOfTheFirstChangeAfterTheyHaveAwaitedReports)
 shard_bug(fetch-is-no-use UnlockedReads.CountAsUses)

@@ -60,7 +60,6 @@ Instant Lane::deadline_of(const Request& request) const {
 }
 
 Instant Lane::too_stale_at(const Request& request) const {
-  constexpr Duration replica_search_time = milliseconds(300);
   if (request.bounds == nullptr) return Instant::never();
   return std::max(request.arrived, progress_) +
          std::max(request.bounds->timeout, replica_search_time);

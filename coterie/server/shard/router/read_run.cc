@@ -65,6 +65,7 @@ void ReadRun::go_on(Next next, Duration pause) {
 void ReadRun::begin_again() {
   cancel_calls();
   locks_.reset();
+  parts_.clear();
   routing_.catch_up([](const Reply& /*reply*/) {});
   go_on(Next::begin, Routing::backoff(moves_++));
 }
@@ -89,6 +90,7 @@ void ReadRun::turn(Instant now) {
       routing_.groups.busy_time() - busy_before_ + routing_.groups.slow_sync() * syncs_of_a_request;
   if (now >= plan_.deadline + excused)
     return end({{}, not_executed(routing_.trouble_with(obstacle_))});
+  if (plan_.stale && !stale_ && routing_.outages.is_down(lost)) do_without_leaders(now);
   if (now >= plan_.too_stale_at && routing_.outages.is_down(lost))
     return end({{}, too_stale_error(lost, *plan_.bounds), true});
   // The reads before the first one that must wait can be answered.
@@ -100,10 +102,23 @@ void ReadRun::turn(Instant now) {
   if (next == Next::begin) routing_.coordinator.catalog() == 0 ? begin_again() : begin();
 }
 
+void ReadRun::do_without_leaders(Instant now) {
+  stale_ = true;
+  plan_.too_stale_at = std::max(plan_.too_stale_at, now + replica_search_time);
+  cancel_calls();
+  ask_all_but({});
+  if (next_ == Next::nothing) next_ = Next::round;
+}
+
 void ReadRun::read(Parts parts, Moment moment) {
   locks_.reset();
   parts_ = std::move(parts);
   moment_ = moment;
+  // Replicas that lag by different amounts could show a part of a transaction.
+  const bool spans_groups = moment == Moment::common_with_time && parts_.size() > 1 &&
+                            !COTERIE_MUTANT("shard-stale-read-torn");
+  stale_ = plan_.stale && (!spans_groups || routing_.outages.is_down(group_without_leader()));
+  ignores_locks_ = false;
   conflicts_ = refusals_ = overdue_rounds_ = 0;
   is_decisive_ = true;
   if (parts_.empty()) parts_[routing_.owner_of(0)];
@@ -121,9 +136,10 @@ void ReadRun::begin_round() {
 void ReadRun::ask(GroupId group, Part& part) {
   part.stage = Part::Stage::asked;
   ++open_;
-  // A lock may hide an acknowledged write, which only a read without bounds may miss.
+  // A lock may hide an acknowledged write, which only a read without bounds may miss. During an outage
+  // the lock may stay.
   part.request.ignores_locks =
-      ignores_locks_ || (plan_.stale && plan_.bounds == nullptr && !routing_.groups.leader(group));
+      ignores_locks_ || (stale_ && plan_.bounds == nullptr && !routing_.leaderless().empty());
   // As in Request::list_reads.
   if (state::Activity* tracking = group == state::control_group ? routing_.tracking() : nullptr) {
     for (const std::string& key : state::keys_of(part.request))
@@ -133,7 +149,7 @@ void ReadRun::ask(GroupId group, Part& part) {
   const std::string_view argument = bytes.view();
   GroupRead call{.command = state::command_by_number(state::number::read_part),
                  .args = {&argument, 1},
-                 .stale = plan_.stale,
+                 .stale = stale_,
                  .catalog = routing_.coordinator.catalog(),
                  .ticket = plan_.tickets[0],
                  .at_any_replica = true,
@@ -150,7 +166,7 @@ void ReadRun::on_reply(GroupId group, const Reply& reply) {
   if (std::optional<state::PartAnswer> answer = state::decode_part_answer(reply)) {
     if (answer->unchanged && part.request.since.fingerprint)
       answer->contents = std::move(part.answer.contents);
-    if (!plan_.stale && (!answer->has_locks || COTERIE_MUTANT("shard-read-mark-under-lock")))
+    if (!stale_ && (!answer->has_locks || COTERIE_MUTANT("shard-read-mark-under-lock")))
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
     part.request.since = answer->mark;
     part.stage = answer->unchanged ? Part::Stage::answered : Part::Stage::changed;
@@ -188,7 +204,7 @@ void ReadRun::end_round() {
     return conflicts_ >= read_conflicts_max ? escape_writers()
                                             : go_on(Next::round, Routing::backoff(refusals_++));
   }
-  if (plan_.stale || moment_ == Moment::of_each_group || parts_.size() == 1 ||
+  if (stale_ || moment_ == Moment::of_each_group || parts_.size() == 1 ||
       (is_decisive_ && changed == 0) || COTERIE_MUTANT("shard-read-not-validated"))
     return conclude();
   if (++conflicts_ >= read_conflicts_max) return escape_writers();
@@ -204,7 +220,7 @@ void ReadRun::ask_all_but(GroupId group) {
 
 void ReadRun::conclude() {
   // Permissions and functions are this node's, and must not be older than the values.
-  const bool is_behind = !plan_.stale && std::ranges::any_of(parts_, [&](const auto& one) {
+  const bool is_behind = !stale_ && std::ranges::any_of(parts_, [&](const auto& one) {
     return one.second.answer.catalog > routing_.coordinator.catalog();
   });
   if (is_behind) obstacle_ = state::control_group;
@@ -232,7 +248,7 @@ bool ReadRun::covers_all_slots() const {
 }
 
 bool ReadRun::has_overdue_keys() const {
-  if (moment_ != Moment::common_with_time || plan_.stale ||
+  if (moment_ != Moment::common_with_time || stale_ ||
       COTERIE_MUTANT("shard-read-at-several-times"))
     return false;
   int64_t time_ms = 0, deadline_ms = INT64_MAX;
@@ -250,8 +266,8 @@ void ReadRun::escape_writers() {
   conflicts_ = refusals_ = 0;
   for (auto& [group, part] : parts_) part.lock_wait = {};
   ask_all_but({});
-  ignores_locks_ = plan_.stale && plan_.bounds == nullptr;
-  plan_.stale = ignores_locks_;
+  ignores_locks_ = stale_ && plan_.bounds == nullptr;
+  stale_ = ignores_locks_;
   if (ignores_locks_ || group_without_leader() || COTERIE_MUTANT("shard-read-starves"))
     return go_on(Next::round);
   std::map<GroupId, state::Lock> locks;

@@ -73,6 +73,7 @@ class ReadRun : public Run {
   void go_on(Next next, Duration pause = {});
   void begin_again();
   GroupId group_without_leader() const;
+  void do_without_leaders(Instant now);
   void begin_round();
   void ask(GroupId group, Part& part);
   void on_reply(GroupId group, const Reply& reply);
@@ -94,12 +95,12 @@ class ReadRun : public Run {
   Instant look_at_{INT64_MIN};
   GroupId obstacle_;
   unsigned moves_ = 0, lockings_ = 0;
-  bool ignores_locks_ = false;
   std::unique_ptr<SharedLocks> locks_;
   Instant unlock_at_;
   // Of the present parts.
   Parts parts_;
   Moment moment_ = Moment::common;
+  bool stale_ = false, ignores_locks_ = false;
   size_t open_ = 0;
   bool is_decisive_ = false;  // the round ends the read, unless a part has changed
   unsigned conflicts_ = 0, refusals_ = 0, overdue_rounds_ = 0;

@@ -146,6 +146,15 @@ TEST_F(UnlockedReads, FinishWithOneMomentWhileAllTheirKeysKeepChanging) {
   cluster_.expect_clean();
 }
 
+TEST_F(UnlockedReads, AStaleOneSeesNoPartOfATransaction) {
+  constexpr node::Ticket ticket = 1'000;
+  const std::string_view keys[] = {"a", "b"};
+  cluster_.node(2).lanes->read(ticket, {1}, *state::find_command("mget"), 0, keys, true, {});
+  cluster_.step();
+  write_meanwhile({"mset", "a", "1", "b", "1"});
+  EXPECT_EQ(cluster_.await(ticket), pair_of("1", "1"));
+}
+
 TEST_F(UnlockedReads, SharedLocksStopOnlyWriters) {
   auto first = lock("a", true), second = lock("a", true);
   EXPECT_TRUE(first->holds_locks_in(GroupId(5)) && second->holds_locks_in(GroupId(5)));

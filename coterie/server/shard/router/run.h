@@ -14,6 +14,9 @@
 
 namespace coterie::shard {
 
+// A read with bounds has at least so long to find a replica of a group that is down.
+inline constexpr Duration replica_search_time = milliseconds(300);
+
 // Every kind is constructed from a Routing, a Plan and two callbacks. `done` is called once, in a later
 // call, and may destroy the run. `changed` is called when next_deadline() may have changed.
 class Run {
