@@ -155,6 +155,7 @@ BatchPlan plan_rehash(const state::Keyspace& keyspace, const state::PrefixWork& 
                  rules,
                  std::move(rehash),
                  work};
+  if (plan.from == plan.to) plan.bytes = 0;  // nothing is copied, so it needs no memory
   if (!work.adds) {
     std::swap(plan.from, plan.to);
     std::swap(plan.slots, plan.rehash->from);

@@ -190,7 +190,7 @@ TEST_F(MoverTest, HandsOutEmptySlotsInAFewEntries) {
   for (GroupId group(2); group <= GroupId(5); group = group.next()) {
     EXPECT_EQ(state::ranges_of(data(group).shard->owned), groups.map()->find(group)->slots);
     EXPECT_EQ(data(group).shard->owned.count(), 4'096u);
-    EXPECT_LE(groups.all[group].entries, 5u);
+    EXPECT_LE(groups.all[group].entries, 6u);  // one is for the tables of ONCE and FENCE
   }
   ASSERT_EQ(lines.size(), 4u);
   EXPECT_TRUE(lines[0].starts_with("moved 4096 slots (0 to 4095) from group 1 to group 2: 0 keys"));
