@@ -16,7 +16,9 @@ namespace {
 
 using state::PartialRule;
 
-constexpr uint64_t keys_searched_per_key_moved = 4;
+// Compared with a batch of slots, a step may search more keys. It moves fewer, because they change tables
+// one by one while clients wait.
+constexpr uint64_t searched_keys_factor = 4, moved_keys_divisor = 4;
 
 // The rule, with a band that has slots left to do. A new band is as wide as it can be.
 PartialRule with_open_band(const state::SharedPrefixRules& rules, const state::PrefixWork& work) {
@@ -124,9 +126,10 @@ BatchPlan plan_rehash(const state::Keyspace& keyspace, const state::PrefixWork& 
                       const state::ShardMap& map, const BatchLimits& limits) {
   const state::SharedPrefixRules& rules = keyspace.prefix_rules();
   const uint16_t ruled_slot = state::key_slot(work.prefix);
-  const uint64_t searched_max = limits.keys * keys_searched_per_key_moved;
+  const uint64_t searched_max = limits.keys * searched_keys_factor;
+  const uint64_t moved_max = limits.keys / moved_keys_divisor;
   PartialRule rule = with_open_band(rules, work);
-  if (!work.adds && rule.plain_slots.all()) narrow_band(rule, keyspace, searched_max);
+  if (!work.adds && rule.plain_slots.all()) narrow_band(rule, keyspace, limits.keys);
   state::SlotSet left = slots_left_in_band(rule, work.adds);
   const GroupId plain_owner = group_with_slot(map, state::next_slot_in(left, 0).value_or(0));
   left &= state::slot_set_of(map.find(plain_owner)->slots);
@@ -142,7 +145,7 @@ BatchPlan plan_rehash(const state::Keyspace& keyspace, const state::PrefixWork& 
     if (work.adds && *slot != ruled_slot)
       searched += measure_slot(keyspace, rehash, *slot, amounts);
     const RehashedAmount more{total.keys + amounts[*slot].keys, total.bytes + amounts[*slot].bytes};
-    if (total.keys > 0 && (more.keys > limits.keys || more.bytes.nominal > limits.bytes)) break;
+    if (total.keys > 0 && (more.keys > moved_max || more.bytes.nominal > limits.bytes)) break;
     total = more;
     done[*slot] = true;
   }

@@ -35,7 +35,7 @@ class RuleSteps : public ::testing::Test {
   bool step(uint64_t keys_max) {
     const std::vector<state::PrefixWork> work = state::prefix_work(data);
     if (work.empty()) return false;
-    BatchPlan plan = plan_rehash(data.keyspace, work[0], map, {.keys = keys_max});
+    BatchPlan plan = plan_rehash(data.keyspace, work[0], map, {.keys = 4 * keys_max});
     EXPECT_EQ(plan.from, source_of_rehash(plan.rules, work[0], map));
     plan.rehash->rules = state::decode_prefix_rules(state::encode_prefix_rules(plan.rehash->rules));
     data.keyspace.rehash(*plan.rehash, state::SlotSet().set());
