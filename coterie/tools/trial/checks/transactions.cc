@@ -35,6 +35,8 @@ void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
   if (!group.has(Feature::limits_in_transactions) || group.settings.memory_ceiling > 0)
     transaction.has_limit = transaction.is_at_limit = true;
   if (!offer) return;
+  if (const uint64_t own = group.settings.memory_ceiling; own > 0)
+    transaction.ceiling = transaction.ceiling == 0 ? own : std::min(transaction.ceiling, own);
   note(offer->used.bytes, static_cast<uint64_t>(group.settings.maxmemory));
   if (group.quotas == nullptr) return;
   for (const state::Quota& quota : group.quotas->all)
@@ -52,6 +54,25 @@ bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& rep
   return std::ranges::all_of(reply.elements, [&](const resp::Value& one) {
     return may_be_refused(transaction, one, false);
   });
+}
+
+// The commands of an EXEC that have found no room must fail in the replay too, for the sake of later ones.
+Payload without_refused_commands(const Payload& request, const resp::Value* reply) {
+  const auto exec = state::CommandView::trusted(request.view());
+  if (reply == nullptr || exec.command() != state::number::exec) return request;
+  PayloadBuilder commands;
+  std::string_view rest = exec.arg(1);
+  for (const resp::Value& one : reply->elements) {
+    if (rest.empty()) return request;
+    const auto queued = state::CommandView::trusted(rest);
+    rest.remove_prefix(queued.size_bytes());
+    if (one.is_error() && one.text.starts_with("OOM")) {
+      state::encode_command(commands, state::number::set, 0, {});  // it lacks its arguments
+    } else {
+      commands.append(queued.bytes());
+    }
+  }
+  return rest.empty() ? exec_request(exec.db(), commands.view()) : request;
 }
 
 }  // namespace
@@ -106,6 +127,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.feature_level = control.feature_level;
   without_keys.settings = control.settings;
   without_keys.settings.maxmemory = 0;
+  if (ceiling > 0) without_keys.settings.memory_ceiling = ceiling;
   without_keys.settings.out_of_memory = false;
   without_keys.scripts = control.scripts;
   without_keys.libraries = control.libraries;
@@ -173,14 +195,17 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
     replays.back().state.now_ms = transaction->time_ms;
   }
   other_reply_.clear();
+  const Payload admitted = without_refused_commands(request, reply);
   std::optional<uint64_t> first;
   for (Replay& replay : replays) {
     const LoggedTransaction& transaction = *replay.transaction;
     if (transaction.position < least || !transaction.holds(scope)) continue;
     if (!transaction.guards_hold && view.command() != state::number::exec) continue;
-    const resp::Value expected = transaction.guards_hold
-                                     ? reply_of_one_server(replay.state, view, protocol)
-                                     : as_received("*-1\r\n");
+    const resp::Value expected =
+        transaction.guards_hold
+            ? reply_of_one_server(replay.state, state::CommandView::trusted(admitted.view()),
+                                  protocol)
+            : as_received("*-1\r\n");
     if (reply != nullptr && (!replies_agree(expected, *reply, !transaction.holds_all) ||
                              (expected != *reply && !may_be_refused(transaction, *reply, true)))) {
       other_reply_ = resp::describe(expected);
