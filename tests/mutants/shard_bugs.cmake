@@ -110,6 +110,7 @@ shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwn
 shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
 
 # ONCE and FENCE
+shard_bug(merged-seal-beats-step NamesInGroups.ASealThatIsMergedDuringATransactionGivesWay)
 shard_bug(old-fence-hides-floor MergedNames.AResourceThatComesBackRefusesTheTokenThatItHadWhenItLeft)
 shard_bug(old-names-not-inherited ShardedNames.LeaveTheControlGroupAfterAnUpgrade)
 shard_bug(once-keeps-refusal NamesInGroups.AllIsUndoneWhenAScriptLeavesItsGroup)

@@ -10,6 +10,7 @@
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/requests/name_records.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/reservations.h"
@@ -57,6 +58,19 @@ class StepConditions {
   std::shared_ptr<const Quotas> quotas_;
 };
 
+void keep_reply_of_step(StateData& state, const OnceStep& step) {
+  const int64_t now_ms = state.steady_ms();
+  const OnceRetention retention = once_retention(state, count_users(state.users));
+  if (state.once.ask(step.client, step.number, now_ms).fate == OnceTable::Fate::fresh) {
+    state.once.keep(step.client, step.number, Payload::copy_of(step.reply.view()), now_ms,
+                    retention);
+  } else if (state.has(Feature::names_in_slots) &&
+             !COTERIE_MUTANT("shard-merged-seal-beats-step")) {
+    // The lock keeps seals out, but not one that comes with the tables of another group.
+    state.once.merge({step.client, 0, now_ms, {{step.number, step.reply}}}, now_ms, retention);
+  }
+}
+
 }  // namespace
 
 void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
@@ -84,12 +98,7 @@ Reply GroupExecutor::run_step(const Step& step) {
   if (const auto* result = std::get_if<ResultStep>(&step)) {
     run_result_step(*result);
   } else if (const auto* once = std::get_if<OnceStep>(&step)) {
-    if (state_.once.ask(once->client, once->number, state_.steady_ms()).fate ==
-            OnceTable::Fate::fresh &&
-        !COTERIE_MUTANT("shard-once-not-kept")) {
-      state_.once.keep(once->client, once->number, Payload::copy_of(once->reply.view()),
-                       state_.steady_ms(), once_retention(state_, count_users(state_.users)));
-    }
+    if (!COTERIE_MUTANT("shard-once-not-kept")) keep_reply_of_step(state_, *once);
   } else if (const auto* fence = std::get_if<FenceStep>(&step)) {
     const uint64_t token = std::max(fence->token, state_.fences.threshold(fence->resource).token);
     if (!COTERIE_MUTANT("shard-fence-not-raised"))

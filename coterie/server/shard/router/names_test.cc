@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/state/sharding/name_sender.h"
 
 namespace coterie::shard {
 namespace {
@@ -83,6 +84,23 @@ TEST_F(NamesInGroups, ASealAndItsWriteAgreeWhicheverComesFirst) {
   }
   EXPECT_GT(executed, 0);
   EXPECT_LT(executed, 60);
+}
+
+TEST_F(NamesInGroups, ASealThatIsMergedDuringATransactionGivesWay) {
+  const Words write{"once", "me", "1", "mset", "{a}", "1", "{b}", "1"};
+  const auto ticket = cluster.submit(write, 1, 2);
+  while (!cluster.state(GroupId(3)).data().shard->locks.holds_any()) ASSERT_TRUE(cluster.step());
+  cluster.paused = NodeId(2);
+  state::StateData other;
+  other.once.keep("me", 1, Payload::copy_of(sealed), 0);
+  state::NameSender sender;
+  sender.begin_round(other);
+  send_operation(cluster.node(), GroupId(3), state::MergeNames{sender.next(1'000)},
+                 [](const Reply&) {});
+  cluster.settle();
+  cluster.paused = {};
+  EXPECT_EQ(cluster.await(ticket), "+OK\r\n");
+  EXPECT_EQ(cluster.run(seal("1")), "+OK\r\n");
 }
 
 TEST_F(NamesInGroups, ASealHoldsInAGroupThatWasDown) {

@@ -57,8 +57,7 @@ bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Ta
   // Until its lease ends, a leader without a majority is right to answer reads.
   const Duration lease = talk.plan().leases ? node::ReadLeases::promise_length : Duration();
   const auto serve_living = [&talk, write_living](const Talk::Then& then) {
-    talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PUBLISH", "probe", "x"}}, {},
-                then);
+    talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PING"}}, {}, then);
   };
   // The transaction that fails must leave no lock in the other groups.
   const Talk::Then ask_lost = [=, &talk, key = chosen->second](const Told&) {
