@@ -315,6 +315,25 @@ TEST_F(ShardedChain, EachPointIsOneMomentWhileGroupsAndLeadersChange) {
   }
 }
 
+TEST_F(ShardedChain, APointDelaysAWriteByAFewCommits) {
+  source.change({.count = 2});
+  ASSERT_TRUE(source.settles());
+  rounds(1);
+  std::vector<Duration> times;
+  std::function<void()> write = [&] {
+    source.at(2).write(9, {"incr", "n"}, [&, began = source.now()](const std::string& /*reply*/) {
+      times.push_back(source.now() - began);
+      write();
+    });
+  };
+  source.simulation.poke(NodeId(2), write);
+  source.wait(milliseconds(100));
+  const Duration longest = std::ranges::max(std::exchange(times, {}));
+  rounds(8);
+  EXPECT_EQ(acknowledged.size(), 9u);
+  EXPECT_LT(std::ranges::max(times).ns, 4 * longest.ns);
+}
+
 TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());

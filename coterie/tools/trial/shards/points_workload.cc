@@ -21,6 +21,8 @@ std::optional<node::BackupPiece> backup_piece_in(const Told& told) {
 class PointsWorkload final : public Workload {
  public:
   void converse(Talk& talk) override {
+    talk.after(milliseconds(200),
+               [] {});  // frequent points would leave the other clients little time
     talk.ask({{"COTERIE", "BACKUP", "LOG", "0"}}, [&talk](const Told& told) {
       const auto about = backup_piece_in(told);
       if (!about || !about->has_points) return;
