@@ -269,7 +269,8 @@ class ShardedChain : public ::testing::Test {
     bank.open();
     rounds(2);
     source.change({.count = 2});
-    while (!source.health() || !source.health()->settled()) rounds(3);
+    for (int i = 0; i < 200 && !(source.health() && source.health()->settled()); ++i) rounds(3);
+    EXPECT_EQ(read_chains(store)->size(), 1u);
   }
   Result<Replayed> restore(const Moment& moment, const Reading& reading = {}) {
     const std::vector<Chain> chains = *read_chains(store);
