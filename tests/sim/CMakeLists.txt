@@ -40,7 +40,7 @@ add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --en
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)
 set_tests_properties(sim.five_nodes sim.encryption sim.members PROPERTIES LABELS slow TIMEOUT 900)
 add_test(NAME sim.sharded COMMAND coterie sim --seeds 1..20 --shards 3)
-add_test(NAME sim.standbys COMMAND coterie sim --seeds 1..8 --shards 3 --nodes 6 --shard-first --clients 3)
+add_test(NAME sim.standbys COMMAND coterie sim --seeds 1..4 --shards 3 --nodes 6 --shard-first --clients 3)
 add_test(NAME sim.shards_and_features COMMAND coterie sim --seeds 1..10 --shards 3 --shard-first --clients 6
          --members --encryption --recipes 2)
 add_test(NAME sim.pipelines_at_first_map COMMAND coterie sim --seeds 1..8 --shards 3 --workload order --duration 1

@@ -132,6 +132,9 @@ class AfterALoss : public ::testing::Test {
                 state::slot_ranges_text(group.slots));
       EXPECT_EQ(shard_of(group.id.value).locks.all().size(), 0u);
     }
+    write_through_node_2();
+  }
+  void write_through_node_2() {
     const auto reply = std::make_shared<std::string>();
     cluster->simulation.poke(NodeId(2), [this, reply] {
       cluster->at(2).write(5, {"mset", "{a}new", "x", "{b}new", "x"},
@@ -164,7 +167,10 @@ TEST_F(AfterALoss, AGroupThatHasMissedAPrefixRuleCatchesUp) {
 }
 
 TEST_F(AfterALoss, ADataGroupGoesOnFromOneCopyWithHigherTokens) {
+  write_through_node_2();
+  pass(seconds(1));
   const Files copy = copy_of(2);
+  write_through_node_2();        // its session gets ahead of the copy
   for (int i = 0; i < 6; ++i) {  // node 2 sees terms that the copy lacks
     for (const uint64_t id : {1, 3}) cluster->simulation.crash(NodeId(id));
     pass(seconds(1));
