@@ -46,7 +46,7 @@ class ChainsWorkload final : public Workload {
       links.push_back({"SET", fresh_key(talk), first, "PX", ms});
       first = links.back()[1];
     }
-    const char* loops = talk.random().chance(0.03) ? "5500000" : "0";
+    const char* loops = talk.random().chance(0.005) ? "5500000" : "0";
     talk.ask(in_multi(links), [=, &talk](const Told& written) {
       if (!written.ok()) return;
       talk.ask({{"EVAL", follow_source, "0", first, loops}}, [length, &talk](const Told& told) {
