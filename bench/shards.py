@@ -140,7 +140,8 @@ def beside_lost_group(cluster: Cluster, rounds: int, duration: tuple[str, str]) 
         with contextlib.ExitStack() as stack:
             for request in (b"MGET a b c d\r\n", b"MSET a x b x c x d x\r\n", b"DBSIZE\r\n") * 10:
                 stack.enter_context(socket.create_connection(("127.0.0.1", node.resp_port))).sendall(request)
-            return bench(node, "GET b", *duration)["per_s"]
+            figures = bench(node, "GET b", *duration)
+        return figures["per_s"]
 
     # Requests outlast their connections, so the quiet rounds come first.
     quiet = [bench(node, "GET b", *duration)["per_s"] for _ in range(rounds)]

@@ -27,7 +27,7 @@ std::string reported_text(const boost::json::value& value) {
 }
 
 template <class Read>
-auto reported_list(const boost::json::value& array, Read read) {
+auto list_of_shard_report(const boost::json::value& array, Read read) {
   std::vector<decltype(read(array))> items;
   items.reserve(array.as_array().size());
   for (const boost::json::value& item : array.as_array()) items.push_back(read(item));
@@ -40,8 +40,8 @@ GroupReport reported_group(const boost::json::value& json) {
           .slots = reported_count(json.at("slots")),
           .copies = reported_count(json.at("copies")),
           .copies_up = reported_count(json.at("copies_up")),
-          .members = reported_list(json.at("members"), reported_count),
-          .zones = reported_list(json.at("zones"), reported_text),
+          .members = list_of_shard_report(json.at("members"), reported_count),
+          .zones = list_of_shard_report(json.at("zones"), reported_text),
           .pinned_only = json.at("pinned_only").as_bool(),
           .leaving = json.at("leaving").as_bool(),
           .disks_full = json.at("disks_full").as_bool(),
@@ -79,10 +79,10 @@ std::vector<std::string> ShardFacts::troubles() const {
 std::optional<ShardFacts> read_shard_facts(std::string_view json) {
   try {
     const boost::json::value shards = boost::json::parse(json);
-    return ShardFacts{reported_list(shards.at("groups"), reported_group),
-                      reported_list(shards.at("moves"), reported_move),
-                      reported_list(shards.at("pending"), reported_text),
-                      reported_list(shards.at("problems"), reported_text),
+    return ShardFacts{list_of_shard_report(shards.at("groups"), reported_group),
+                      list_of_shard_report(shards.at("moves"), reported_move),
+                      list_of_shard_report(shards.at("pending"), reported_text),
+                      list_of_shard_report(shards.at("problems"), reported_text),
                       boost::json::serialize(shards)};
   } catch (const std::exception&) {
     return std::nullopt;

@@ -26,6 +26,8 @@ namespace {
 constexpr uint64_t stage_bytes_max = 8u << 20, bytes_of_any_staged_step = 64;
 constexpr uint64_t blind_growth_bytes_max = 32u << 10, bytes_of_any_blind_word = 64;
 
+constexpr uint16_t setex_number = 103, psetex_number = 104;
+
 bool is_usual_lifetime(std::string_view text) {
   const std::optional<int64_t> units = parse_integer(text);
   return units && *units > 0 && *units <= INT32_MAX;
@@ -40,7 +42,7 @@ bool is_blind_write(const CommandView& view) {
   }
   const CommandDefinition& command = *command_by_number(view.command());
   if (command.split == Split::pairs) return view.argc() % 2 == 0;
-  return (command.name == "setex" || command.name == "psetex") && view.argc() == 3 &&
+  return (command.number == setex_number || command.number == psetex_number) && view.argc() == 3 &&
          is_usual_lifetime(view.arg(1));
 }
 

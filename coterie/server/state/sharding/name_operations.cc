@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view malformed_names = "ERR malformed records of ONCE or FENCE";
 constexpr size_t voided_clients_max = 4'096;
 
-OnceRetention retention_of(const StateData& state) {
+OnceRetention retention_in_group(const StateData& state) {
   return once_retention(state, count_users(state.users));
 }
 
@@ -83,7 +83,7 @@ Reply run_seal(StateData& state, const Seal& seal) {
     Reply reply = verdict_on(state, {true, one.client, one.number}).reply;
     if (reply.empty()) {
       reply = Payload::copy_of(one.reply.view());
-      state.once.keep(one.client, one.number, reply, state.steady_ms(), retention_of(state));
+      state.once.keep(one.client, one.number, reply, state.steady_ms(), retention_in_group(state));
     }
     sealed.replies.push_back(std::move(reply));
   }
@@ -108,7 +108,7 @@ Reply run_void(StateData& state, const VoidNumbers& request) {
       client.expired_below = std::max(client.expired_below, known->expired_below);
       voided->erase(known);
     } else if (voided->size() >= voided_clients_max) {
-      if (add_ms(voided->front().used_ms, retention_of(state).least_ms) > now_ms)
+      if (add_ms(voided->front().used_ms, retention_in_group(state).least_ms) > now_ms)
         return reply_integer(0);
       voided->erase(voided->begin());
     }
@@ -170,7 +170,7 @@ NameVerdict verdict_on(StateData& state, const NameQuestion& question) {
   if (answer.fate == OnceTable::Fate::known) return {std::move(answer.reply)};
   if (answer.fate == OnceTable::Fate::expired) return {reply_error(once_expired_error)};
   if (is_out_of_memory_for_names(state)) return {reply_error(out_of_memory_error(state))};
-  if (!state.once.has_room_for(question.name, state.steady_ms(), retention_of(state)))
+  if (!state.once.has_room_for(question.name, state.steady_ms(), retention_in_group(state)))
     return {reply_error(once_full_error)};
   return {};
 }
@@ -192,7 +192,7 @@ bool install_voided_numbers(StateData& state, const Payload& voided) {
     floors.push_back({FingerprintTable::fingerprint_of(client.name),
                       OnceTable::next_minute(state.steady_ms()), client.expired_below});
   }
-  state.once.merge_retired(floors, state.steady_ms(), retention_of(state));
+  state.once.merge_retired(floors, state.steady_ms(), retention_in_group(state));
   return true;
 }
 

@@ -172,6 +172,13 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   return {};
 }
 
+namespace {
+Result<void> malformed_unless(bool is_read, const char* what) {
+  if (is_read) return {};
+  return tl::unexpected(malformed(what));
+}
+}  // namespace
+
 Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
   switch (kind) {
     case FrameKind::header:
@@ -216,27 +223,22 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::subscribers:
       return take_subscribers(in);
     case FrameKind::eventual_marks:
-      if (read_eventual_marks(state, in)) return {};
-      return tl::unexpected(malformed("malformed marks of EVENTUAL"));
+      return malformed_unless(read_eventual_marks(state, in), "malformed marks of EVENTUAL");
     case FrameKind::quotas:
     case FrameKind::user_limits:
       return take_limits(kind, in);
     case FrameKind::feeds:
-      if (read_feeds(state, in)) return {};
-      return tl::unexpected(malformed("an impossible feed"));
+      return malformed_unless(read_feeds(state, in), "an impossible feed");
     case FrameKind::views:
-      if (read_views(state, in)) return {};
-      return tl::unexpected(malformed("an impossible view"));
+      return malformed_unless(read_views(state, in), "an impossible view");
     case FrameKind::room:
-      if (read_room(state, in)) return {};
-      return tl::unexpected(malformed("impossible shares of memory"));
+      return malformed_unless(read_room(state, in), "impossible shares of memory");
     case FrameKind::prefixes:
     case FrameKind::shard:
     case FrameKind::slot_import:
       return take_slots(kind, in);
     case FrameKind::current_import:
-      if (read_import(state, in)) return {};
-      return tl::unexpected(malformed("an impossible import"));
+      return malformed_unless(read_import(state, in), "an impossible import");
     case FrameKind::end:
       if (in.get<uint64_t>() != bytes_before || in.get<uint32_t>() != crc) {
         return tl::unexpected(malformed("a wrong checksum"));
