@@ -11,6 +11,7 @@
 #include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
 namespace {
@@ -119,8 +120,9 @@ TEST(CommandTable, ClassesAgreeWithFlags) {
     const bool reads = (command->flags & flag_readonly) != 0;
     EXPECT_FALSE(writes && reads) << command->name;
     // Requests to a group wait for locks.
-    const bool to_group =
-        command->number == number::routed || command->number == number::shard_operation;
+    const bool to_group = command->number == number::routed ||
+                          command->number == number::shard_operation ||
+                          command->number == number::staging;
     EXPECT_EQ(command->kind == CommandClass::blocking || to_group, command->has(flag_blocking))
         << command->name;
     if (command->kind == CommandClass::read) {
