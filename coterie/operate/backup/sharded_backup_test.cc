@@ -339,7 +339,8 @@ TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());
   rounds(14);
-  EXPECT_LT(acknowledged.size(), 7u) << "most rounds of an idle cluster store no point";
+  EXPECT_LT(read_chains(store)->back().group_segments[GroupId(2)].size(), 7u)
+      << "points lock no idle group";
   source.run({"set", "{a}", "1"});
   rounds(1);
   const Index before = shipper.report().head.position.index;
