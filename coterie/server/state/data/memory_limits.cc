@@ -61,6 +61,15 @@ bool evicts_beyond_grant(const StateData& state) {
          counted_bytes(state) > working_bytes(state) && evictable_keys(state) > 0;
 }
 
+// A grant begins at the group's size, so without its part of the node's excess each survey would raise it.
+uint64_t kept_bytes_max(const RoomShares& shares) {
+  const RoomShare& node = shares.node;
+  const uint64_t used = node.base + node.elsewhere;
+  const uint64_t percent = node.base / (used / 100 + 1);
+  return bytes_above(node.grant,
+                     std::min(bytes_above(used, node.limit) / 100 * percent, shares.slack));
+}
+
 }  // namespace
 
 NearestLimit nearest_limit(const StateData& state) {
@@ -95,7 +104,7 @@ uint64_t bytes_to_evict(const StateData& state) {
   if (state.room == nullptr) return excess;
   const RoomShares& shares = state.room->shares;
   const uint64_t beyond =
-      evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), shares.node.grant) : 0;
+      evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), kept_bytes_max(shares)) : 0;
   return std::min(excess, std::max(beyond, bytes_above(shares.evict_until, state.room->evicted)));
 }
 
@@ -186,7 +195,7 @@ uint64_t eviction_mark_bytes(const StateData& state) {
   if (state.room != nullptr) {
     // Any other group must not hold writes back, since the next may be the one that tells it to evict.
     const RoomShares& shares = state.room->shares;
-    return evicts_beyond_grant(state) ? shares.node.grant + shares.slack / 4 + 1 : UINT64_MAX;
+    return evicts_beyond_grant(state) ? kept_bytes_max(shares) + shares.slack / 4 + 1 : UINT64_MAX;
   }
   return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
 }

@@ -31,8 +31,11 @@ void RoomCheck::rebase(uint64_t budget, int64_t grown_bytes) {
 
 bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
   if (state_.room == nullptr || !may_add_data) return true;
-  if (awaits_eviction(state_)) return doubt();
+  // The leader of such a group holds writes back, which costs less than logging them twice.
+  const auto evicts_by_itself = [&] { return eviction_mark_bytes(state_) != UINT64_MAX; };
   const bool is_full = is_out_of_memory(state_);
+  if (awaits_eviction(state_) && (is_full || options_.budget || !evicts_by_itself()))
+    return doubt();
   if (is_full && !options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news")) return doubt();
   if (options_.budget || COTERIE_MUTANT("shard-grants-ignored")) return true;
   const RoomShares& shares = state_.room->shares;
@@ -44,7 +47,7 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
   // In a cache, other writers could use up every new grant first.
   const bool has_waited = options_.surveyed && can_evict(state_);
   if ((is_used_up(shares.node) || (is_used_up(shares.memory) && !has_waited)) &&
-      eviction_mark_bytes(state_) == UINT64_MAX)
+      !evicts_by_itself())
     return doubt();
   // A transaction cannot wait half way, so it asks now for what its arguments may take.
   if (!is_full) allows_growth(true, 2 * request_bytes);
@@ -53,9 +56,13 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
 
 bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
   asked_bytes_ = bytes;
-  if (!fits && !options_.only_budget) return !options_.surveyed && doubt();
   const RoomShares& shares = state_.room->shares;
   const uint64_t own = own_bytes(state_), after = own + bytes;
+  if (!fits && !options_.only_budget) {
+    const bool fits_after_eviction = !options_.budget && awaits_eviction(state_) &&
+                                     bytes_above(after, began_bytes_) <= working_bytes(state_);
+    return (!options_.surveyed || fits_after_eviction) && doubt();
+  }
   if (options_.budget) {
     const bool is_within = bytes <= bytes_above(began_bytes_ + *options_.budget, own);
     overrun_ |= !is_within;
