@@ -22,7 +22,8 @@ class GuardedNode : public ::testing::Test {
   void start() { guard_.start(cluster_.simulation.node(NodeId(1)), scratch_.path()); }
   void serve_for(Duration time) {
     for (const Instant end = now_ + time; now_ < end; now_ = now_ + milliseconds(10))
-      guard_.watch(cluster_.simulation.node(NodeId(1)), *cluster_.at(1)->node(), now_);
+      guard_.watch(cluster_.simulation.node(NodeId(1)), cluster_.at(1)->whole_node().groups(),
+                   now_);
   }
   bool applying_touches_the_file() {
     const std::string before = world::text_of_file(scratch_.path("applying"));

@@ -33,6 +33,7 @@ class TestNode final : public world::Process, public ClientSink {
   }
 
   ControlGroup* node() { return node_ ? &node_->control() : nullptr; }
+  Node& whole_node() { return *node_; }
   const Replica* replica() const { return node_ ? node_->control().replica() : nullptr; }
   std::map<Ticket, std::string> replies;
   state::Activity activity;
