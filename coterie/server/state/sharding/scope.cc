@@ -99,7 +99,7 @@ void Scope::assign(const CommandTable& table, const CommandDefinition& command,
   control = everything = needs_transaction = publishes = nests_scripts = false;
   add(table, command, args, 0);
   if (publishes && keys.empty()) keys.push_back(first_channel_);
-  needs_transaction |= everything || !seal.empty() ||
+  needs_transaction |= everything || all_groups || !seal.empty() ||
                        (control && (nests_scripts || !keys.empty())) ||
                        (!names_in_slots && (nests_scripts || !names.empty()));
 }
