@@ -92,7 +92,7 @@ TEST_F(ShardsOnSlowDisks, ReturnToTheUsualTimeoutWithTheDisks) {
   cluster_->simulation.crash(NodeId(2));
   cluster_->simulation.crash(NodeId(3));
   const Instant began = cluster_->simulation.now();
-  EXPECT_THAT(write_across_groups(), StartsWith("-CLUSTERDOWN"));
+  EXPECT_THAT(write_across_groups(), StartsWith("-UNKNOWN"));  // all groups may have voted
   EXPECT_LT(cluster_->simulation.now() - began, seconds(4));
 }
 

@@ -115,6 +115,9 @@ void StagedRun::on_vote(size_t index, const Reply& reply) {
     obstacle_ = share.group;
     if (!leaves_doubt(reply)) return hand_back(true);
     doubt_ = reply;
+    // The vote has timed out, and no withdrawal has succeeded meanwhile.
+    const Duration waited = routing_.groups.now().monotonic - began_;
+    if (withdrawing_ && waited > routing_.options.request_timeout / 2) return end_in_doubt();
     withdraw();
     return on_answered();
   }
@@ -168,10 +171,12 @@ void StagedRun::on_withdrawal(const Reply& reply) {
 
 void StagedRun::on_answered() {
   if (--open_calls_ > 0) return;
-  if (doubt_.empty()) {
-    const state::Verdict verdict = state::verdict_of(*id_, terms_);
-    return verdict.commits ? commit(verdict) : hand_back(false);
-  }
+  if (!doubt_.empty()) return end_in_doubt();
+  const state::Verdict verdict = state::verdict_of(*id_, terms_);
+  verdict.commits ? commit(verdict) : hand_back(false);
+}
+
+void StagedRun::end_in_doubt() {
   if (failure_of(doubt_) != Failure::unknown) {
     doubt_ = reply_error(
         fmt::format("UNKNOWN the outcome of this command is not known (group {})", obstacle_));

@@ -38,6 +38,7 @@ class StagedRun final : public Run {
   void withdraw();
   void on_withdrawal(const Reply& reply);
   void on_answered();
+  void end_in_doubt();
   void commit(const state::Verdict& verdict);
   std::vector<GroupId> participants();
   void end_attempt();
