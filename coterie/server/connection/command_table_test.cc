@@ -129,8 +129,8 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
     if (command->group == "hash" && command->feature_level >= 4) continue;
     if (command->exact_arity_below != 0) continue;
-    if (command->name == "xcfgset") continue;   // of Redis 8.6
-    if (command->feature_level >= 5) continue;  // of Redis 8.2 to 8.8
+    if (command->name == "xcfgset" || command->name == "hotkeys") continue;  // of Redis 8.6
+    if (command->feature_level >= 5) continue;                               // of Redis 8.2 to 8.8
     if (command->name == "digest" || command->name == "delex" || command->name == "msetex")
       continue;  // of Redis 8.4
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};

@@ -35,6 +35,7 @@ def conversation(operator, user):
     for line in LOAD:
         answer(user, line)
     said += [answer(operator, "HOTKEYS STOP"), answer(operator, "HOTKEYS STOP"), operator.info("hotkeys")["hotkeys-tracking-active"]]
+    said.append(sorted(operator.execute_command("COMMAND INFO", "hotkeys")[0][9]))
     report = report_of(operator)
     said += [list(report), report["selected-slots"], sorted(report["by-cpu-time-us"]), answer(operator, "HOTKEYS RESET"), answer(operator, "HOTKEYS GET")]
     return said, {key: size for key, size in report["by-net-bytes"].items() if key not in "bd"}
