@@ -29,7 +29,11 @@ void NodeGroups::send_news(GroupId group) {
       (group == state::control_group && map_->groups[0].slots.empty()))
     return;
   state::Heard news{messages_.take_news_for(group)};
-  if (std::exchange(revisions_told_[group], highest_revision_) < highest_revision_) {
+  // A new group gets its revision with its first slots. If their log time is far ahead, an earlier
+  // revision would make COTERIE RESETTIME take their keys for older than that leap.
+  const state::GroupRecord* record = map_->find(group);
+  if (record != nullptr && !record->slots.empty() &&
+      std::exchange(revisions_told_[group], highest_revision_) < highest_revision_) {
     const HeardStatus* heard = status_of(group);
     if (heard == nullptr || heard->status.revision < highest_revision_)
       news.revision = highest_revision_;
