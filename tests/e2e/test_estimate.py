@@ -14,7 +14,7 @@ class Estimate(ClusterTest):
         client = self.cluster(1, ["--maxmemory", "1gb"], shards=shards)[1].client()
         wait_until(lambda: client.info("memory")["maxmemory"], "the limit")
         # Sparse bitmaps count in full and take almost nothing. They all go to one group.
-        for number in range(21 // max(shards, 1)):
+        for number in range(21):
             client.setbit(f"{{tag}}{number}", 8 * 40 * MIB, 1)
         wait_until(lambda: client.info("memory")["used_memory"] > 0.9 * 1024 * MIB, "the alert")
         with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):
@@ -25,15 +25,15 @@ class Estimate(ClusterTest):
     def test_used_memory_nears_maxmemory_before_writes_are_refused(self):
         self.alerts_before_writes_are_refused(shards=0)
 
-    def test_used_memory_follows_the_fullest_group(self):
+    def test_used_memory_counts_all_groups(self):
         self.alerts_before_writes_are_refused(shards=3)
 
     def keeps_a_full_cache(self, shards):
         cluster = self.cluster(1, ["--maxmemory", "12mb", "--maxmemory-policy", "allkeys-lru", "--feature-level-max", "11"], shards=shards)
         node = cluster[1]
-        client, keys = node.client(), 720 // max(shards, 1)
+        client, keys = node.client(), 720
         wait_until(lambda: client.info("memory")["maxmemory"], "the limit")
-        client.mset({f"{{tag}}{number}": VALUE for number in range(keys)})
+        client.mset({f"{{{'abc'[number % 3]}}}{number}": VALUE for number in range(keys)})  # a third for each group
         client.config_set("feature-level-max", 0)
         wait_until(lambda: client.info("memory")["memory_credit"] > keys * 4_000, "the credit")
         client.set("{tag}small", 1)
