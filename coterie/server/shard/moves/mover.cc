@@ -69,15 +69,16 @@ Mover::~Mover() = default;
 void Mover::turn() {
   const state::ShardMap* map = groups_.map();
   if (map == nullptr) return;
-  inheritance_.turn(now());
-  if (now() >= sweep_at_) {
-    sweep_at_ = now() + import_sweep_interval;
+  const Instant began = now();
+  inheritance_.turn(began);
+  if (began >= sweep_at_) {
+    sweep_at_ = began + import_sweep_interval;
     cancel_abandoned_imports();
     std::erase_if(heard_, [&](const auto& entry) {
-      return now() - entry.second.heard_at >= move_report_lifetime;
+      return began - entry.second.heard_at >= move_report_lifetime;
     });
   }
-  rules_.turn(now());
+  rules_.turn(began);
   if (map->moves.empty() && senders_.empty() && rules_.is_idle()) return;
   std::vector<GroupId> sources = groups_.led_here();
   std::erase_if(sources, [&](GroupId group) {
