@@ -134,10 +134,9 @@ void Cut::on_first_probes(const Probes::Answers& probes) {
 
 void Cut::on_second_probes(const Probes::Answers& probes) {
   const bool is_quiet = std::ranges::all_of(probes, [&](const auto& one) {
-    return (one.second.holders.empty() && one.second.index == first_probes_.at(one.first).index) ||
-           COTERIE_MUTANT("shard-point-without-locks");
+    return one.second.holders.empty() && one.second.index == first_probes_.at(one.first).index;
   });
-  is_quiet ? make_point(probes) : lock(probes);
+  (is_quiet || COTERIE_MUTANT("shard-point-without-locks")) ? make_point(probes) : lock(probes);
 }
 
 // It waits for a long transaction without holding locks itself. One that depends on a group which is left
