@@ -58,7 +58,9 @@ void GroupModel::follow(const state::Operation& operation) {
   const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
   if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) return;
   if (finish != nullptr) return follow_part(finish->part);
-  if (known->is_home) follow_part(commit->own);
+  if (!known->is_home) return;
+  if (others_.committing) others_.committing(*commit);
+  follow_part(commit->own);
 }
 
 void GroupModel::follow(const state::Settle& settle) {

@@ -41,6 +41,8 @@ struct ModelsOfGroups {
   std::vector<const GroupModel*> all;
   std::map<state::TransactionId, Slots> given_up;
   std::vector<Follower> followers;
+  // Is called before a Commit that will succeed, and so before the requests that wait for its keys.
+  std::function<void(const state::Commit&)> committing;
   StagedTransactions staged;
 };
 

@@ -89,6 +89,16 @@ Oracle::Oracle(Shared& shared)
                                    }}),
       digests_{judged_.state().digest()} {
   shared.oracles_.push_back(this);
+  shared.models_.committing = [&shared](const state::Commit& commit) {
+    const auto known = shared.undecided_.find(commit.id);
+    if (known == shared.undecided_.end()) return;
+    LoggedTransaction& transaction = known->second;
+    transaction.time_ms = std::max(transaction.time_ms, commit.own.time_ms);
+    transaction.steps = commit.own.steps;
+    for (const state::Part& part : commit.others)
+      transaction.steps.insert(transaction.steps.end(), part.steps.begin(), part.steps.end());
+    for (const TransactionFollower& follower : shared.followers_) follower(transaction);
+  };
   follow([this](const JudgedState::Command& command, const resp::Value& reply, int64_t now_ms) {
     for (const auto& follower : shared_.command_followers_) follower(command, reply, now_ms);
   });
@@ -222,11 +232,6 @@ void Oracle::note_operation(const state::Operation& operation, const Reply& repl
     if (known.empty()) return;  // it has lost a lock, and so explains no reply
     const auto transaction = std::make_shared<LoggedTransaction>(std::move(known.mapped()));
     transaction->position = request_begun_;
-    transaction->time_ms = std::max(transaction->time_ms, commit->own.time_ms);
-    transaction->steps = commit->own.steps;
-    for (const state::Part& part : commit->others)
-      transaction->steps.insert(transaction->steps.end(), part.steps.begin(), part.steps.end());
-    for (const TransactionFollower& follower : shared_.followers_) follower(*transaction);
     tell_replays(commit->id.node, transaction);
   }
 }
