@@ -197,7 +197,7 @@ bool a_failed_transaction_leaves_nothing() {
     cluster.expect_clean();
     cluster.unanswered_entry = cluster.entries() + entry;
     const std::string reply = cluster.run({"msetex", "2", "a", "new", "b", "new"});
-    const bool may_have_run = reply == "+OK\r\n" || reply.starts_with("-UNKNOWN");
+    const bool may_have_run = reply == ":1\r\n" || reply.starts_with("-UNKNOWN");
     const std::string a = cluster.run({"get", "a"}), b = cluster.run({"get", "b"});
     if (a != b || (!may_have_run && a != "$3\r\nold\r\n")) return false;
   }
