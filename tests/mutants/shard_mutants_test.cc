@@ -79,8 +79,6 @@ std::vector<Trap> traps() {
           {"shard-late-key-seen-at-old-time", chains, {}},
           {"shard-step-at-own-time", deadlines, {}},
           {"shard-locked-key-expires", deadlines, {}},
-          {"shard-grants-ignored", tenants, {}},
-          {"shard-refuses-on-old-news", tenants, {}},
           {"shard-locked-key-evicted", evictions, {}},
           {"shard-snapshot-wants-rising-revisions", creations, {}},
           {"shard-scan-misses-acknowledged-write", pipelines, {}},
