@@ -147,12 +147,14 @@ void ReadRun::ask(GroupId group, Part& part) {
   }
   const Payload bytes = state::encode(part.request);
   const std::string_view argument = bytes.view();
+  // This node's replica may lag, and each further round would wait for it again.
+  const bool has_met_writers = refusals_ > 0 || conflicts_ > 1 || moves_ > 0 || lockings_ > 0;
   GroupRead call{.command = state::command_by_number(state::number::read_part),
                  .args = {&argument, 1},
                  .stale = stale_,
                  .catalog = routing_.coordinator.catalog(),
                  .ticket = plan_.tickets[0],
-                 .at_any_replica = true,
+                 .at_any_replica = !has_met_writers,
                  .bounds = plan_.bounds.get()};
   if (!part.request.positions.empty()) call.further_tickets = std::span(plan_.tickets).subspan(1);
   routing_.coordinator.flush(group);
