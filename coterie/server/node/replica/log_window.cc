@@ -21,6 +21,8 @@ constexpr uint64_t loaded_log_divisor = 32;
 
 constexpr uint64_t bytes_beside_an_entry = 128;  // its Entry, and the rest of its frame
 constexpr uint64_t entries_unloaded_a_turn = 32'768;
+constexpr const char* advice_for_unreadable_log =
+    ". Check the disk and start this node again: it then repairs its log from its peers";
 }  // namespace
 
 uint64_t log_memory_limit(const ReplicaCore& core) {
@@ -111,6 +113,9 @@ void LogWindow::read_for_follower(const std::shared_ptr<Feed>& feed, Index first
     core_.io.want_turn();
     waiting->reading = false;
     if (read) return waiting->entries.swap(*read);
+    // No snapshot can stand in for an entry that is not committed, and its commit may need this follower.
+    if (first > core_.raft.commit() && read.error().fault != Fault::not_found)
+      return core_.io.stop(read.error().message + advice_for_unreadable_log);
     release_before(first.next());
     if (read.error().fault == Fault::not_found) return;
     core_.io.log(world::LogLevel::warning,
@@ -147,9 +152,7 @@ void LogWindow::read_to_apply() {
     *reads_to_apply_ = false;
     if (first <= core_.raft.snapshot().index) return;
     if (!read) {
-      return core_.io.stop(read.error().message +
-                           ". Check the disk and start this node again: it then repairs its log "
-                           "from its peers");
+      return core_.io.stop(read.error().message + advice_for_unreadable_log);
     }
     queued_ = read->back().index;
     std::ranges::move(*read, std::back_inserter(to_apply_));
