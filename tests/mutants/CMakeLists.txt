@@ -28,7 +28,7 @@ target_link_libraries(raft_with_bugs INTERFACE coterie_raft_cluster)
 coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc USES raft_with_bugs)
 
 # The same for whole clusters.
-library_with_bugs(node_with_bugs world log log_time state group shard connection)
+library_with_bugs(node_with_bugs world log log_time state group shard node connection)
 add_library(hunt STATIC hunt.cc)
 target_link_libraries(hunt PUBLIC coterie_trial)
 coterie_precompile(hunt)

@@ -60,7 +60,7 @@ std::vector<Trap> traps() {
   using F = FaultKind;
   return {{"shard-move-skips-last-round", accounts, {}},
           {"shard-ownership-unchecked", lists, {}},
-          {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}},
+          {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 6},
           {"shard-source-keeps-keys", census, {}},
           {"shard-restart-keeps-values", accounts, {}},
           {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},

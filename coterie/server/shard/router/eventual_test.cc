@@ -46,14 +46,16 @@ TEST(ShardedBacklog, IsAppliedOnceAndInOrder) {
 
 // A node that has restarted, or has rescued the files, can meet an earlier transaction.
 TEST(ShardedBacklog, IsAppliedOnceIfTwoNodesDeliverIt) {
-  const std::string request = delivery({{"eval", "redis.call('incr', 'b')", "0"}});
   for (uint64_t seed = 1; seed <= 40; ++seed) {
+    const bool fails = seed % 2 == 0;  // then no lock on a key keeps the two apart
+    const std::string request = delivery({{"incr", "b"}}, fails ? "ERR too large" : "");
     MemoryCluster cluster(seed, 2);
     const node::Ticket first = cluster.submit_encoded(request, 1, 1);
     const node::Ticket second = cluster.submit_encoded(request, 1, 2);
     cluster.await(first);
     cluster.await(second);
-    ASSERT_EQ(cluster.run({"get", "b"}), "$1\r\n1\r\n") << seed;
+    ASSERT_EQ(cluster.run({"incr", "b"}), fails ? ":1\r\n" : ":2\r\n") << seed;
+    ASSERT_EQ(state::eventual_failed(control_of(cluster), NodeId(1)), fails ? 1u : 0u) << seed;
   }
 }
 

@@ -276,11 +276,10 @@ TEST(BeforeLevel13, OwnersKeepNothingAndLargeValuesAreFetched) {
   MemoryCluster cluster(1, 4, 2, nullptr, 12);
   cluster.node(2).has_replicas = false;
   for (const char* key : {"a", "b"}) cluster.run({"sadd", key, std::string(10'000, 'x')});
-  const node::Ticket ticket = cluster.submit({"eval",
-                                              "redis.call('sadd', 'b', redis.call('sadd', 'a', 1)) "
-                                              "return redis.call('sinterstore', 'c', 'a', 'b')",
-                                              "2", "a", "b"},
-                                             1, 2);
+  const std::string source =
+      "redis.call('sadd', 'b', redis.call('sadd', 'a', 1)) "
+      "return redis.call('sinterstore', 'c', 'a', 'b')";
+  const node::Ticket ticket = cluster.submit({"eval", source, "2", "a", "b"}, 1, 2);
   while (cluster.step()) ASSERT_EQ(cluster.state(GroupId(5)).trial_copies(), 0u);
   EXPECT_EQ(cluster.await(ticket), ":2\r\n");
   cluster.expect_clean();

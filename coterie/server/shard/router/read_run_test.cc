@@ -210,11 +210,11 @@ TEST_F(UnlockedReads, KeysWithOneDeadlineExpireTogether) {
 TEST_F(UnlockedReads, AScriptFollowsAChainOfKeysAndSeesOneMoment) {
   for (int i = 0; i < 100; ++i)
     cluster_.run({"set", "k" + std::to_string(i), "k" + std::to_string(i + 1)});
-  const node::Ticket ticket = ask({"eval_ro",
-                                   "local first, k, last = redis.call('get', 'a'), 'k0' while k do "
-                                   "last, k = k, redis.call('get', k) end "
-                                   "return {first, redis.call('get', last .. 'end')}",
-                                   "2", "a", "b"});
+  const std::string source =
+      "local first, k, last = redis.call('get', 'a'), 'k0' while k do "
+      "last, k = k, redis.call('get', k) end "
+      "return {first, redis.call('get', last .. 'end')}";
+  const node::Ticket ticket = ask({"eval_ro", source, "2", "a", "b"});
   while (counters().read_rounds < 50 && cluster_.step()) continue;
   write_meanwhile({"mset", "a", "1", "k100end", "1"});
   EXPECT_EQ(cluster_.await(ticket), pair_of("1", "1"));
@@ -277,6 +277,7 @@ TEST_F(LaneOrder, AClosedConnectionLeavesNoGap) {
 
 TEST_F(LaneOrder, AClosedConnectionIsServedForAsLongAsItMoves) {
   std::vector<node::Ticket> tickets;
+  tickets.reserve(10);
   for (int i = 0; i < 10; ++i)
     tickets.push_back(ask({"append", i % 2 == 0 ? "a" : "b", std::string(600'000, 'x')}));
   for (const node::Ticket ticket : tickets) cluster_.node(2).lanes->cancel(ticket);

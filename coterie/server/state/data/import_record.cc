@@ -51,9 +51,8 @@ void follow_import(StateData& state, std::string_view owner, std::string_view so
   copy.step = ImportRecord::step_of_copy;
   copy.shared =
       keys_of_all_databases(state) > 0 && (old == nullptr || old->shared || old->source != source);
-  state.current_import = old != nullptr && old->owner == owner
-                             ? old
-                             : std::make_shared<const ImportRecord>(std::move(copy));
+  const auto fresh = std::make_shared<const ImportRecord>(std::move(copy));
+  state.current_import = old != nullptr && old->owner == owner ? old : fresh;
 }
 
 void set_import_shared(StateData& state, bool shared) {
