@@ -2,8 +2,8 @@
 // for whoever still needs them: a follower that is behind, or this replica's own state
 // (docs/decisions/0004-log-in-memory.md).
 //
-// If an entry cannot be read back, a follower gets a snapshot instead. The replica's own state cannot
-// do without it, so the node stops, and its next start repairs the log from the peers.
+// If a committed entry cannot be read back, a follower gets a snapshot instead. In any other case nothing can
+// stand in for it, so the node stops, and its next start repairs the log from the peers.
 #pragma once
 
 #include <cstdint>

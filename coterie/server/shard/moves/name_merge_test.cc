@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/entry.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/sharding/name_sender.h"

@@ -3,6 +3,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"

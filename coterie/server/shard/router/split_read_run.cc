@@ -11,6 +11,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/state.h"
 
