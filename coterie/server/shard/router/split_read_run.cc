@@ -21,6 +21,8 @@ namespace {
 
 // Of one group. Larger replies are made one by one, as fast as their client takes them.
 constexpr uint64_t pipeline_reply_bytes_max = 1u << 20;
+// A run cannot be recalled when its client falls behind, so those of many clients must fit together.
+constexpr uint64_t pipelines_in_working_memory = 64;
 
 const state::CommandDefinition& command_of_read(const Payload& request) {
   return *state::command_by_number(state::CommandView::trusted(request.view()).command());
@@ -45,7 +47,9 @@ bool SplitReadRun::can_carry(const Request& request, Routing& routing) {
 
 uint64_t SplitReadRun::reply_limit() const {
   const uint64_t bytes = state::working_bytes(control().data());
-  return plan_.requests.size() > 1 ? std::min(bytes, pipeline_reply_bytes_max) : bytes;
+  return plan_.requests.size() > 1
+             ? std::min(bytes / pipelines_in_working_memory, pipeline_reply_bytes_max)
+             : bytes;
 }
 
 void SplitReadRun::begin() {

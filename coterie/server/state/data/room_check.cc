@@ -74,7 +74,9 @@ bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
     return true;
   has_used_claim_ = true;
   if (after <= shares.claim_granted) return true;
-  if (options_.surveyed && after <= shares.claim_seen) return false;
+  // A cache evicts only after it has grown, so it admits one request that has waited for its claim.
+  if (options_.surveyed && after <= shares.claim_seen)
+    return can_evict(state_) && bytes_above(after, began_bytes_) <= working_bytes(state_);
   // A script that has grown so far is likely to go on.
   const uint64_t grown = bytes_above(own, began_bytes_);
   wanted_bytes_ = std::max(wanted_bytes_, 2 * grown + bytes);
