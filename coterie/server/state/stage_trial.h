@@ -1,6 +1,6 @@
 // Finds out what the commands of a Stage (sharding/staging.h) answer. It executes them on the group's own
 // state, under all its limits and permissions, notes each change as a step, and undoes the changes. So a
-// read or a script runs once, and what is kept for the verdict can no longer fail. Writes whose reply is
+// read or a script runs once, and what is kept for the verdict cannot fail. Writes whose reply is
 // known, such as a plain SET, are not executed at all if nothing else follows them.
 #pragma once
 

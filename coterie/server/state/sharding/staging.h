@@ -67,7 +67,7 @@ struct Vote {
   uint64_t rank = 0;       // with `busy`: the highest that was in the way
 };
 
-// A resolver asks for a group's vote, which can then no longer be withdrawn. If there is none, the group's
+// A resolver asks for a group's vote, which cannot be withdrawn afterwards. If there is none, the group's
 // epoch rises above `epoch`, so that a Stage that is still on its way is refused. The answer is a Vote.
 struct Poll {
   TransactionId id;
