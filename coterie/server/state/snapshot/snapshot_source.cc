@@ -127,13 +127,12 @@ std::optional<Payload> SnapshotSource::next(size_t size_bytes) {
 
 void SnapshotSource::release_sent_keys() {
   Impl& at = *impl_;
-  for (; at.released < uint32_t{at.db} * slots + at.slot; ++at.released) {
+  Keyspace& keyspace = at.state.keyspace;
+  while (at.released < uint32_t{at.db} * slots + at.slot) {
     const auto db = static_cast<uint8_t>(at.released / slots);
-    if (at.state.keyspace.records(db) == 0) {
-      at.released |= slots - 1u;
-    } else {
-      at.state.keyspace.release_slot(db, static_cast<uint16_t>(at.released % slots));
-    }
+    const auto slot = static_cast<uint16_t>(at.released % slots);
+    keyspace.release_slot(db, slot);
+    at.released += (keyspace.records(db) == 0 ? slots : keyspace.next_used_slot(db, slot)) - slot;
   }
 }
 
