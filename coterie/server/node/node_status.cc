@@ -61,8 +61,9 @@ GroupId Node::first_group_behind() const {
 std::string Node::not_ready_reason() const {
   std::string reason = control_.not_ready_reason();
   if (!reason.empty() && caught_up_ && reaches_data_group()) return {};
-  if (!reason.empty() || !sharding_ || caught_up_) return reason;
-  const GroupId behind = first_group_behind();
+  if (!reason.empty() || !sharding_) return reason;
+  const GroupId behind = caught_up_ ? first_replica_missing(*groups_) : first_group_behind();
+  if (caught_up_ && !behind) return {};
   const Group* replica = groups_->replicas().find(behind);
   const bool is_full = replica != nullptr && replica->disk_is_full();
   return fmt::format("its replica of group {} is catching up{}",

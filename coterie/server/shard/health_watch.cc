@@ -15,6 +15,10 @@ uint64_t count_of_slots(const state::SlotRanges& ranges) {
   return count;
 }
 
+bool counts_on(const state::GroupRecord& record, NodeId node) {
+  return std::ranges::count(record.members, node) > 0 && std::ranges::count(record.nodes, node) > 0;
+}
+
 }  // namespace
 
 void HealthWatch::turn(Instant now) {
@@ -87,11 +91,19 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
   return health;
 }
 
+GroupId first_replica_missing(const NodeGroups& groups) {
+  for (const state::GroupRecord& record : groups.map()->groups) {
+    const node::Group* group = groups.replicas().find(record.id);
+    if (counts_on(record, groups.self()) && groups.leader(record.id) && group != nullptr &&
+        group->replica() == nullptr)
+      return record.id;
+  }
+  return {};
+}
+
 GroupId first_replica_behind(const NodeGroups& groups, bool skips_leaderless) {
   for (const state::GroupRecord& record : groups.map()->groups) {
-    if (std::ranges::count(record.members, groups.self()) == 0 ||
-        std::ranges::count(record.nodes, groups.self()) == 0)
-      continue;
+    if (!counts_on(record, groups.self())) continue;
     const node::Group* group = groups.find(record.id);
     if (skips_leaderless && !groups.leader(record.id) && (group == nullptr || !group->leader()))
       continue;

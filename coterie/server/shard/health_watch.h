@@ -40,5 +40,7 @@ class HealthWatch {
 // The first group of the map whose replica on this node does not vote, or has not caught up with a
 // leader. 0: there is none.
 GroupId first_replica_behind(const NodeGroups& groups, bool skips_leaderless);
+// A working group that counts on a replica here, although this node has lost it. 0: there is none.
+GroupId first_replica_missing(const NodeGroups& groups);
 
 }  // namespace coterie::shard

@@ -42,6 +42,24 @@ TEST(ShardHealth, ARestartedNodeIsReadyWhenItsReplicasHaveCaughtUp) {
   EXPECT_EQ(copied->keys(), 1u);
 }
 
+TEST(ShardHealth, ANodeWithANewDiskWaitsForAGroupThatItHadPassedOver) {
+  ShardedProcesses cluster(5, 1);
+  cluster.change({.count = 2});
+  ASSERT_TRUE(cluster.settles());
+  const auto groups = cluster.health()->groups;
+  std::vector<NodeId> only_there = groups[1].record.members;
+  for (const NodeId node : groups[2].record.members) std::erase(only_there, node);
+  ASSERT_EQ(only_there.size(), 2u);
+  cluster.simulation.crash(only_there[0]);
+  cluster.simulation.wipe(only_there[1]);
+  cluster.simulation.start(only_there[1]);
+  const auto reason = [&] { return cluster.at(only_there[1].value).node->not_ready_reason(); };
+  ASSERT_TRUE(cluster.until([&] { return reason().empty(); }));
+  cluster.simulation.start(only_there[0]);
+  ASSERT_TRUE(cluster.until([&] { return reason() == "its replica of group 2 is catching up"; }));
+  EXPECT_TRUE(cluster.until([&] { return reason().empty(); }));
+}
+
 TEST(ShardHealth, AMoveToAGroupWithoutALeaderStalls) {
   ShardedProcesses cluster(3, 2);
   cluster.change({.count = 3, .copies = 1});

@@ -44,6 +44,8 @@ Result<ShardList> shard_list_of(const boost::json::value& whole) {
                            .leaving = group.at("leaving").as_bool()});
     if (!assign_slots(value_to<std::string>(group.at("slots")), id, list.owners))
       return fail(Fault::invalid, fmt::format("the slots of group {} are malformed", id));
+    if (!group.at("unreachable").as_array().empty())
+      list.unsettled = fmt::format("group {} does not reach all its replicas", id);
     if (group.at("leader").is_null()) list.unsettled = fmt::format("group {} has no leader", id);
   }
   if (!whole.at("settled").as_bool() || !whole.at("problems").as_array().empty())

@@ -14,9 +14,11 @@ class ShardOperatorTest : public ::testing::Test {
             std::string_view slots_of_3, std::string_view members_of_3 = "2,3,4") {
     list_ = fmt::format(
         R"({{"version":{},"settled":{},"pending":["work"],"problems":[],"groups":[)"
-        R"({{"id":2,"slots":"{}","members":[1,2,3],"leader":1,"copies":3,"leaving":false}},)"
-        R"({{"id":3,"slots":"{}","members":[{}],"leader":2,"copies":3,"leaving":false}}]}})",
-        version, settled, slots_of_2, slots_of_3, members_of_3);
+        R"({{"id":2,"slots":"{}","members":[1,2,3],"leader":1,"copies":3,"leaving":false,)"
+        R"("unreachable":[]}},)"
+        R"({{"id":3,"slots":"{}","members":[{}],"leader":2,"copies":3,"leaving":false,)"
+        R"("unreachable":[{}]}}]}})",
+        version, settled, slots_of_2, slots_of_3, members_of_3, unreachable_);
   }
   void turn(bool may_change) { operator_.turn(now_ = now_ + seconds(1), may_change); }
 
@@ -29,12 +31,19 @@ class ShardOperatorTest : public ::testing::Test {
   }
 
   std::string list_ = R"({"version":0,"settled":true,"problems":[],"groups":[]})";
+  std::string unreachable_;  // of group 3
   std::vector<std::string> changes_;
   Instant now_;
   ShardOperator operator_{
       4, 2, 1, [this](uint64_t, const ShardOperator::Words& words) { return answer(words); },
       [](const std::string&) {}};
 };
+
+TEST_F(ShardOperatorTest, AGroupThatLacksACopyIsNotFitForAWipe) {
+  unreachable_ = "4";
+  show(5, true, "0-8191", "8192-16383");
+  EXPECT_FALSE(operator_.settled());
+}
 
 TEST_F(ShardOperatorTest, CountsWhatHasArrivedSinceTheClusterWasFirstSettled) {
   EXPECT_FALSE(operator_.settled());

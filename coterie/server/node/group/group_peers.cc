@@ -70,7 +70,8 @@ void Group::on_message(NodeId from, NodeMessage&& message) {
 
 void Group::on_busy(NodeId from, const Busy& busy) {
   Peer& peer = peers_.at(from);
-  peer.heard_at = io_.now().monotonic;
+  // The message names no replica, so it must not keep one alive whose disk was replaced.
+  if (!silent(peer) && !peer.warned) peer.heard_at = io_.now().monotonic;
   if (io_.links() != nullptr) io_.links()->peer_is_busy(from);
   replica_->on_busy(peer.hello, busy);
 }
