@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/zone_clients.h"
 
@@ -139,6 +140,13 @@ class Maintenance {
            fails(fmt::format("node {} is drained and is elected first", drained));
   }
 
+  // Its removal was begun and given up, so the control group does not give it a vote.
+  bool is_vacated(NodeId node) {
+    const state::ShardMap* map =
+        state::shard_map(node_of(simulation_, node)->replica()->state().data());
+    return map != nullptr && std::ranges::count(map->vacated, node) > 0;
+  }
+
   // The others must go on without that zone. Changes of members can give it too many voters for that.
   bool prefer_a_zone() {
     const std::string zone = planned_zone(plan_, nodes_[2]);
@@ -147,6 +155,7 @@ class Maintenance {
       if (planned_zone(plan_, node) == zone) preferred.insert(node);
     }
     if (2 * preferred.size() >= nodes_.size()) return true;
+    if (std::ranges::all_of(preferred, [&](NodeId node) { return is_vacated(node); })) return true;
     const auto leads_there = [&] { return preferred.contains(leader()); };
     if (!order({"CONFIG", "SET", "prefer-zone", zone})) return false;
     if (!run_until_(leads_there, moves_within))

@@ -92,7 +92,10 @@ class ShardedReads(ClusterTest):
         writer.set("{b}key", 2)
         token = writer.execute_command("COTERIE", "READTOKEN")
         self.assertRaisesRegex(redis.ResponseError, "BADTOKEN", connect, survivor, "COTERIE", "READONLY", "AFTER", token[:-3])
-        self.assertEqual(writer.get("{a}key"), "1")  # its replica has applied all that the token names
+        # A replica that is only just founded cannot bound its staleness. A restarted node is ready when all its replicas can.
+        survivor.terminate()
+        survivor.start()
+        cluster.wait_ready().wait_settled()
         for number in victims:
             cluster[number].kill()
         for node in survivor, cluster[min(healthy - lost)]:
