@@ -64,5 +64,16 @@ TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {
   EXPECT_LT((cluster_.simulation.now() - began).ns, milliseconds(500).ns);
 }
 
+TEST(GroupTime, GoesOnFromALaterTimeThatCameWithTheSlots) {
+  testing::ShardedProcesses cluster(3, 1);
+  cluster.simulation.step_wall_clock(NodeId(1), seconds(-60));
+  cluster.change({.count = 1, .copies = 1});
+  ASSERT_TRUE(cluster.settles());
+  ASSERT_EQ(cluster.health()->groups[1].record.members, std::vector{NodeId(1)});
+  ASSERT_EQ(cluster.run({"set", "lease", "old", "px", "100"}), "+OK\r\n");
+  cluster.simulation.run_for(seconds(1));
+  EXPECT_EQ(cluster.run({"set", "lease", "new", "nx"}), "+OK\r\n");
+}
+
 }  // namespace
 }  // namespace coterie::shard

@@ -64,6 +64,11 @@ void Proposer::applied(const Entry& entry) {
 
 void Proposer::after_applying(Now now) {
   follow_time_reset(now);
+  // A transaction or a slot has brought a much later time from another group. Deadlines count from
+  // that time, and would stand still until the stamps had reached it.
+  if (leads_ && core_.state.now_ms() - clock::LogTime::error_max_ms > log_time_.reading_ms(now) &&
+      !core_.state.settings().time_resets.pending())
+    log_time_.lead(core_.state.now_ms(), core_.raft.membership().majority(), now);
   if (group_commit_.advanced(core_.raft.durable_index(), core_.state.applied(),
                              proposals_.requests(), now.monotonic))
     core_.io.want_turn();
