@@ -25,6 +25,12 @@ Reply end_of_scan() {
   return reply.take();
 }
 
+// A script may fail with any text, such as "UNKNOWN job".
+bool was_given_up(const Reply& reply) {
+  return failure_of(reply) == Failure::unreachable ||
+         reply.view().starts_with("-UNKNOWN the outcome of this command is not known");
+}
+
 }  // namespace
 
 void Lane::begin(uint64_t key) {
@@ -44,10 +50,9 @@ void Lane::end_round() {
 }
 
 void Lane::answer(Request& request, Reply reply) {
-  const Failure failure = failure_of(reply);
-  has_moved_ |=
-      !is_timeout(failure) && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
-  abandoned_ |= !request.wanted && !request.only_reads && is_timeout(failure);
+  const bool given_up = was_given_up(reply);
+  has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
+  abandoned_ |= !request.wanted && !request.only_reads && given_up;
   refusals_ = 0;
   request.answered = true;
   if (request.wanted) owner_.answer(request.ticket, std::move(reply));

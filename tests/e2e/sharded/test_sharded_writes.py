@@ -1,0 +1,22 @@
+"""Writes across groups whose client or majority goes away. b is in group 2, and a in group 3."""
+
+import socket
+import struct
+import unittest
+
+from harness import PATIENCE_S, ClusterTest, wait_until
+
+
+class ShardedWrites(ClusterTest):
+    def test_error_of_a_script_does_not_drop_later_writes(self):
+        node = self.cluster(3, ["--fsync", "never"], shards=2)[1]
+        with socket.create_connection(("127.0.0.1", node.resp_port), PATIENCE_S) as leaving:
+            leaving.sendall(b"""PING\r\nEVAL "return redis.error_reply('UNKNOWN job')" 2 a b\r\nMSET a 1 b 1\r\n""")
+            leaving.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            leaving.recv(1)  # the node has read it all
+        reader = node.client(socket_timeout=PATIENCE_S)
+        wait_until(lambda: reader.mget("a", "b") == ["1", "1"], "the write behind the script")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
