@@ -4,7 +4,8 @@ import socket
 import struct
 import unittest
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+import redis
+from harness import PATIENCE_S, ClusterTest, in_threads, wait_until
 
 
 class ShardedWrites(ClusterTest):
@@ -16,6 +17,24 @@ class ShardedWrites(ClusterTest):
             leaving.recv(1)  # the node has read it all
         reader = node.client(socket_timeout=PATIENCE_S)
         wait_until(lambda: reader.mget("a", "b") == ["1", "1"], "the write behind the script")
+
+    def test_writes_that_wait_for_locks_time_out_without_a_majority(self):
+        cluster = self.cluster(3, ["--fsync", "never", "--request-timeout", "3s"], shards=2)
+        writers = 16
+
+        def work(number):
+            client = cluster[1].client(socket_timeout=PATIENCE_S)
+            if number == writers:
+                wait_until(lambda: client.info("sharding")["shard_transactions"] > 3 * writers, "a queue of writers")
+                cluster[2].pause()  # so that both go at once
+                cluster[3].kill()
+                cluster[2].kill()
+                return
+            with self.assertRaisesRegex(redis.ResponseError, "UNKNOWN|not executed"):
+                while True:
+                    client.mset({"a": number, "b": number})
+
+        in_threads(writers + 1, work)
 
 
 if __name__ == "__main__":

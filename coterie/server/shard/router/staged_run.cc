@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::shard {
@@ -148,7 +149,7 @@ void StagedRun::on_refusal(GroupId group, const state::Vote& vote) {
 }
 
 void StagedRun::withdraw() {
-  look_at_ = Instant::never();  // each call ends with a timeout of its own
+  look_at_ = Instant::never();  // each withdrawal ends with a timeout of its own
   if (std::exchange(withdrawing_, true)) return;
   for (const GroupId group : participants()) {
     ++open_calls_;
@@ -166,6 +167,10 @@ void StagedRun::on_withdrawal(const Reply& reply) {
       (vote->outcome == VoteOutcome::withdrawn || COTERIE_MUTANT("shard-any-withdrawal-succeeds")))
     return hand_back(false);
   if (!vote && leaves_doubt(reply)) doubt_ = reply;
+  // A Stage that waits for a lock has no timeout, so that of the withdrawal stands in for it.
+  if (!silent_.empty() && is_timeout(failure_of(reply)) &&
+      routing_.groups.now().monotonic - began_ > routing_.options.request_timeout / 2)
+    return end_in_doubt();
   on_answered();
 }
 
