@@ -53,17 +53,17 @@ class Application {
         executor_(state, effects) {}
 
   void time_moved() {
+    const bool keeps_names = state_.shard != nullptr && state_.shard->keeps_names;
+    // First, because no snapshot holds this number, and every check of memory depends on it.
+    if (keeps_names && state_.shard->map == nullptr)
+      state_.groups_with_names = std::max<uint64_t>(state_.shard->data_groups, 1);
     if (state_.shard != nullptr && disown_lapsed_import(state_))
       ++shard_for_write(state_).catalog_version;
     if (state_.views != nullptr) remove_expired_views(state_);
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
     remove_expired(Limits::expired_removed_per_entry_max,
                    Limits::expired_fields_removed_per_entry_max);
-    if (state_.shard != nullptr && state_.shard->keeps_names) {
-      state_.once.follow_time(state_.steady_ms());
-      if (state_.shard->map == nullptr)
-        state_.groups_with_names = std::max<uint64_t>(state_.shard->data_groups, 1);
-    }
+    if (keeps_names) state_.once.follow_time(state_.steady_ms());
     state_.once.expire(state_.steady_ms(), once_expired_per_entry_max);
     if (!state_.once.retired().empty())
       state_.once.shrink(state_.applied.value, state_.steady_ms(), once_retention(state_));
