@@ -205,9 +205,12 @@ Error not_covered(const std::vector<const Chain*>& chains, const Moment& moment)
 // between two clusters does this depend on clocks.
 bool outlasts(const Chain& older, const Chain& later) {
   const PartHeader& manifest = *later.manifest;
-  if (older.manifest->cluster == manifest.cluster)
-    return older.head.position.index > std::max(later.head.position.index, manifest.earlier_index);
-  return older.end_ms() > std::max(later.end_ms(), manifest.earlier_until_ms);
+  if (older.manifest->cluster != manifest.cluster)
+    return older.end_ms() > std::max(later.end_ms(), manifest.earlier_until_ms);
+  const Index end = older.head.position.index;
+  // A snapshot that leaves out groups has no point, so the next point may have the same index.
+  const bool follows_at_same_index = !manifest.left_out.empty() && end == later.head.position.index;
+  return end > manifest.earlier_index && (end > later.head.position.index || follows_at_same_index);
 }
 
 // Whether `other` was begun or continued after `chain` began.

@@ -89,6 +89,14 @@ class ShardedTransfers(ImportTest):
         self.assertIn("without the keys of group 3", reports[0]["warnings"][0])
         self.assertEqual(run(self.target(new[2]), "MGET {a} {b}", "ONCE teller 1 INCR {a}"), [[None, b"kept"], 1])
 
+    def test_a_whole_backup_replaces_one_without_groups(self):
+        node, place = self.cluster(1, shards=2)[1], self.folder / "backup"
+        node.client().mset({"{a}": 1, "{b}": 1})
+        for flags in [], ["--without-groups", "2,3"], []:
+            self.coterie("backup", "--url", node.url(), "--to", place, *flags)
+        report = self.coterie("restore", "--from", place, "--data", self.folder / "restored")
+        self.assertEqual((report["keys"], report["warnings"]), (2, []))
+
     def test_a_recovered_group_begins_a_new_chain(self):
         cluster = self.cluster(1, shards=2)
         node = cluster[1]
