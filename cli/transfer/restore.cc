@@ -16,10 +16,12 @@
 #include "cli/transfer/backup_flags.h"
 #include "cli/transfer/restore_warnings.h"
 #include "coterie/base/readable.h"
+#include "coterie/operate/backup/merged_groups.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/os/shell_word.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::cli {
 
@@ -87,6 +89,12 @@ void warn_of_moment(const backup::Replayed& replayed, const RestoreWishes& wishe
                     Restored& restored) {
   if (!replayed.snapshot.left_out.empty())
     restored.warnings.push_back("this backup was taken " + left_out_text(replayed.snapshot));
+  if (replayed.shards != nullptr && replayed.state.data().feeds != nullptr &&
+      backup::lacks_an_outbox(*replayed.shards, replayed.snapshot)) {
+    restored.warnings.emplace_back(
+        "feeds are restored without their entries, because a group was left out or had no slots. "
+        "Their readers must start again from a view");
+  }
   if (wishes.moment.time_ms > replayed.until_ms + restore_clock_tolerance_ms) {
     restored.warnings.push_back(
         "a sharded cluster is restored to the last round of its backup before --at. Any writes "

@@ -98,7 +98,6 @@ class Restore(Feature):
             new.wait_joined(node)
         for command in report.get("shard_with", []):
             stage.coterie(*shlex.split(command)[1:], *stage.access())
-        stage.restores_from_shards += bool(report.get("shard_with"))
 
     def check(self):
         """the mistake is gone, and fencing tokens keep rising"""

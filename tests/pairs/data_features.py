@@ -110,9 +110,6 @@ class Feeds(Feature):
 
     def keys_written(self):
         client, left = self.stage.app(self.stage.nodes[-1]), True
-        if self.restores_from_shards < self.stage.restores_from_shards:  # such a backup has no entries of feeds
-            self.test.assertRaisesRegex(redis.ResponseError, "OVERTAKEN", client.execute_command, "FEED", "READ", self.FEED, self.position)
-            self._copy_view()
         while left:
             self.position, left, entries = client.execute_command("FEED", "READ", self.FEED, self.position)
             for entry in (as_dict(fields) for _, fields in entries):
@@ -126,7 +123,6 @@ class Feeds(Feature):
         client = self.stage.app()
         view = as_dict(client.execute_command("VIEW", "OPEN", "FEED", self.FEED))
         self.copy, self.position, cursor = {}, view["position"], None
-        self.restores_from_shards = self.stage.restores_from_shards
         while cursor != "0":
             cursor, records = client.execute_command("VIEW", "SCAN", view["id"], cursor or "0")
             self.copy |= {record["key"]: record["value"] for record in map(as_dict, records)}

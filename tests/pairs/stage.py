@@ -20,7 +20,6 @@ class Stage:
         self.app_login = {}
         self.marker = os.urandom(16).hex()  # is in every value
         self.acknowledged = {}
-        self.restores_from_shards = 0
         self._numbers = itertools.count()
 
     @property

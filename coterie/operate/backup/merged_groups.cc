@@ -2,10 +2,13 @@
 #include "coterie/operate/backup/merged_groups.h"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/changes/feed_writer.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/name_operations.h"
@@ -28,6 +31,13 @@ bool has_only_own_keys(const state::StateData& group) {
 }
 
 }  // namespace
+
+bool lacks_an_outbox(const state::ShardMap& map, const PartHeader& snapshot) {
+  return !snapshot.left_out.empty() ||
+         std::ranges::any_of(map.groups, [](const state::GroupRecord& record) {
+           return record.id != state::control_group && record.slots.empty();
+         });
+}
 
 // Emptying a stream and skipping an id tells all its readers that they have missed something.
 void overtake_feed_readers(state::StateData& state) {
@@ -68,6 +78,7 @@ Result<void> MergedGroups::take(GroupId group, state::State state) {
   COTERIE_CHECK(check(group, state.data()));
   keys_ += state.keys();
   ++groups_;
+  if (keeps_keys_ && state.data().shard != nullptr) take_outboxes(state.data());
   if (next_ != nullptr) COTERIE_CHECK(next_->take(group, state));
   if (merged_) {
     merge(state.data());
@@ -94,6 +105,32 @@ void MergedGroups::merge(const state::StateData& data) {
   merged_.emplace(std::move(all));
 }
 
+void MergedGroups::take_outboxes(const state::StateData& data) {
+  for (const auto& [feed, outbox] : data.shard->outboxes) {
+    state::AppendStep& step = uncollected_[feed];
+    step.feed = feed;
+    step.after_loss |= outbox.lost_until > 0;
+    step.chunks.insert(step.chunks.end(), outbox.chunks.begin(), outbox.chunks.end());
+  }
+}
+
+// The last collection. It has a new epoch, because the old cluster may have given the next ids to
+// other entries.
+void MergedGroups::complete_feeds(state::StateData& all) {
+  all.settings.memory_ceiling = 0;  // the control group's small share would trim the streams
+  state::begin_feed_epochs(all);
+  state::ApplyEffects effects;
+  state::FeedWriter::Pushed pushed;
+  for (auto& [feed, step] : uncollected_) {
+    step.epoch = all.last_feed_epoch;
+    if (step.after_loss) step.chunks.clear();
+    std::stable_sort(step.chunks.begin(), step.chunks.end(), [](const auto& a, const auto& b) {
+      return std::tie(a.clock, a.origin) < std::tie(b.clock, b.origin);
+    });
+    state::FeedWriter(all, effects, pushed).append_collected(step);
+  }
+}
+
 Result<Replayed> MergedGroups::finish() {
   if (!merged_) return fail(Fault::corrupt, "the control group is missing");
   Replayed whole{*std::exchange(merged_, {}), snapshot_, snapshot_.master_key, snapshot_.until_ms,
@@ -106,12 +143,12 @@ Result<Replayed> MergedGroups::finish() {
   }
   if (!slots_.all())
     return fail(Fault::corrupt, "some of the cluster's groups or slots are missing");
-  overtake_feed_readers(all);
   // A snapshot without a point is known by an index that the control group has reached a little later.
   all.applied = std::max(all.applied, snapshot_.position.index);
   state::install_voided_numbers(all, all.shard->voided_numbers);
   all.room = nullptr;
   whole.shards = std::exchange(all.shard, nullptr)->map;
+  lacks_an_outbox(*whole.shards, snapshot_) ? overtake_feed_readers(all) : complete_feeds(all);
   whole.keys_of_shards = keys_;
   whole.state = state::State(std::move(all));
   return whole;

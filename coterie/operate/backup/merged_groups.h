@@ -3,13 +3,17 @@
 // passes unchanged.
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "coterie/operate/backup/replay.h"
 #include "coterie/operate/backup/snapshot_reader.h"
+#include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::backup {
 
+// Whether the backup lacks a data group, and so any entries of feeds that were waiting there.
+bool lacks_an_outbox(const state::ShardMap& map, const PartHeader& snapshot);
 // For streams that may lack changes which were still on their way from other groups.
 void overtake_feed_readers(state::StateData& state);
 
@@ -29,12 +33,15 @@ class MergedGroups final : public GroupTaker {
  private:
   Result<void> check(GroupId group, const state::StateData& data);
   void merge(const state::StateData& data);
+  void take_outboxes(const state::StateData& data);
+  void complete_feeds(state::StateData& all);
 
   const bool keeps_keys_;
   GroupTaker* const next_;
   PartHeader snapshot_;
   std::optional<state::State> merged_;
   state::SlotSet slots_;
+  std::map<state::FeedName, state::AppendStep> uncollected_;
   uint64_t keys_ = 0, groups_ = 0;
 };
 

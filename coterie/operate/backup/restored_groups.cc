@@ -105,8 +105,8 @@ Result<void> RestoredGroups::take_control(const state::State& restored) {
   for (state::GroupRecord& record : std::span(placed.groups).subspan(1)) {
     record.identity.high = hash_of(name, 2 * record.id.value);
     record.identity.low = hash_of(name, 2 * record.id.value + 1);
-    lacks_feed_entries_ |= is_absent(record);  // its outbox is not in the backup
   }
+  lacks_feed_entries_ = lacks_an_outbox(placed, snapshot_);
   state::shard_for_write(data).map = std::make_shared<const state::ShardMap>(std::move(placed));
   COTERIE_TRY(own, renewed(std::move(data)));
   control_ = std::move(own);

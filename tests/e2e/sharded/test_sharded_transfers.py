@@ -73,12 +73,29 @@ class ShardedTransfers(ImportTest):
         self.assertRaisesRegex(redis.ResponseError, "quota", run, client, *[("APPEND", "shop:large", "v" * 60_000)] * 4)
         self.assertGreater(run(client, "SET lock holder TOKEN")[0], token)
 
+    def test_a_merged_restore_keeps_the_entries_of_feeds(self):
+        node, place, done = self.cluster(1, shards=2)[1], self.folder / "backup", []
+        client = node.client(socket_timeout=PATIENCE_S)
+        run(client, "FEED CREATE changes PREFIX account:")
+        client.mset(dict.fromkeys(ACCOUNTS, 100))
+        first = client.xrange("changes")
+        with transfers(client, done):  # so that entries wait in the outboxes
+            wait_until(lambda: done, "transfers")
+            self.coterie("backup", "--url", node.url(), "--to", place)
+        new = self.cluster(1, start=False)
+        self.assertEqual(self.coterie("restore", "--from", place, "--data", new[1].data)["warnings"], [])
+        client = new.start()[1].client()
+        entries = client.xrange("changes")
+        self.assertEqual(entries[:len(first)], first)
+        self.assertEqual({fields["key"]: fields["value"] for _, fields in entries}, {key: client.get(key) for key in ACCOUNTS})
+
     def test_a_backup_without_a_lost_group(self):
         old, place = self.cluster(3), self.folder / "backup"
         wait_until(lambda: old[1].client().execute_command("COTERIE SHARD ADD TOTAL 2 COPIES 1"), "the cluster to be sharded")
         lost, = old.wait_settled()["groups"][-1]["members"]
         node = old[lost % 3 + 1]
         node.client().mset({"{a}": "lost", "{b}": "kept"})
+        run(node.client(), "FEED CREATE {b}changes PREFIX shop:")
         old[lost].kill()
         backup = ["backup", "--url", node.url(), "--to", place, "--without-groups"]
         report = self.coterie(*backup, "3", "--verify")
@@ -87,6 +104,7 @@ class ShardedTransfers(ImportTest):
         old.close()
         new, reports = self.restored(2, "--from", place)
         self.assertIn("without the keys of group 3", reports[0]["warnings"][0])
+        self.assertIn("feeds are restored without their entries", reports[0]["warnings"][1])
         self.assertEqual(run(self.target(new[2]), "MGET {a} {b}", "ONCE teller 1 INCR {a}"), [[None, b"kept"], 1])
 
     def test_a_whole_backup_replaces_one_without_groups(self):
