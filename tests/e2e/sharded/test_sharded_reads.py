@@ -111,6 +111,23 @@ class ShardedReads(ClusterTest):
                 self.assertRaisesRegex(redis.ResponseError, "STALE", reader.get, "{a}key")
                 self.assertRaisesRegex(redis.ResponseError, "STALE", reader.mget, "{a}key", "{b}key")
 
+    def test_what_a_follower_has_served_is_invalidated_when_a_leader_is_back(self):
+        cluster = self.cluster(3)
+        self.assertEqual(cluster.shard("add", 1, "--copies", 2).returncode, 0)
+        (group,) = cluster.wait_settled()["groups"]
+        (follower,) = (cluster[number] for number in group["members"] if number != group["leader"])
+        (outsider,) = (node for node in cluster.nodes if node.number not in group["members"])
+        connect(outsider).set("key", "old")
+        follower.kill()
+        wait_until(lambda: not outsider.shard_list()["groups"][0]["leader"], "the group to lose its leader")
+        outsider.kill()
+        cluster.wait_ready([outsider.start()])
+        tracker = Tracker(self, outsider, "")
+        self.assertIn("old", tracker.ask("READONLY", "GET key"))
+        cluster.wait_ready([follower.start()])
+        connect(outsider).set("key", "new")
+        self.assertIn("invalidate", tracker.ask())
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

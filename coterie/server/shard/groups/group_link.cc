@@ -291,7 +291,10 @@ void GroupLink::tell_clients(const Notices& notices, Instant now) {
 }
 
 void GroupLink::tick(Now now) {
-  if (std::exchange(was_reachable_, is_reachable(now.monotonic)) && !was_reachable_)
+  // A leader that comes within reach knows nothing of the reads that followers have served.
+  const bool has_asked_followers = follower_ != 0 || follower_has_ != 0;
+  const bool reachable = is_reachable(now.monotonic);
+  if (std::exchange(was_reachable_, reachable) != reachable && (!reachable || has_asked_followers))
     lose_track_of_keys();
   session_.tick(now);
   hand_out_reads(now.monotonic);
