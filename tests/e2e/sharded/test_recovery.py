@@ -82,6 +82,7 @@ class Recovery(ClusterTest):
         cluster = self.cluster(1, shards=2)
         node = cluster[1]
         node.client().mset({"{a}": 1, "{b}": 2})
+        self.assertEqual(node.client().execute_command("WAITAOF 0 0 0"), [1, 0])
         self.assertIn("has a leader", cluster.shard("remove", 2, "--accept-loss").stderr)
         self.assertEqual(node.terminate(), 0)
         for path in node.data.glob("g2-*"):

@@ -111,7 +111,8 @@ node::CopyCount ClusterCopies::survey(node::Ticket ticket, Wait& wait, Instant n
     const NodeId asked = is_control ? groups_.self() : groups_.leader(group.id);
     const Heard& heard = wait.groups[group.id];
     // Other nodes may have a weaker --fsync than this one, so syncs are counted where they can be.
-    const bool is_counted = heard.index || (wanted.synced && asked);
+    const bool awaits_syncs = wanted.synced && (wanted.synced_here || wanted.others > 0);
+    const bool is_counted = heard.index || (awaits_syncs && asked);
     const node::CopyCount known = is_counted ? heard.count : guaranteed(group, wanted.synced);
     lowest = lower_count(lowest, known);
     if (!asks || !asked || known.satisfies(wanted)) continue;
