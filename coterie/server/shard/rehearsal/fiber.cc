@@ -85,6 +85,13 @@ class FiberStack {
   }
   ~FiberStack() {
 #if defined(COTERIE_FIBER_ASAN)
+    // The sanitizer frees its own frames for a stack only when that stack is left for good.
+    body = [this] {
+      const StackPlace& to = outside_;
+      __sanitizer_start_switch_fiber(nullptr, to.bottom, to.bytes);
+      setcontext(&to.registers);
+    };
+    enter();
     __asan_unpoison_memory_region(memory_, fiber_stack_bytes);
 #elif defined(COTERIE_FIBER_TSAN)
     __tsan_destroy_fiber(inside_.of_sanitizer);
