@@ -23,7 +23,7 @@ class SharedLimits(ClusterTest):
         for key in new:
             client.set(key, "x" * 10_000)
         wait_until(lambda: 380 < client.dbsize() < 410, "the data to fit")
-        self.assertGreater(client.exists(*new), 250)  # some go if the other group answers a survey late
+        self.assertGreater(client.exists(*new), 250)  # each write evicts one while the other group is a second late or has no leader
         wait_until(lambda: client.info()["evicted_keys"] == 600 - client.dbsize(), "the evictions to be counted")
 
     def test_a_request_across_groups_has_all_the_working_memory(self):
