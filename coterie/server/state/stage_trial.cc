@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -135,7 +136,8 @@ class StageTrial final : public Rehearsal {
   Undo* undo_ = nullptr;
   std::vector<std::string_view> keys_;
   // Changed keys that clients wait for: by the present command, and filled by an earlier one.
-  std::set<std::pair<uint8_t, std::string>> awaited_, filled_;
+  std::set<std::pair<uint8_t, std::string>> awaited_;
+  std::map<std::pair<uint8_t, std::string>, ValueType> filled_;
   uint64_t bytes_ = 0, blind_bytes_ = 0;
   bool is_blind_ = false, in_script_ = false, refused_ = false;
 };
@@ -183,7 +185,7 @@ Vote::Outcome StageTrial::run_commands(Origin origin) {
   const size_t first_blind = find_blind_writes();
   for (size_t i = 0; i < commands_.views.size(); ++i) {
     const CommandView& view = commands_.views[i];
-    is_blind_ = i >= first_blind;
+    is_blind_ |= i >= first_blind && filled_.empty();  // passes_over_waiter() must see it
     if (!is_blind_) view.args(args);
     if (!room.admits(is_blind_ || may_add_data(*command_by_number(view.command()), args),
                      view.size_bytes()))
@@ -284,11 +286,12 @@ void StageTrial::note_deadline(uint8_t db, std::string_view key) {
 bool StageTrial::passes_over_waiter() {
   for (const auto& one : std::exchange(awaited_, {})) {
     tried_.vote.is_urgent = true;
-    if (state_.keyspace.find(one.first, KeyPlace(one.second), state_.now_ms) != nullptr) {
-      filled_.insert(one);
-    } else if (filled_.contains(one) && !COTERIE_MUTANT("shard-pipeline-passes-over-waiter")) {
+    const Record* record = state_.keyspace.find(one.first, KeyPlace(one.second), state_.now_ms);
+    if (record != nullptr) filled_.try_emplace(one, record->value.type());
+    const auto filled = filled_.find(one);
+    if (filled != filled_.end() && (record == nullptr || record->value.type() != filled->second) &&
+        !COTERIE_MUTANT("shard-pipeline-passes-over-waiter"))
       return true;
-    }
   }
   return false;
 }

@@ -147,6 +147,13 @@ TEST_F(Staged, APipelineDoesNotTakeAnElementPastAClientThatWaits) {
   EXPECT_THAT(cluster_.reply(waiter), HasSubstr(bulk("x")));
 }
 
+TEST_F(Staged, APipelineDoesNotOverwriteAListPastAClientThatWaits) {
+  const node::Ticket waiter = cluster_.submit({"blpop", "a", "0"}, 7, 2);
+  cluster_.settle();
+  cluster_.await(send({{"lpush", "a", "x"}, {"incr", "b"}, {"incr", "c"}, {"set", "a", "text"}}));
+  EXPECT_THAT(cluster_.reply(waiter), HasSubstr(bulk("x")));
+}
+
 TEST_F(Staged, TheMessagesOfAPipelineKeepTheirOrder) {
   const uint64_t before = cluster_.entries();
   for (const char* name : {"d", "a", "c", "b"})
