@@ -269,10 +269,11 @@ void Lane::await_writes(Request& request) {
   request.awaits_writes = false;
   const GroupId group = request.group(routing_);
   if (!group || !routing_.has(Feature::staged_commits)) return;
-  routing_.coordinator.await_earlier_writes({&group, 1}, deadline_of(request),
-                                            of_round([this, &request](const Reply& reply) {
-                                              if (is_error(reply)) answer(request, reply);
-                                            }));
+  routing_.coordinator.await_earlier_writes(
+      {&group, 1}, deadline_of(request), of_round([this, &request, group](const Reply& reply) {
+        request.awaits_writes = request.group(routing_) != group;
+        if (is_error(reply)) answer(request, reply);
+      }));
 }
 
 // A run would hold locks in the other groups meanwhile.
