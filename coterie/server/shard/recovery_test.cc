@@ -319,6 +319,18 @@ TEST_F(AfterALoss, TheSlotsOfALostGroupBeginEmptyWithHigherTokens) {
   EXPECT_GT(new_token("{b}lock"), token);
 }
 
+TEST_F(AfterALoss, ATransactionWaitsForTheRepairOfItsGroup) {
+  slow_the_network();
+  const Files copy = recovered(2, copy_of(2));
+  for (const uint64_t id : {2, 3}) replace(id, {{2, {}}});
+  replace(1, {{2, copy}});
+  const auto in_doubt = [&] { return groups().map()->awaits_repair(GroupId(2)); };
+  pass(milliseconds(500));
+  ASSERT_TRUE(cluster->until(in_doubt));
+  EXPECT_EQ(run({"mset", "{a}", "3", "{b}", "4"}), "+OK\r\n");
+  EXPECT_FALSE(in_doubt());
+}
+
 TEST_F(AfterALoss, ClaimedSlotsRaiseTheRevisionToThePresent) {
   state::StateData data = groups().local_state(GroupId(3))->data();
   data.now_ms += 1'000;

@@ -18,6 +18,18 @@ constexpr Duration tend_interval = milliseconds(100);
 constexpr Duration usual_fresh_within = seconds(1);  // an idle node asks the leader every 300 ms
 constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link for the groups' logs
 
+// For a group in doubt: the repair may drop its keys, so no transaction may begin to write them.
+std::optional<Reply> refusal_of_transaction(uint16_t command,
+                                            std::span<const std::string_view> args) {
+  if (command == state::number::staging && args.size() == 2)
+    return state::encode_vote({.outcome = state::Vote::Outcome::needs_rehearsal});
+  if (command != state::number::shard_operation) return std::nullopt;
+  const auto operation = state::decode_request<state::Operation>(Payload::copy_of(args[0]));
+  const auto* lock = operation ? std::get_if<state::Lock>(&*operation) : nullptr;
+  if (lock == nullptr || lock->keys.empty()) return std::nullopt;
+  return state::encode_answer(state::Locked{.outcome = state::Locked::Outcome::moved});
+}
+
 std::vector<GroupId> groups_in_doubt(const state::ShardMap& map) {
   std::vector<GroupId> groups;
   for (const state::GroupRecord& group : map.groups) {
@@ -209,6 +221,10 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
     return expect(control_.write(command, 0, args), std::move(call));
   if (turns_away(group, command))
     return refuse(std::move(call), answer_of_removed_group(command.number));
+  if (std::ranges::count(in_doubt_, group) > 0) {
+    if (auto refusal = refusal_of_transaction(command.number, args))
+      return refuse(std::move(call), *std::move(refusal));
+  }
   const CallId id = control_.take_ticket();
   link_to(group).write(id, command, args, time_of_calls());
   return expect(id, std::move(call));
