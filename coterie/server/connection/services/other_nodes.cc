@@ -364,7 +364,8 @@ std::optional<std::vector<std::string>> OtherNodes::inquire(Client& asker,
   std::vector<std::string> texts;
   // Answers are left over if the command that has asked was refused when it was tried again.
   if (const auto last = inquiries_.extract(client);
-      last && context_.now().monotonic - *last.mapped()->answered_at < answer_timeout) {
+      last && last.mapped()->words == words &&
+      context_.now().monotonic - *last.mapped()->answered_at < answer_timeout) {
     for (const Value& answer : last.mapped()->answers) {
       if (!answer.is_error()) texts.push_back(answer.text);
     }
