@@ -1,10 +1,36 @@
 // See plan_scripts.h.
 #include "coterie/tools/trial/plan_scripts.h"
 
+#include <span>
+#include <vector>
+
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {
+
+namespace {
+
+// With shards, a number of ONCE that is reused for other keys may run again. The workload `retries`
+// repeats numbers as clients do.
+std::vector<workload::CommandSyntax> with_fresh_numbers(
+    std::span<const workload::CommandSyntax> usual) {
+  std::vector<workload::CommandSyntax> commands(usual.begin(), usual.end());
+  for (workload::CommandSyntax& command : commands) {
+    if (command.name == "once") command.arguments = "client fresh-number command [argument ...]";
+  }
+  return commands;
+}
+
+std::span<const workload::CommandSyntax> commands_for(const Plan& plan) {
+  const bool spares = plan.eventual + plan.recipes > 0;
+  if (plan.shards == 0) return spares ? sparing_commands() : data_commands();
+  static const auto sparing = with_fresh_numbers(sparing_commands());
+  static const auto all = with_fresh_numbers(data_commands());
+  return spares ? sparing : all;
+}
+
+}  // namespace
 
 workload::ScriptOptions script_options(const Plan& plan, uint32_t number) {
   workload::ScriptOptions script;
@@ -13,7 +39,7 @@ workload::ScriptOptions script_options(const Plan& plan, uint32_t number) {
   script.pause_mean = microseconds(static_cast<int64_t>(plan.pause_us));
   script.keys = plan.keys;
   script.value_bytes = plan.value_bytes;
-  script.commands = plan.eventual + plan.recipes > 0 ? sparing_commands() : data_commands();
+  script.commands = commands_for(plan);
   script.run_seed = plan.seed;
   script.epoch_ms = simulation_options(plan).clock.start.ms;
   return script;

@@ -229,6 +229,8 @@ class CommandGenerator::Draft {
     if (is_one_of(name, {"radius", "width", "height"})) return number(20, 400);
     if (name == "token") return std::to_string(generator_.now_ms_ / 100 % 100'000);
     if (name == "number") return std::to_string(generator_.once_number_ += random_.below(2));
+    if (name == "fresh-number")
+      return std::to_string(generator_.once_number_ += 1 + random_.below(2));
     return {};
   }
 
