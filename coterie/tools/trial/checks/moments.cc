@@ -18,12 +18,18 @@ namespace {
 
 using MomentSpan = std::span<const std::shared_ptr<const Moment>>;
 
+bool is_being_written(const state::StateData& group, const state::KeyPlace& place) {
+  return group.shard->locks.writer_of(state::lock_of_key(group.keyspace, place)) != nullptr;
+}
+
+// The target of a handover may already serve a key that the source still holds locked.
 const state::StateData* owner_at(const Moment& moment, std::string_view key) {
+  const state::StateData* owner = nullptr;
   for (const auto& group : moment.groups) {
-    if (group->shard != nullptr && group->shard->owned[group->keyspace.slot_of(key)])
-      return group.get();
+    if (group->shard == nullptr || !group->shard->owned[group->keyspace.slot_of(key)]) continue;
+    if (owner == nullptr || is_being_written(*owner, state::KeyPlace(key))) owner = group.get();
   }
-  return nullptr;
+  return owner;
 }
 
 // A locked key may be outdated by a committed transaction, unless it is unlocked later without a change.
@@ -38,8 +44,7 @@ bool is_current(MomentSpan from, const std::string& key) {
           first->keyspace.revision(db, place, first->now_ms))
         return false;
     }
-    if (owner->shard->locks.writer_of(state::lock_of_key(owner->keyspace, place)) == nullptr)
-      return true;
+    if (!is_being_written(*owner, place)) return true;
   }
   return false;
 }
