@@ -112,7 +112,14 @@ bool Sharding::settle() {
   if (has_generated_clients(setting_.plan))
     steward_.insist({{"CONFIG", "SET", "maxmemory", "0"}}, {});
   if (!await_steward()) return false;
+  // At the operator's rate, copying a long log can take more time than the trial waits.
+  Instant lift_rate_at = setting_.simulation.now() + seconds(20);
   return await_([&] {
+    if (setting_.simulation.now() >= lift_rate_at && groups_.map() != nullptr &&
+        groups_.map()->move_bytes_per_second != 0) {
+      lift_rate_at = Instant::never();
+      steward_.insist({{"COTERIE", "SHARD", "SET", "RATE", "0"}}, {});
+    }
     operator_.shard_if_needed();
     return operator_.idle() ? groups_.unsettled() : "the operator gets no answer";
   });
