@@ -149,7 +149,10 @@ bool LoggedTransaction::holds(const state::Scope& scope) const {
         held, [&](const auto& group) { return group.second.keys.contains(std::string(key)); });
   };
   const auto has_name = [&](const std::string& name) { return names.contains(name); };
-  return (holds_all || !scope.everything) && std::ranges::all_of(scope.keys, has_key) &&
+  // A channel stands in for a key only if nothing is watched, and the replay has no guards.
+  const bool may_be_channel = scope.publishes && scope.keys.size() == 1;
+  return (holds_all || !scope.everything) &&
+         (may_be_channel || std::ranges::all_of(scope.keys, has_key)) &&
          std::ranges::all_of(scope.names, has_name);
 }
 
