@@ -28,6 +28,7 @@ def write_across_groups(client, name):
     client.rpush(f"{{a}}{name}", "first", "second")
     client.pipeline().lmove(f"{{a}}{name}", f"{{b}}{name}").set(f"fed:{name}", 1).execute()
     client.execute_command("ONCE", name, 1, "INCR", "{a}once")
+    client.mset(dict(list(KEYS.items())[:20]))  # a staged transaction
 
 
 def fill(cluster):
@@ -38,6 +39,9 @@ def fill(cluster):
     client.execute_command("FUNCTION", "LOAD", LIBRARY)
     client.execute_command("FEED CREATE changes PREFIX fed:")
     client.execute_command("COTERIE SHARD PIN b 2")
+    client.execute_command("COTERIE SHARD PREFIX ADD fed:")
+    client.config_set("maxmemory", "1gb")
+    cluster.wait_settled()
     write_across_groups(client, "in_snapshot")
     client.save()
     write_across_groups(client, "in_log")
@@ -74,6 +78,7 @@ class Shards(harness.ClusterTest):
         for name in ("in_snapshot", "in_log"):
             self.assertEqual([client.lrange(f"{{{tag}}}{name}", 0, -1) for tag in "ab"], [["second"], ["first"]])
         self.assertEqual(client.get("{a}once"), "2")
+        self.assertEqual([fields["key"] for _, fields in client.xrange("changes")], ["fed:in_snapshot", "fed:in_log"])
         self.assertEqual(client.execute_command("FCALL answer 0"), 42)
         self.assertEqual(client.dbsize(), len(KEYS) + 8)
 
@@ -86,7 +91,6 @@ class Shards(harness.ClusterTest):
         self.assertEqual(sorted(group["slot_count"] for group in listed["groups"]), [5461, 5461, 5462])
         self.assertEqual([pin["group"] for pin in listed["pins"]], [2])
         self.check_data(node)
-        self.assertEqual([fields["key"] for _, fields in node.client().xrange("changes")], ["fed:in_snapshot", "fed:in_log"])
 
     def check_backup(self, cluster, *flags):
         backup = cluster.directory / "stored" / "backup"
