@@ -108,7 +108,9 @@ bool GroupReplicas::is_whole(const state::GroupRecord& group, NodeId node) const
 
 bool GroupReplicas::are_whole() const {
   const state::ShardMap* known = map();
-  if (known == nullptr) return true;
+  // After a restart of all nodes, the groups are there before any node has applied the map.
+  if (known == nullptr)
+    return std::ranges::all_of(nodes_, [&](NodeId node) { return held_by(node).size() <= 1; });
   const auto data_groups = std::span(known->groups).subspan(1);
   const auto is_in_place = [](const state::GroupRecord& group) {
     return group.nodes.size() >= 3 && std::ranges::is_permutation(group.nodes, group.members);

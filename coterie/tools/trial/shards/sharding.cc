@@ -17,6 +17,18 @@ namespace {
 constexpr uint32_t steward_client = 700;
 
 // REQUIRES: kind != lists
+// At the operator's rate, copying a long log can take more time than a trial waits. A move to drained
+// nodes never ends.
+void lift_limits_on_moves(const state::State& control, Talk& steward) {
+  Talk::Pipeline orders;
+  const state::ShardMap* map = state::shard_map(control.data());
+  if (map != nullptr && map->move_bytes_per_second != 0)
+    orders.push_back({"COTERIE", "SHARD", "SET", "RATE", "0"});
+  for (const auto& [target, grace] : control.settings().drains.grace_seconds)
+    orders.push_back({"COTERIE", "UNDRAIN", target});
+  if (!orders.empty()) steward.insist(orders, {});
+}
+
 std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
   constexpr std::unique_ptr<Workload> (*makers[shard_client_kinds - 1])() = {
       accounts_workload,  items_workload,     waiters_workload, sleepers_workload,
@@ -112,13 +124,11 @@ bool Sharding::settle() {
   if (has_generated_clients(setting_.plan))
     steward_.insist({{"CONFIG", "SET", "maxmemory", "0"}}, {});
   if (!await_steward()) return false;
-  // At the operator's rate, copying a long log can take more time than the trial waits.
-  Instant lift_rate_at = setting_.simulation.now() + seconds(20);
+  Instant hurry_at = setting_.simulation.now() + seconds(20);
   return await_([&] {
-    if (setting_.simulation.now() >= lift_rate_at && groups_.map() != nullptr &&
-        groups_.map()->move_bytes_per_second != 0) {
-      lift_rate_at = Instant::never();
-      steward_.insist({{"COTERIE", "SHARD", "SET", "RATE", "0"}}, {});
+    if (setting_.simulation.now() >= hurry_at) {
+      hurry_at = Instant::never();
+      lift_limits_on_moves(watched_.control().oracle.state(), steward_);
     }
     operator_.shard_if_needed();
     return operator_.idle() ? groups_.unsettled() : "the operator gets no answer";

@@ -32,7 +32,7 @@ class TenantsWorkload final : public Workload {
   struct Tenant {
     std::string name;
     Talk::Words keys = {};
-    uint64_t stored = 0;
+    uint64_t stored = 0, in_doubt = 0;
     bool has_quota = false, is_full = false;
   };
 
@@ -62,6 +62,7 @@ class TenantsWorkload final : public Workload {
       tenant.is_full =
           told.value.is_error() && told.value.text.find("the quota") != std::string::npos;
       if (told.ok() && !told.value.is_error()) tenant.stored += kind > 0 ? 2 : 1;
+      if (!told.ok() && !told.failed()) tenant.in_doubt += kind > 0 ? 2 : 1;
       judge(talk, tenant);
     });
   }
@@ -70,7 +71,8 @@ class TenantsWorkload final : public Workload {
   static void judge(Talk& talk, const Tenant& tenant) {
     const Plan& plan = talk.plan();
     if (!plan.faults.empty() || plan.ambushes || plan.zones || plan.changes_members()) return;
-    if (tenant.stored > values_max || (tenant.is_full && tenant.stored + 3 < values_of_quota)) {
+    if (tenant.stored > values_max ||
+        (tenant.is_full && tenant.stored + tenant.in_doubt + 3 < values_of_quota)) {
       talk.wrong(fmt::format("a quota for {} values {} {}", values_of_quota,
                              tenant.is_full ? "is full with" : "has taken", tenant.stored));
     }
