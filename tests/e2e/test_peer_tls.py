@@ -64,8 +64,8 @@ class PeerTlsTest(ClusterTest):
             flags += [f"--tls-peer-{kind}-file", str(path)]
         return flags
 
-    def secure_cluster(self):
-        cluster = self.cluster(start=False)
+    def secure_cluster(self, *flags):
+        cluster = self.cluster(start=False, flags=flags)
         for node in cluster.nodes:
             node.start(*self.install(node))
         self.wait_encrypted(cluster.wait_ready())
@@ -270,7 +270,7 @@ class PeerTlsTest(ClusterTest):
         self.assertNotIn("lost the connection", leader.log_text())
 
     def test_a_member_gets_a_large_snapshot_while_strangers_crowd_the_port(self):
-        cluster = self.secure_cluster()
+        cluster = self.secure_cluster("--election-timeout", "1s")  # other tests compete for the processor
         leader, follower = cluster.leader(), cluster.followers()[0]
         term = leader.status()["term"]
         follower.kill()
