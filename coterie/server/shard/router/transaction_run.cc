@@ -145,10 +145,14 @@ void TransactionRun::restart_after(GroupId group) {
   stage_ends_at_ = Instant::never();
   const state::ShardMap& map = *routing_.groups.map();
   if (map.find(group) == nullptr) return restart();
-  calls_.push_back(catch_up_with(routing_.groups, group, guarded([this](const Reply& /*reply*/) {
-                                   calls_.clear();
-                                   restart();
-                                 })));
+  // A node that was removed is refused at once, and must not flood the other groups with attempts.
+  const Instant soon = routing_.groups.now().monotonic + milliseconds(1);
+  const auto go_on = [this, soon](const Reply& reply) {
+    calls_.clear();
+    const bool is_refused = is_error(reply) && routing_.groups.now().monotonic < soon;
+    is_refused ? restart(Routing::backoff(++moves_)) : restart();
+  };
+  calls_.push_back(catch_up_with(routing_.groups, group, guarded(go_on)));
 }
 
 void TransactionRun::add_collection(Rehearsed& rehearsed) {
