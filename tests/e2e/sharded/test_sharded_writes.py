@@ -36,6 +36,16 @@ class ShardedWrites(ClusterTest):
 
         in_threads(writers + 1, work)
 
+    def test_a_consumer_that_claims_times_out_after_its_stream_has_moved(self):
+        node = self.cluster(1, ["--fsync", "never"], shards=2)[1]
+        client = node.client()
+        client.xgroup_create("{a}jobs", "workers", mkstream=True)
+        consumer = self.enterContext(socket.create_connection(("127.0.0.1", node.resp_port), PATIENCE_S))
+        consumer.sendall(b"XREADGROUP GROUP workers one BLOCK 2000 CLAIM 60000 STREAMS {a}jobs >\r\n")
+        wait_until(lambda: client.xinfo_consumers("{a}jobs", "workers"), "the consumer to wait")
+        client.execute_command("COTERIE SHARD PIN a 2")
+        self.assertEqual(consumer.recv(100), b"*-1\r\n")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -182,7 +182,8 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
       request.sends_scripts = true;
       return;
     case Refusal::interrupted:
-      request.bytes = outcome.command;
+      // A consumer that claims has its deadline in place of its timeout, so it begins anew.
+      if (outcome.deadline_ms) request.bytes = outcome.command;
       request.deadline_ms = outcome.deadline_ms;
       request.arrived = routing_.groups.now().monotonic;
       return;
