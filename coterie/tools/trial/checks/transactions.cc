@@ -198,6 +198,8 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
     replays.back().state.now_ms = transaction->time_ms;
   }
   other_reply_.clear();
+  const bool runs_script = !scope.sources.empty() ||
+                           state::command_by_number(view.command())->reach == state::Reach::script;
   const Payload admitted = without_refused_commands(request, reply);
   std::optional<uint64_t> first;
   for (Replay& replay : replays) {
@@ -209,8 +211,11 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
             ? reply_of_one_server(replay.state, state::CommandView::trusted(admitted.view()),
                                   protocol)
             : as_received("*-1\r\n");
-    if (reply != nullptr && (!replies_agree(expected, *reply, !transaction.holds_all) ||
-                             (expected != *reply && !may_be_refused(transaction, *reply, true)))) {
+    // A script can catch the refusals of its writes.
+    const bool may_differ = transaction.is_at_limit && transaction.steps.empty() && runs_script;
+    if (reply != nullptr && !may_differ &&
+        (!replies_agree(expected, *reply, !transaction.holds_all) ||
+         (expected != *reply && !may_be_refused(transaction, *reply, true)))) {
       other_reply_ = resp::describe(expected);
       continue;
     }
