@@ -112,7 +112,7 @@ class Restore(Feature):
         """Returns the flags with which a restore comes back to the present."""
         self._back_up()
         self.stage.write()
-        if self.stage.app().info("sharding"):  # only the moments of its backups can be restored
+        if self.stage.admin().info("sharding"):  # only the moments of its backups can be restored
             return "--at", f"index:{self._back_up()['index']}"
         moment = self._log_time_ms() + 1
         wait_until(lambda: self._log_time_ms() > moment, "the moment to pass")

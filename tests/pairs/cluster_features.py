@@ -1,5 +1,6 @@
 """The features that change the cluster beneath the data: upgrades, members and shards."""
 
+import redis
 from feature import Feature
 from harness import BINARY, wait_until
 from test_upgrade import RELEASE_LEVEL, released_program
@@ -58,10 +59,10 @@ class Members(Feature):
 
     def exercise(self):
         """replaces the next one with a node that starts from a snapshot, and lets that node lead"""
-        self.stage.admin().publish("filler", bytes(9 << 20))  # more than a node keeps of its log
+        self._fill_log(9 << 20)  # more than a node keeps of its log
 
         def compacted():
-            self.stage.admin().publish("filler", "")
+            self._fill_log(1)
             return all(node.client().save() and node.status()["first"] > 1 for node in self.stage.nodes)
 
         wait_until(compacted, "the first entries to leave the logs", step_s=0.2)
@@ -74,6 +75,10 @@ class Members(Feature):
         expected = [(node.number, True) for node in self.stage.nodes]
         for node in self.stage.nodes:
             wait_until(lambda: [(member["id"], member["voter"]) for member in node.status()["members"]] == expected, f"node {node.number} to know the voters")
+
+    def _fill_log(self, size):
+        """The command changes nothing. With shards it goes to the control group, whose log the status describes."""
+        self.test.assertRaisesRegex(redis.ResponseError, "not found", self.stage.admin().execute_command, "FUNCTION", "DELETE", "x" * size)
 
     def _replace_oldest(self):
         stage, cluster = self.stage, self.stage.cluster
