@@ -46,6 +46,16 @@ class ShardedWrites(ClusterTest):
         client.execute_command("COTERIE SHARD PIN a 2")
         self.assertEqual(consumer.recv(100), b"*-1\r\n")
 
+    def test_claim_has_no_effect_after_a_stream_whose_history_is_read(self):
+        client = self.cluster(1, ["--fsync", "never"], shards=2)[1].client()
+        client.set_response_callback("XREADGROUP", list)
+        value = "x" * 10_000  # so that each stream stays with its owner
+        for stream in "ab":
+            client.xadd(stream, {"field": value}, id="1-1")
+            client.xgroup_create(stream, "workers", id=0)
+        reply = client.execute_command("XREADGROUP", *"GROUP workers one CLAIM 0 STREAMS a b 0 >".split())
+        self.assertEqual(reply, [["a", []], ["b", [["1-1", ["field", value]]]]])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

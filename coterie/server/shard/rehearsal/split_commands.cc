@@ -138,14 +138,24 @@ std::optional<size_t> faulty_stream(const KeyRun& keys, const RunPart& run) {
   return std::nullopt;
 }
 
+PartWords without_claim(PartWords words) {
+  for (auto at = words.begin() + 1; words.end() - at > 3 && !same_word(*at, "streams");) {
+    const int length = same_word(*at, "group") ? 3 : same_word(*at, "noack") ? 1 : 2;
+    at = same_word(*at, "claim") ? words.erase(at, at + length) : at + length;
+  }
+  return words;
+}
+
 Reply read_streams(const KeyRun& keys, const RunPart& run) {
   if (keys.command.has(state::flag_write)) {
     if (const auto faulty = faulty_stream(keys, run)) return run(only_stream(keys, *faulty));
   }
   std::vector<Reply> found;
   Reply reply;
+  bool may_claim = true;  // as in Redis, until the history of a stream is asked for
   for (size_t i = 0; i < keys.run.count; ++i) {
-    reply = run(only_stream(keys, i));
+    reply = run(may_claim ? only_stream(keys, i) : without_claim(only_stream(keys, i)));
+    may_claim = may_claim && keys.key(keys.run.count + i) == ">";
     if (is_error(reply)) return reply;
     if (!is_null(reply)) found.push_back(reply);
   }
