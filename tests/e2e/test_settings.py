@@ -79,7 +79,7 @@ class Settings(ClusterTest):
             writer.mset({f"cold{batch}.{i}": "x" * 1000 for i in range(100)})
         wait_until(lambda: 400 < writer.dbsize() < 500, "the data to fit")
         self.assertEqual(writer.exists(*hot), 50)
-        self.assertEqual(writer.info()["evicted_keys"], 2050 - writer.dbsize())
+        wait_until(lambda: writer.info()["evicted_keys"] == 2050 - writer.dbsize(), "INFO to count every evicted key")
         leader.start()
         cluster.wait_same_state()
 
