@@ -1,8 +1,10 @@
 """Disks whose syncs take far longer than an election timeout: the cluster is slow, but it elects and answers."""
 
+import pathlib
+import re
 import unittest
 
-from harness import SHIM, ClusterTest, in_threads, wait_until
+from harness import SANITIZER, SHIM, ClusterTest, in_threads, wait_until
 
 
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
@@ -45,6 +47,21 @@ class SlowDisks(ClusterTest):
         cluster[1].kill()
         client = cluster[2].client(retry=None)
         in_threads(16, lambda i: wait_until(lambda: client.set(f"key-{i}", "after"), "a write to each group"))
+
+    @unittest.skipIf(SANITIZER, "a sanitizer has memory of its own for each thread")
+    def test_threads_that_sync_take_little_address_space(self):
+        node = self.slowed(1, 300, shards=12)[1]
+
+        def status(field):
+            return int(re.search(rf"{field}:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
+
+        def has_many_threads():
+            in_threads(48, lambda i: node.client(retry=None).set(f"key-{i}", i))
+            return status("Threads") >= 12
+
+        kibibytes = status("VmSize")
+        wait_until(has_many_threads, "a thread for most groups")
+        self.assertLess(status("VmSize") - kibibytes, 32 << 10)
 
     def test_a_transaction_across_groups_commits(self):
         client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=60)

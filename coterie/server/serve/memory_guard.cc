@@ -5,6 +5,7 @@
 #include <new>
 
 #include <fmt/format.h>
+#include <pthread.h>
 
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/script/interpreter.h"
@@ -25,6 +26,17 @@ void lower(Number& limit, uint64_t bytes) {
   limit = static_cast<Number>(std::min<uint64_t>(limit, bytes));
 }
 
+// A ulimit counts all of a stack, usually 8 MiB, and on a slow disk each group gets a thread. Commands
+// and scripts run only on the first thread, whose stack stays as it is.
+void give_new_threads_small_stacks() {
+  constexpr size_t stack_bytes = 512u << 10;  // thread-local variables take about 150 KiB of it
+  pthread_attr_t attributes;
+  if (::pthread_getattr_default_np(&attributes) != 0) return;
+  ::pthread_attr_setstacksize(&attributes, stack_bytes);
+  ::pthread_setattr_default_np(&attributes);
+  ::pthread_attr_destroy(&attributes);
+}
+
 }  // namespace
 
 MemoryGuard::MemoryGuard(uint64_t limit_bytes)
@@ -33,6 +45,7 @@ MemoryGuard::MemoryGuard(uint64_t limit_bytes)
 
 Result<void> MemoryGuard::reserve() const {
   std::set_new_handler(out_of_memory);
+  give_new_threads_small_stacks();
   return script::reserve_memory(
       std::max(plan_.request, state::working_bytes(plan_.ceiling, feature_level_known)));
 }

@@ -9,8 +9,9 @@
 
 // Read by jemalloc. Without the first, a thread that frees 8 MiB in a row gives them back to the
 // kernel itself, which holds up a turn for up to 20 ms after FLUSHALL. The second asks for huge
-// pages (docs/decisions/0030-huge-pages.md).
-const char* malloc_conf = "oversize_threshold:0,thp:always";
+// pages (docs/decisions/0030-huge-pages.md). Without the third, each thread that syncs for a slow disk
+// could get an arena of its own, which takes megabytes.
+const char* malloc_conf = "oversize_threshold:0,thp:always,narenas:4";
 
 namespace coterie::server {
 

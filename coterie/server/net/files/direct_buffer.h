@@ -12,6 +12,9 @@ namespace coterie::world {
 
 inline constexpr size_t direct_buffer_bytes = size_t{2} << 20;
 
+// A thread that sets this writes through the page cache, and so never gets such a buffer.
+inline constinit thread_local bool avoids_direct_buffer = false;
+
 // The calling thread's. It lives as long as the thread.
 inline std::span<char> direct_buffer() {
   struct alignas(direct_buffer_bytes) Page {

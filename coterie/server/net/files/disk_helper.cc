@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/files/direct_buffer.h"
 #include "coterie/server/net/loop/signal_events.h"
 
 namespace coterie::world {
@@ -109,6 +110,7 @@ void DiskHelper::run() {
 }
 
 void DiskHelper::run_syncs() {
+  avoids_direct_buffer = true;  // there are many of these threads, and their disk is slow anyway
   std::unique_lock lock(mutex_);
   while (!ending_ && crawls_) {
     if (!write_urgent(lock)) wake_sync_threads_.wait(lock);

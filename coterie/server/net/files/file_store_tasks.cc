@@ -162,7 +162,7 @@ Result<bool> FileStore::write_direct(OpenFile& target, const DiskTask& task) {
 }
 
 Result<void> FileStore::write_parts(OpenFile& target, const DiskTask& task, bool synced) {
-  if (synced && direct_works_) {
+  if (synced && direct_works_ && !avoids_direct_buffer) {
     COTERIE_TRY(durable, write_direct(target, task));
     if (durable) return {};
   }
