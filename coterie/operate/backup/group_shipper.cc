@@ -79,6 +79,7 @@ bool GroupShipper::is_new(const node::Point& point) const {
 
 Result<void> GroupShipper::ship_to(NodeReader& reader, const node::Point& point, int64_t until_ms) {
   head_.until_ms = until_ms;
+  is_reading_ = false;
   for (size_t i = 1; i < point.size(); ++i) {
     if (COTERIE_MUTANT("shard-backup-misses-new-group") && !ends_.contains(point[i].group))
       continue;
@@ -110,12 +111,14 @@ Result<void> GroupShipper::ship(NodeReader& reader, const node::GroupPosition& g
   UnwrittenLog log{end.position};
   while (log.last.index < last) {
     if (log.bytes >= segment_bytes_) COTERIE_CHECK(write(log, end, {}));
+    is_reading_ = true;
     COTERIE_TRY(piece, reader.group_log(group, log.last.index.next(), last));
     if (!is_same_group(piece.about.cluster)) return other_history(group);
     if (piece.data.empty())
       return fail(Fault::timed_out, fmt::format("group {} has changed its leader", group));
     if (last == end_of_any_log) last = piece.about.position.index;
     COTERIE_CHECK(follow_on(reader, group, piece, log));
+    is_reading_ = false;
   }
   return write(log, end, point);
 }

@@ -43,6 +43,8 @@ class GroupShipper {
   // While no point can be stored: takes what it can get of the data groups, before they drop it.
   void ship_ahead(NodeReader& reader);
   Stored take_stored() { return std::exchange(stored_, {}); }
+  // Whether the error of ship_to() has come from the cluster, and not from the storage.
+  bool failed_to_read() const { return is_reading_; }
 
  private:
   Result<void> ship(NodeReader& reader, const node::GroupPosition& goal, const node::Point& point);
@@ -54,6 +56,7 @@ class GroupShipper {
   uint64_t segment_bytes_;
   std::map<GroupId, node::GroupPosition> ends_;  // of what is stored
   Stored stored_;
+  bool is_reading_ = false;
 };
 
 }  // namespace coterie::backup

@@ -162,6 +162,21 @@ TEST_F(ShardedBackupFails, WhenAHolderRestartsAndWorksTheNextTime) {
   EXPECT_EQ(verdict->keys, 61u);
 }
 
+TEST_F(ShardedBackupFails, NotBecauseOfAnElectionAfterItsPoint) {
+  ASSERT_TRUE(back_up_and_load(source, store));
+  ASSERT_EQ(source.run({"mset", "a", "1", "b", "1", "c", "1"}), "+OK\r\n");
+  source.before_group_log = [this] {
+    source.simulation.crash(NodeId(3));
+    source.simulation.run_for(milliseconds(50));
+    source.simulation.after(milliseconds(200), [this] { source.simulation.start(NodeId(3)); });
+  };
+  const Result<void> continued = Shipper(source, store, {}).round();
+  ASSERT_TRUE(continued) << continued.error().message;
+  EXPECT_FALSE(source.before_group_log);
+  ASSERT_EQ(read_chains(store)->size(), 1u);
+  EXPECT_EQ(verify(store, read_chains(store)->back(), {})->keys, 64u);
+}
+
 TEST_F(ShardedBackupFails, AndTheCopiesOfADeadReaderAreDropped) {
   ASSERT_THAT(source.await([](auto& node) {
     return node.read_backup(99, {node::BackupRequest::Kind::snapshot});

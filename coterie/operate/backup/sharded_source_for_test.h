@@ -30,7 +30,7 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
   }
   bool stopping() const override { return now() >= stop_at; }
 
-  std::function<void()> after_wait;  // once
+  std::function<void()> after_wait, before_group_log;  // each once
   Instant stop_at = Instant::never();
 
  private:
@@ -53,6 +53,8 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       // A connection answers STATUS and CONTINUOUS, and there is none here.
       if (words.empty() || words[0] == "CONTINUOUS")
         return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
+      if (words[0] == "GROUPLOG" && source_.before_group_log)
+        std::exchange(source_.before_group_log, nullptr)();
       resp::ReplyParser parser;
       parser.feed(source_.await([&](node::Node& node) {
         if (words[0] == "LOG")

@@ -97,7 +97,7 @@ class Shipper {
   Result<bool> ship_log();
   Result<bool> gather(const Piece& piece, UnwrittenLog& log);
   Result<bool> write_log(UnwrittenLog& log, int64_t until_ms);
-  Result<bool> ship_point();
+  Result<bool> ship_point(int retries = 5);
   Result<bool> can_take_points();
   Result<bool> write_head(const PartHeader& head);
   bool takes_only_snapshots() const {

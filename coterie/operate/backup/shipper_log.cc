@@ -122,7 +122,7 @@ Result<bool> Shipper::can_take_points() {
   return !is_of_groups.value_or(true);
 }
 
-Result<bool> Shipper::ship_point() {
+Result<bool> Shipper::ship_point(int retries) {
   if (!chain_->groups) {
     COTERIE_TRY(can, can_take_points());
     if (!can) return reason_ = "no log can follow the last one", false;
@@ -149,6 +149,10 @@ Result<bool> Shipper::ship_point() {
   chain_->log_cost += stored.bytes + stored.segments * segment_cost_bytes;
   report_.stored_bytes += stored.bytes;
   report_.entries += stored.entries;
+  // A group has lost its leader or was dropped since the point. The next point waits for all leaders.
+  if (!shipped && shipped.error().fault == Fault::timed_out && !reader_->failed() &&
+      groups.failed_to_read() && retries > 0)
+    return ship_point(retries - 1);
   if (!shipped && shipped.error().fault != Fault::not_found) return tl::unexpected(shipped.error());
   if (!shipped) return reason_ = shipped.error().message, false;
   head.position = about.position;
