@@ -13,6 +13,7 @@
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "coterie/base/written_number.h"
+#include "coterie/os/files.h"
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/compression/zstd_codec.h"
 #include "coterie/server/log/recovery.h"
@@ -140,6 +141,9 @@ int give_replica_up(const RecoverOrder& order) {
   std::error_code error;
   std::filesystem::remove(std::filesystem::path(order.data) / file, error);
   if (error) return refuse_to_recover({Fault::io, file + " cannot be removed: " + error.message()});
+  error.assign(os::sync_folder(order.data), std::generic_category());
+  if (error)
+    return refuse_to_recover({Fault::io, order.data + " cannot be synced: " + error.message()});
   fmt::print("given up: this node will get a new copy from the group's leader\n");
   return exit_done;
 }
