@@ -25,12 +25,6 @@ Reply end_of_scan() {
   return reply.take();
 }
 
-// A script may fail with any text, such as "UNKNOWN job".
-bool was_given_up(const Reply& reply) {
-  return failure_of(reply) == Failure::unreachable ||
-         reply.view().starts_with("-UNKNOWN the outcome of this command is not known");
-}
-
 }  // namespace
 
 void Lane::begin(uint64_t key) {
@@ -50,7 +44,7 @@ void Lane::end_round() {
 }
 
 void Lane::answer(Request& request, Reply reply) {
-  const bool given_up = was_given_up(reply);
+  const bool given_up = is_timeout(failure_of(reply));
   has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
   abandoned_ |= !request.wanted && !request.only_reads && given_up;
   refusals_ = 0;
@@ -161,9 +155,10 @@ void Lane::look_at_overdue(Instant now) {
     routing_.groups.cancel(std::exchange(probe_, 0));
     return end_call();
   }
-  for (const Batch& batch : batches_) {
+  for (Batch& batch : batches_) {
     // A request that waits for a lock has no timeout in its group.
-    if (batch.call != 0 && is_overdue) routing_.groups.unblock(batch.call);
+    const bool waits = batch.call != 0 && is_overdue && routing_.groups.unblock(batch.call);
+    if (waits && routing_.outages.is_down(batch.group)) give_up_waiting(batch);
     if (now >= too_stale_at(first) && routing_.outages.is_down(batch.group))
       give_up_stale_reads(batch);
   }

@@ -80,7 +80,9 @@ class Lane {
   void on_routed(Batch& batch, RoutedReply reply);
   void on_read(Batch& batch, size_t position, Reply reply);
   void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
+  void on_interruption(Request& request, const state::RoutedOutcome& outcome);
   void on_lock(Request& request, uint64_t holder);
+  void give_up_waiting(Batch& batch);
   void give_up_stale_reads(const Batch& batch);
 
   void begin_run(size_t count);

@@ -182,12 +182,19 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
       request.sends_scripts = true;
       return;
     case Refusal::interrupted:
-      // A consumer that claims has its deadline in place of its timeout, so it begins anew.
-      if (outcome.deadline_ms) request.bytes = outcome.command;
-      request.deadline_ms = outcome.deadline_ms;
-      request.arrived = routing_.groups.now().monotonic;
-      return;
+      return on_interruption(request, outcome);
   }
+}
+
+void Lane::on_interruption(Request& request, const state::RoutedOutcome& outcome) {
+  const Instant now = routing_.groups.now().monotonic;
+  request.deadline_ms = outcome.deadline_ms;
+  if (outcome.deadline_ms) {
+    request.bytes = outcome.command;
+  } else {  // a consumer that claims, whose waiter cannot be sent as a command
+    request.shorten_block((now - std::max(request.arrived, progress_)).ms());
+  }
+  request.arrived = now;
 }
 
 // In the log a read waits in line. A stale one must not depend on the log.
@@ -199,6 +206,16 @@ void Lane::on_lock(Request& request, uint64_t holder) {
     refusals_ = request.lock_wait.tries();
   } else {
     request.past_log = false;
+  }
+}
+
+// The group cannot confirm that they have left the line for their locks.
+void Lane::give_up_waiting(Batch& batch) {
+  routing_.groups.cancel(std::exchange(batch.call, 0));
+  --open_;
+  for (Request* request : batch.requests) {
+    answer(*request, request->only_reads ? not_executed(routing_.trouble_with(batch.group))
+                                         : outcome_unknown(batch.group));
   }
 }
 

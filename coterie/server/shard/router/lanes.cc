@@ -88,6 +88,8 @@ void Lanes::adopt(node::Ticket ticket, const state::RoutedOutcome& refusal) {
                   .command = state::command_by_number(view->command()),
                   .bytes = refusal.command};
   request.deadline_ms = refusal.deadline_ms;
+  if (refusal.refusal == state::Refusal::interrupted && !refusal.deadline_ms)
+    request.shorten_block(routing_.groups.local_state(state::control_group)->now_ms());
   std::vector<std::string_view> args;
   view->args(args);
   const bool blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;

@@ -5,6 +5,7 @@
 
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
@@ -147,6 +148,21 @@ bool Request::skip_to_shown_slot(Routing& routing) {
   state::encode_command(out, command->number, view().db(), args, view().caller());
   bytes = out.take();
   return true;
+}
+
+void Request::shorten_block(int64_t ms) {
+  const state::CommandView request = view();
+  std::vector<std::string_view> args;
+  request.args(args);
+  const std::optional<size_t> at = state::streams::position_of_timeout(args);
+  if (!at) return;
+  const int64_t before = state::parse_integer(args[*at]).value_or(0);
+  const bool is_endless = before <= 0 || before == state::no_deadline;
+  const std::string rest = std::to_string(is_endless ? 0 : std::max<int64_t>(before - ms, 1));
+  args[*at] = rest;
+  PayloadBuilder shortened;
+  state::encode_command(shortened, request.command(), request.db(), args, request.caller());
+  bytes = shortened.take();
 }
 
 ScriptSources script_sources(const Request& request, const state::State* control) {

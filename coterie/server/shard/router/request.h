@@ -74,6 +74,8 @@ struct Request {
   void list_reads(state::Activity& tracking) const;
   // Moves the cursor of a SCAN on to the next slot that is shown at this node. False: there is none.
   bool skip_to_shown_slot(Routing& routing);
+  // For an XREADGROUP that has waited before: takes that time off its BLOCK, unless it waits for ever.
+  void shorten_block(int64_t ms);
 };
 
 // The sources of a request's scripts, as far as they are missing in the control group's cache (EVAL), or

@@ -156,6 +156,11 @@ Duration Routing::backoff(unsigned tries) {
   return tries == 0 ? Duration() : milliseconds(int64_t{1} << std::min(tries - 1, 4u));
 }
 
+Reply outcome_unknown(GroupId group) {
+  return reply_error(
+      fmt::format("UNKNOWN the outcome of this command is not known (group {})", group));
+}
+
 Reply not_executed(std::string_view reason) {
   return reply_error(fmt::format("CLUSTERDOWN not executed: {}", reason));
 }

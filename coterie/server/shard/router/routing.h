@@ -100,6 +100,7 @@ class Routing {
   std::vector<std::shared_ptr<Done>> dispensable_;  // empty ones have been called
 };
 
+Reply outcome_unknown(GroupId group);
 // Errors for requests that have had no effect.
 Reply not_executed(std::string_view reason);
 Reply not_executed_because_of(const Reply& error_of_group);

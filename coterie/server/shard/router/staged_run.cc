@@ -182,10 +182,7 @@ void StagedRun::on_answered() {
 }
 
 void StagedRun::end_in_doubt() {
-  if (failure_of(doubt_) != Failure::unknown) {
-    doubt_ = reply_error(
-        fmt::format("UNKNOWN the outcome of this command is not known (group {})", obstacle_));
-  }
+  if (failure_of(doubt_) != Failure::unknown) doubt_ = outcome_unknown(obstacle_);
   end_attempt();
   end({std::vector<Reply>(stages_.requests(), doubt_)});
 }

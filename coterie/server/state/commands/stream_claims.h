@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -17,6 +18,8 @@ namespace streams {
 
 // Whether a waiting XREADGROUP with these arguments has CLAIM.
 bool waits_to_claim(std::span<const std::string_view> args);
+// Of the argument after BLOCK. A waiter with CLAIM keeps its deadline there.
+std::optional<size_t> position_of_timeout(std::span<const std::string_view> args);
 // The new deadline. It is after now, unless the timeout is over.
 // REQUIRES: the execution has asked such a waiter again, and would_block()
 int64_t next_claim_ms(const Execution& execution);

@@ -31,15 +31,21 @@ struct ReadRequest {
   std::span<const std::string_view> keys, ids;
 };
 
-// The word after an option, where it was given last.
-std::optional<std::string_view> option_value(std::span<const std::string_view> args,
-                                             std::string_view option) {
-  std::optional<std::string_view> value;
+// Of the word after an option, where it was given last.
+std::optional<size_t> position_of_value(std::span<const std::string_view> args,
+                                        std::string_view option) {
+  std::optional<size_t> position;
   for (size_t i = 0; i + 1 < args.size() && !same_word(args[i], "STREAMS"); ++i) {
-    if (same_word(args[i], option)) value = args[i + 1];
+    if (same_word(args[i], option)) position = i + 1;
     if (same_word(args[i], "GROUP")) i += 2;
   }
-  return value;
+  return position;
+}
+
+std::optional<std::string_view> option_value(std::span<const std::string_view> args,
+                                             std::string_view option) {
+  const std::optional<size_t> position = position_of_value(args, option);
+  return position ? std::optional(args[*position]) : std::nullopt;
 }
 
 bool has_block_option(std::span<const std::string_view> args) {
@@ -445,6 +451,10 @@ constexpr CommandDefinition stream_read_definitions[] = {
 
 bool waits_to_claim(std::span<const std::string_view> args) {
   return option_value(args, "CLAIM").has_value();
+}
+
+std::optional<size_t> position_of_timeout(std::span<const std::string_view> args) {
+  return position_of_value(args, "BLOCK");
 }
 
 std::string_view group_of_reader(std::span<const std::string_view> args) {

@@ -32,7 +32,9 @@ inline Failure failure_of(std::string_view reply) {
   if (!has_failed(reply)) return Failure::none;
   if (reply.starts_with("-UNBLOCKED")) return Failure::withdrawn;
   if (reply.starts_with("-CLUSTERDOWN")) return Failure::unreachable;
-  if (reply.starts_with("-UNKNOWN")) return Failure::unknown;
+  // A script may fail with any text, such as "UNKNOWN job".
+  if (reply.starts_with("-UNKNOWN the outcome of this command is not known"))
+    return Failure::unknown;
   if (reply.starts_with("-DISKFULL")) return Failure::disks_full;
   if (reply.starts_with("-OOM ")) return Failure::out_of_memory;
   return reply.starts_with("-ERR") ? Failure::rejected : Failure::other;

@@ -289,7 +289,8 @@ class MemoryCluster {
     } else {
       log.run_encoded(session, command);
     }
-    if (++entries_ == unanswered_entry) node.answer(call.id, reply_error("UNKNOWN no answer"));
+    if (++entries_ == unanswered_entry)
+      node.answer(call.id, reply_error("UNKNOWN the outcome of this command is not known"));
     take_effects(group);
   }
 
