@@ -46,6 +46,10 @@ add_test(NAME sim.shards_and_features COMMAND coterie sim --seeds 1..10 --shards
 add_test(NAME sim.pipelines_at_first_map COMMAND coterie sim --seeds 1..8 --shards 3 --workload order --duration 1
          --pause 3000 --faults none)
 set_tests_properties(sim.sharded sim.standbys sim.shards_and_features sim.pipelines_at_first_map PROPERTIES LABELS slow TIMEOUT 900)
+set(short_and_sharded --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first --quiet)
+add_test(NAME sim.removed_node_coordinates COMMAND coterie sim --seed 7125 ${short_and_sharded} --limits production --everything)
+add_test(NAME sim.staged_recipes COMMAND coterie sim --seed 8855 ${short_and_sharded} --everything)
+add_test(NAME sim.stop_before_lost_majority COMMAND coterie sim --seed 9467 ${short_and_sharded} --workload catalog)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3

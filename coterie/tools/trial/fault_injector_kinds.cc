@@ -327,9 +327,7 @@ bool FaultInjector::stop(const PlannedFault& fault) {
       sim::CrashOptions end;
       end.kind = sim::CrashKind::process;
       simulation_.crash(node, end);
-      simulation_.after(generation == generation_ ? length : milliseconds(1), [this, node] {
-        if (!simulation_.running(node)) simulation_.start(node);
-      });
+      start_later(node, generation == generation_ ? length : milliseconds(1));
     });
   });
 }

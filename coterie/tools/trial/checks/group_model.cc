@@ -70,7 +70,10 @@ void GroupModel::follow(const state::Settle& settle) {
     const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
     if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) continue;
     if (const auto wrong = others_.staged.judge(verdict)) judge_.fail(*wrong);
-    if (verdict.commits) follow_part(part_of(state::decode_staged_part(known->parts), verdict));
+    if (!verdict.commits) continue;
+    const state::Part part = part_of(state::decode_staged_part(known->parts), verdict);
+    if (others_.settling) others_.settling(part);
+    follow_part(part);
   }
 }
 

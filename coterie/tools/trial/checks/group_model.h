@@ -43,6 +43,7 @@ struct ModelsOfGroups {
   std::vector<Follower> followers;
   // Is called before a Commit that will succeed, and so before the requests that wait for its keys.
   std::function<void(const state::Commit&)> committing;
+  std::function<void(const state::Part&)> settling;  // likewise for a part that was staged
   StagedTransactions staged;
 };
 

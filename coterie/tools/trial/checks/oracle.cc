@@ -8,6 +8,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -75,6 +76,21 @@ std::vector<std::string> keys_in(std::string_view commands) {
   return keys;
 }
 
+// The steps of a request with ONCE end with its record. One that has written nothing has left no time.
+void tell_staged_requests(const state::Part& part,
+                          const std::vector<Oracle::TransactionFollower>& followers) {
+  LoggedTransaction request;
+  request.time_ms = part.time_ms;
+  for (const state::Step& step : part.steps) {
+    request.steps.push_back(step);
+    if (!std::holds_alternative<state::OnceStep>(step)) continue;
+    if (request.steps.size() > 1) {
+      for (const auto& follower : followers) follower(request);
+    }
+    request.steps.clear();
+  }
+}
+
 }  // namespace
 
 Oracle::Oracle(Shared& shared)
@@ -98,6 +114,9 @@ Oracle::Oracle(Shared& shared)
     for (const state::Part& part : commit.others)
       transaction.steps.insert(transaction.steps.end(), part.steps.begin(), part.steps.end());
     for (const TransactionFollower& follower : shared.followers_) follower(transaction);
+  };
+  shared.models_.settling = [&shared](const state::Part& part) {
+    if (!shared.followers_.empty()) tell_staged_requests(part, shared.followers_);
   };
   follow([this](const JudgedState::Command& command, const resp::Value& reply, int64_t now_ms) {
     for (const auto& follower : shared_.command_followers_) follower(command, reply, now_ms);
@@ -164,7 +183,12 @@ void Oracle::apply(const Entry& entry) {
 std::string Oracle::request_name(const state::CommandDefinition& command, uint8_t db,
                                  std::span<const std::string_view> args) {
   Digest digest;
-  for (const std::string_view arg : args) digest.add(arg);
+  // A router shortens the timeout when the stream moves.
+  const auto timeout =
+      command.name == "xreadgroup" ? state::streams::position_of_timeout(args) : std::nullopt;
+  for (size_t i = 0; i < args.size(); ++i) {
+    if (i != timeout) digest.add(args[i]);
+  }
   return fmt::format("{} {} {:x};", command.number, db, digest.value());
 }
 

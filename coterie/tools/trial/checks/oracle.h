@@ -81,7 +81,8 @@ class Oracle {
   void follow_steps(ModelsOfGroups::Follower follower) {
     shared_.models_.followers.push_back(std::move(follower));
   }
-  // It is told each transaction across groups when its home commits it.
+  // It is told each transaction across groups when its home commits it, and each staged write with ONCE
+  // when its group does.
   void follow_transactions(TransactionFollower follower) {
     shared_.followers_.push_back(std::move(follower));
   }

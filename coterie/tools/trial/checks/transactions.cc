@@ -31,10 +31,11 @@ void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
     transaction.has_limit |= limit > 0;
     transaction.is_at_limit |= limit > 0 && static_cast<uint64_t>(used) > limit;
   };
-  // Under a ceiling, one large command gets the same error as any command of a full cluster.
-  if (!group.has(Feature::limits_in_transactions) || group.settings.memory_ceiling > 0)
+  if (!group.has(Feature::limits_in_transactions))
     transaction.has_limit = transaction.is_at_limit = true;
+  if (group.settings.memory_ceiling > 0) transaction.has_limit = transaction.has_ceiling = true;
   if (!offer) return;
+  note(static_cast<int64_t>(offer->node_used), offer->node_limit);
   if (const uint64_t own = group.settings.memory_ceiling; own > 0)
     transaction.ceiling = transaction.ceiling == 0 ? own : std::min(transaction.ceiling, own);
   note(offer->used.bytes, static_cast<uint64_t>(group.settings.maxmemory));
@@ -48,9 +49,11 @@ bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& rep
   const auto says = [&](std::string_view part) {
     return reply.text.find(part) != std::string::npos;
   };
-  if (reply.is_error() && says("OOM command not allowed"))
-    return is_whole && !says("undone") && !says("rolled back") ? transaction.is_at_limit
-                                                               : transaction.has_limit;
+  if (reply.is_error() && says("OOM command not allowed")) {
+    const bool at_start = is_whole && !says("undone") && !says("rolled back");
+    // Under a ceiling, one large command gets the same error as any command of a full cluster.
+    return at_start ? transaction.is_at_limit || transaction.has_ceiling : transaction.has_limit;
+  }
   return std::ranges::all_of(reply.elements, [&](const resp::Value& one) {
     return may_be_refused(transaction, one, false);
   });

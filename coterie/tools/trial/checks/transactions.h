@@ -38,7 +38,7 @@ struct LoggedTransaction {
   bool holds_all = false, guards_hold = true;
   bool is_void = false;  // it was staged, and a vote has been withdrawn
   // By what its groups have offered. Below level 13 they offer nothing, and any refusal counts as right.
-  bool has_limit = false, is_at_limit = false;
+  bool has_limit = false, has_ceiling = false, is_at_limit = false;
   uint64_t ceiling = 0;  // the lowest of its groups, which decides its working memory; 0: none
   state::StateData without_keys;
   int64_t time_ms = 0;  // at which it sees all keys: that of its commit, but not before any grant
