@@ -7,10 +7,14 @@ A source is passed by its code, that of the project's headers that it includes, 
 the system are not looked at: --all looks at everything again.
 
 A machine that remembers nothing starts from --green, a commit that has passed: sources are left out whose code, headers and .clang-tidy are
-as they were there. Exit code 1: something was found, which is printed.
+as they were there.
+
+Most of the time goes into headers. So sources of which only the headers have changed since that commit are joined into batches, and are
+looked at singly only if their batch fails. Exit code 1: something was found, which is printed.
 """
 
 import argparse
+import collections
 import concurrent.futures
 import functools
 import hashlib
@@ -27,6 +31,8 @@ import time
 TIDY = os.environ.get("CLANG_TIDY", "clang-tidy-22")
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coterie" / "clang-tidy"
 KEPT_S = 90 * 24 * 3600
+BATCH_SOURCES = 16
+JOIN_TESTS = pathlib.Path(__file__).resolve().parents[2] / "cmake" / "join_tests"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 # On a line of its own, or behind code and two blanks, as the formatter leaves it, and not within a string.
 COMMENT = re.compile(rb"^\s*//(?!.*NOLINT).*$|  //(?!.*NOLINT)[^\"\n]*$", re.MULTILINE)
@@ -55,10 +61,9 @@ def all_includes(source, root):
     return sorted(seen)
 
 
-def flags_by_source(build, root):
-    """Without the folder of this clone, so that all clones agree."""
+def commands_by_source(build):
     commands = json.loads((build / "compile_commands.json").read_text())
-    return {str(pathlib.Path(one["directory"], one["file"]).resolve()): one["command"].replace(str(root), "") for one in commands}
+    return {pathlib.Path(one["directory"], one["file"]).resolve(): one["command"] for one in commands}
 
 
 def key_of(source, root, flags, common):
@@ -67,11 +72,11 @@ def key_of(source, root, flags, common):
 
 
 def unchanged_since(commit, sources, root):
-    """None of them if git does not have that commit, as in a shallow clone."""
+    """Those that are unchanged with their headers, and those that are by themselves. None if git lacks that commit, as in a shallow clone."""
     archive = subprocess.run(["git", "archive", commit], cwd=root, capture_output=True)
     if archive.returncode != 0:
         print(f"clang-tidy: the commit {commit} is not here, so nothing counts as passed by it", file=sys.stderr)
-        return set()
+        return set(), set()
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
 
@@ -79,12 +84,48 @@ def unchanged_since(commit, sources, root):
             path = tree / source.relative_to(root)
             return path.is_file() and key_of(path, tree, "", (tree / ".clang-tidy").read_text())
 
-        return {source for source in sources if key_in(pathlib.Path(folder), source) == key_in(root, source)}
+        def has_same_code(source):
+            path = folder / source.relative_to(root)
+            return path.is_file() and code_hash(path) == code_hash(source)
+
+        return {source for source in sources if key_in(pathlib.Path(folder), source) == key_in(root, source)}, set(filter(has_same_code, sources))
 
 
-def look_at(build, source):
-    run = subprocess.run([*shlex.split(TIDY), "-quiet", "-p", str(build), str(source)], capture_output=True, text=True)
-    return run.returncode, run.stdout + (run.stderr if run.returncode else "")
+def flags_of(command):
+    """What the sources of one library have in common."""
+    return tuple(shlex.split(command.rpartition(" -o ")[0])[1:])
+
+
+def batches_of(sources, commands):
+    alike = collections.defaultdict(list)
+    for source in sorted(sources):
+        target = re.search(r"[^/]*\.dir/", commands[source])
+        alike[flags_of(commands[source]), target and target[0]].append(source)
+    return [some[first:first + BATCH_SOURCES] for some in alike.values() for first in range(0, len(some), BATCH_SOURCES)]
+
+
+def text_in_batch(source):
+    if source.name.endswith("_test.cc"):
+        return subprocess.run([JOIN_TESTS, "/dev/stdout", source], capture_output=True, check=True).stdout
+    return source.read_bytes()
+
+
+def findings(*arguments):
+    """None if there are none."""
+    run = subprocess.run([*shlex.split(TIDY), "-quiet", *map(str, arguments)], capture_output=True, text=True)
+    return run.stdout + (run.stderr if run.returncode else "") if run.returncode or " warning: " in run.stdout else None
+
+
+def look_at(build, batch, commands):
+    """The findings for each source."""
+    if len(batch) > 1:
+        with tempfile.TemporaryDirectory(dir=build) as folder:
+            joined = pathlib.Path(folder, "batch.cc")
+            # After a change of a macro, a header may be included again.
+            joined.write_bytes(b"#define NEXT_SOURCE\n#undef NEXT_SOURCE\n".join(map(text_in_batch, batch)))
+            if findings("--config-file=.clang-tidy", joined, "--", *flags_of(commands[batch[0]])) is None:
+                return dict.fromkeys(batch)
+    return {source: findings("-p", build, source) for source in batch}
 
 
 def forget_the_old():
@@ -103,27 +144,30 @@ def main():
     root = pathlib.Path.cwd()
     CACHE.mkdir(parents=True, exist_ok=True)
     forget_the_old()
-    flags = flags_by_source(given.build, root)
+    commands = commands_by_source(given.build)
     version = subprocess.run([*shlex.split(TIDY), "--version"], capture_output=True, text=True, check=True).stdout
     common = version + (root / ".clang-tidy").read_text()
     keys = {(root / source).resolve(): None for source in given.sources}
     for source in keys:
-        keys[source] = key_of(source, root, flags.get(str(source), ""), common)
+        keys[source] = key_of(source, root, commands.get(source, "").replace(str(root), ""), common)  # so that all clones agree
     for key in keys.values():
         if (CACHE / key).exists():
             os.utime(CACHE / key)
     left = [source for source, key in keys.items() if given.all or not (CACHE / key).exists()]
+    joinable = set()
     if left and given.green and not given.all:
-        left = sorted(set(left) - unchanged_since(given.green, left, root))
+        unchanged, same_code = unchanged_since(given.green, left, root)
+        left, joinable = sorted(set(left) - unchanged), (same_code - unchanged) & set(commands)
+    batches = batches_of(joinable, commands) + [[source] for source in left if source not in joinable]
     print(f"clang-tidy: {len(left)} of {len(keys)} sources have changed or were never passed", file=sys.stderr)
 
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        runs = {pool.submit(look_at, given.build, source): source for source in left}
-        for done, run in enumerate(concurrent.futures.as_completed(runs), 1):
-            code, said = run.result()
-            if code == 0 and " warning: " not in said:
-                (CACHE / keys[runs[run]]).touch()
+        runs = [pool.submit(look_at, given.build, batch, commands) for batch in batches]
+        results = (result for run in concurrent.futures.as_completed(runs) for result in run.result().items())
+        for done, (source, said) in enumerate(results, 1):
+            if said is None:
+                (CACHE / keys[source]).touch()
             else:
                 failed += 1
                 print(f"\r{said}", flush=True)

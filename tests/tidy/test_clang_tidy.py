@@ -12,7 +12,7 @@ SCRIPT = pathlib.Path(__file__).resolve().parent / "clang_tidy.py"
 # A source that has the word is found fault with.
 STAND_IN = """#!/bin/sh
 case $1 in --version) echo 1; exit;; esac
-for source; do :; done
+for source; do case $source in *.cc) break;; esac; done
 basename "$source" >>"$NOTES"
 if grep -q wrong "$source"; then echo "$source:1:1: warning: wrong [x]"; exit 1; fi
 """
@@ -40,7 +40,7 @@ class ClangTidy(unittest.TestCase):
 
     def flags(self, flags):
         self.write("build/compile_commands.json", json.dumps(
-            [{"directory": str(self.root / "build"), "file": f"../{name}", "command": f"c++ {flags} {name}"} for name in ("a.cc", "b.cc")]))
+            [{"directory": str(self.root / "build"), "file": f"../{name}", "command": f"c++ {flags} -o {name}.o -c {name}"} for name in ("a.cc", "b.cc")]))
 
     def looked_at(self, *arguments, code=0):
         self.notes.write_text("")
@@ -92,7 +92,25 @@ class ClangTidy(unittest.TestCase):
         self.write("base/far.h", "int farther;\n")
         self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc"])
         self.write(".clang-tidy", "Checks: b\n")
+        self.assertEqual(self.looked_at("--green", "HEAD"), ["batch.cc"])
+
+    def test_sources_are_joined_unless_their_own_code_has_changed(self):
+        self.write("b.cc", '#include "base/far.h"\n')
+        self.commit()
+        self.write("base/far.h", "int farther;\n")
+        self.assertEqual(self.looked_at("--green", "HEAD"), ["batch.cc"])
+        self.assertEqual(self.looked_at("--green", "HEAD"), [])
+        self.write("base/far.h", "int farthest;\n")
+        self.write("b.cc", '#include "base/far.h"\nint b;\n')
         self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc", "b.cc"])
+
+    def test_a_batch_that_fails_is_looked_at_source_by_source(self):
+        self.write("b.cc", "int wrong;\n")
+        self.commit()
+        self.write(".clang-tidy", "Checks: b\n")
+        self.assertEqual(self.looked_at("--green", "HEAD", code=1), ["a.cc", "b.cc", "batch.cc"])
+        self.assertIn("b.cc:1:1: warning: wrong", self.said)
+        self.assertNotIn("batch.cc", self.said)
 
     def test_a_green_commit_that_is_missing_leaves_nothing_out(self):
         self.commit()
