@@ -19,6 +19,7 @@ add_test(NAME engines.copy COMMAND /usr/bin/python3 ${e2e}/test_examples.py -k f
 add_test(NAME engines.import COMMAND /usr/bin/python3 ${e2e}/test_import.py -k Engine)
 add_test(NAME engines.redis_py_7 COMMAND /usr/bin/python3 ${e2e}/test_redis_py_7.py)
 add_test(NAME engines.hot_keys COMMAND /usr/bin/python3 -m sharded.test_hot_keys -k alike WORKING_DIRECTORY ${e2e})
+set_tests_properties(engines.hot_keys PROPERTIES LABELS engines)  # a test that runs elsewhere does not get the label of this folder
 set_tests_properties(engines.hot_keys engines.data_commands engines.connection_commands engines.copy engines.import engines.redis_py_7 PROPERTIES
   TIMEOUT 600 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\];OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
