@@ -75,11 +75,14 @@ class Settings(ClusterTest):
         wait_until(lambda: all(node.client().object("freq", hot[-1]) == 6 for node in cluster.nodes), "all nodes to know of the read")
         for batch in range(20):
             if batch == 10:
+                wait_until(lambda: writer.info()["evicted_keys"] == 1050 - writer.dbsize() > 550, "INFO to count every evicted key")
                 leader.kill()
             writer.mset({f"cold{batch}.{i}": "x" * 1000 for i in range(100)})
         wait_until(lambda: 400 < writer.dbsize() < 500, "the data to fit")
         self.assertEqual(writer.exists(*hot), 50)
-        wait_until(lambda: writer.info()["evicted_keys"] == 2050 - writer.dbsize(), "INFO to count every evicted key")
+        # A group's leader reports its counts to the nodes, so its latest ones are lost when the leader changes.
+        lost_max = 900 if cluster.shards else 0
+        wait_until(lambda: 0 <= 2050 - writer.dbsize() - writer.info()["evicted_keys"] <= lost_max, "INFO to go on counting")
         leader.start()
         cluster.wait_same_state()
 
