@@ -33,6 +33,7 @@ class BackPressure(ClusterTest):
 
     def expect(self, node, requests, replies):
         with Connection(node) as connection:
+            connection.socket.settimeout(PATIENCE_S * 4)  # the last of a crowd waits for all the others
             connection.write(requests)
             for number, reply in enumerate(replies):
                 received = connection.read(len(reply))
