@@ -50,6 +50,7 @@ set(short_and_sharded --shards 2 --nodes 3 --clients 8 --duration 1 --shard-firs
 add_test(NAME sim.removed_node_coordinates COMMAND coterie sim --seed 7125 ${short_and_sharded} --limits production --everything)
 add_test(NAME sim.staged_recipes COMMAND coterie sim --seed 8855 ${short_and_sharded} --everything)
 add_test(NAME sim.stop_before_lost_majority COMMAND coterie sim --seed 9467 ${short_and_sharded} --workload catalog)
+add_test(NAME sim.sharded_backlog_after_partition COMMAND coterie sim --seed 14752 ${short_and_sharded} --eventual 2)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3

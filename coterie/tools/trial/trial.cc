@@ -410,8 +410,8 @@ class Trial {
     // What nodes report of themselves must have reached the state too, and so must evictions.
     const auto outdated = [&] {
       auto reason = miscounted_subscribers(simulation_, nodes_);
-      if (shards_) return reason;  // the rest is about one group with all keys
       if (!reason) reason = eventual_.unfinished();
+      if (shards_) return reason;  // the rest is about one group with all keys
       if (!reason) reason = wrong_ceiling(plan_, members_.voters(), state_of(nodes_[0]));
       for (NodeId node : nodes_) reason = reason ? reason : miscounted_quota(state_of(node), true);
       return reason ? reason : eviction_stands_still(state_of(nodes_[0]));
