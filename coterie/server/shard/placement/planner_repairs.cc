@@ -45,10 +45,18 @@ void found_elsewhere(Repairs& repairs, const ClusterFacts& facts, GroupId old) {
   }
   state::GroupRecord& successor = next.groups.emplace_back(std::move(group));
   ReplicaPlan replicas(next, facts);
-  if (!replicas.fit(successor)) {
+  const std::vector<NodeId>& founders = repairs.map.find(old)->founders;
+  const Result<void> fitted = replicas.fit(successor);
+  if (!fitted &&
+      std::ranges::all_of(founders, [&](NodeId id) { return facts.find(id) != nullptr; })) {
     return repairs.problems.push_back(
         fmt::format("group {} cannot be founded before all of the nodes {} are up", old,
-                    fmt::join(repairs.map.find(old)->founders, ", ")));
+                    fmt::join(founders, ", ")));
+  }
+  // A founder that has left never comes back, so a majority of the copies will do for the start.
+  if (!fitted && successor.nodes.size() <= successor.copies / 2) {
+    return repairs.problems.push_back(
+        fmt::format("group {} cannot be founded: add nodes, or start those that are down", old));
   }
   successor.founders = successor.nodes;
   std::ranges::sort(successor.founders);

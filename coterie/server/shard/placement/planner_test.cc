@@ -320,6 +320,20 @@ TEST(Planner, AGroupThatCannotBeFoundedIsGivenUpForAnother) {
               ElementsAre(state::SlotMove{GroupId(1), GroupId(3), {{0, 16'383}}}));
 }
 
+TEST(Planner, AGroupWhoseFounderHasLeftStartsWithAMajorityOfItsCopies) {
+  Planned cluster(3);
+  ASSERT_EQ(cluster.begin({}), "");
+  const Overdue overdue{.groups = {GroupId(2)}};
+  cluster.node(3).up = false;
+  EXPECT_THAT(cluster.repair(overdue), ElementsAre(HasSubstr("all of the nodes 1, 2, 3 are up")));
+  cluster.facts.nodes.pop_back();
+  cluster.node(2).up = false;
+  EXPECT_THAT(cluster.repair(overdue), ElementsAre(HasSubstr("add nodes")));
+  cluster.node(2).up = true;
+  ASSERT_THAT(cluster.repair(overdue), ElementsAre());
+  EXPECT_THAT(cluster.group(3).founders, ElementsAre(NodeId(1), NodeId(2)));
+}
+
 TEST(Planner, LeadersFollowThePreferredZone) {
   Planned cluster(6, 3);
   ASSERT_EQ(cluster.run({.count = 6}), "");
