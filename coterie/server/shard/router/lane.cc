@@ -200,7 +200,7 @@ void Lane::begin_round(Instant now) {
     return answer(first, end_of_scan());
   if (first.awaits_feeds) return await_feeds(first);
   if (first.reads_view) return read_view(first);
-  if (first.awaits_writes) return await_writes(first);
+  if (first.awaits_writes && first.awaited != first.group(routing_)) return await_writes(first);
   if (first.has_scripts && !first.scripts_known && !prepare_scripts(first)) return;
   if (const size_t count = requests_for_one_run(queue_, routing_); count > 0)
     return begin_run(count);
@@ -261,14 +261,12 @@ void Lane::read_view(Request& request) {
 }
 
 void Lane::await_writes(Request& request) {
-  request.awaits_writes = false;
-  const GroupId group = request.group(routing_);
+  const GroupId group = request.awaited = request.group(routing_);
   if (!group || !routing_.has(Feature::staged_commits)) return;
-  routing_.coordinator.await_earlier_writes(
-      {&group, 1}, deadline_of(request), of_round([this, &request, group](const Reply& reply) {
-        request.awaits_writes = request.group(routing_) != group;
-        if (is_error(reply)) answer(request, reply);
-      }));
+  routing_.coordinator.await_earlier_writes({&group, 1}, deadline_of(request),
+                                            of_round([this, &request](const Reply& reply) {
+                                              if (is_error(reply)) answer(request, reply);
+                                            }));
 }
 
 // A run would hold locks in the other groups meanwhile.

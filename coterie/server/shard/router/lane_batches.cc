@@ -161,7 +161,6 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
       return;
     case Refusal::moved:
       ++routing_.counters.redirected;
-      request.awaits_writes = request.command->reach == state::Reach::cursor && !request.stale;
       if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
       return;
     case Refusal::locked:

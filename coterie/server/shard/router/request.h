@@ -44,6 +44,7 @@ struct Request {
       false;  // it names the stream of a feed, which is to be brought up to date first
   bool stays_apart = false;    // a run with its neighbours has failed
   bool awaits_writes = false;  // no lock refuses it, so it needs earlier_writes.h
+  GroupId awaited = {};        // whose earlier writes have ended
   bool reads_view = false;     // view_route.h
   bool view_sought = false;    // this node has caught up with the control group for it
   bool has_scripts = false;

@@ -6,6 +6,7 @@
 
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/testing/reply_value.h"
 
 namespace coterie::shard {
@@ -112,6 +113,19 @@ TEST_F(Staged, ReadsThatNameNoKeysSeeAnAcknowledgedWrite) {
     ASSERT_EQ(replies_after(2), "+OK\r\n");
     EXPECT_THAT(cluster_.run(read), HasSubstr(part)) << read[0];
   }
+}
+
+TEST_F(Staged, AScanDoesNotReadASlotAtItsFormerOwner) {
+  constexpr uint16_t slot_of_b = 3'300;
+  cluster_.hand_over({{slot_of_b, slot_of_b}}, GroupId(3), true);
+  cluster_.paused = NodeId(1);  // so group 2 does not learn of the commit yet
+  cluster_.down = {};
+  ASSERT_EQ(cluster_.await(send({{"set", "b", "1"}})), "+OK\r\n");
+  const node::Ticket scan = send({{"scan", "0"}});
+  cluster_.settle();
+  resume();
+  const uint64_t next = state::encode_cursor({slot_of_b, 0}, state::cursor_form);
+  EXPECT_THAT(cluster_.await(scan), HasSubstr(bulk(std::to_string(next))));
 }
 
 TEST_F(Staged, AMultiHasOneTimeInAllGroups) {

@@ -112,10 +112,13 @@ bool LockTable::is_free(const TransactionId& id, const LockSet& wanted, bool sha
 uint64_t LockTable::oldest_acknowledged() const {
   uint64_t oldest = 0;
   for (const auto& [id, one] : transactions_) {
-    if (one.stage != GroupTransaction::Stage::holding || one.is_home || !one.locks.slots.empty())
-      continue;
+    if (one.stage != GroupTransaction::Stage::holding || one.is_home) continue;
     const bool has_keys = !one.locks.names.empty() && one.locks.names[0] >> slot_shift < slots;
-    if (has_keys && !(one.is_staged() && decode_staged_part(one.parts).steps.empty()))
+    // The new owner of a slot takes writes before the old one learns that the move has committed.
+    const bool has_slots = !one.locks.slots.empty() && one.locks.slots[0].first < slots &&
+                           !one.shared && !COTERIE_MUTANT("shard-scan-reads-departed-slot");
+    if ((has_keys || has_slots) &&
+        !(one.is_staged() && decode_staged_part(one.parts).steps.empty()))
       oldest = oldest == 0 ? one.clock : std::min(oldest, one.clock);
   }
   return oldest;

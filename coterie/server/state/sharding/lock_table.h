@@ -74,7 +74,7 @@ class LockTable {
   const GroupTransaction* writer_of(LockName name) const;  // likewise, without readers
   // Whether `id` can have these locks now: no other holds one, and none that came earlier waits for one.
   bool is_free(const TransactionId& id, const LockSet& wanted, bool shared = false) const;
-  // The lowest clock of a holder whose client may have its reply already. 0: there is none.
+  // The lowest clock of a holder whose effect a client may have seen already. 0: there is none.
   uint64_t oldest_acknowledged() const;
   // Those that hold one of these names, or wait for one. A transaction may come more than once.
   std::vector<const GroupTransaction*> rivals(const LockSet& wanted) const;

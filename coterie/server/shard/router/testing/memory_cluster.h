@@ -230,7 +230,7 @@ class MemoryCluster {
   }
 
   // Of empty slots. The real mover also sends their keys.
-  void hand_over(const state::SlotRanges& slots, GroupId to) {
+  void hand_over(const state::SlotRanges& slots, GroupId to, bool source_goes_down = false) {
     const GroupId from = state::slot_owners(*node().map())[slots[0].first];
     const uint64_t import = (from.value << 40) + ++imports_;
     send_operation(node(), to, state::BeginImport{import, from, slots}, [](const Reply&) {});
@@ -246,6 +246,7 @@ class MemoryCluster {
       parts[from].emplace_back(state::GiveUpStep{slots});
       parts[to].emplace_back(state::AdoptStep{import});
       parts[state::control_group].emplace_back(state::ReassignStep{slots, to});
+      if (source_goes_down) down = from;
       attempt.commit(parts, [](Attempt::Fate, const Reply&) {});
     });
     settle();
