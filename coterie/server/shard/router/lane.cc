@@ -260,9 +260,10 @@ void Lane::read_view(Request& request) {
       }));
 }
 
+// Also below the level of staged commits: a node that has just started does not know the level yet.
 void Lane::await_writes(Request& request) {
   const GroupId group = request.awaited = request.group(routing_);
-  if (!group || !routing_.has(Feature::staged_commits)) return;
+  if (!group) return;
   routing_.coordinator.await_earlier_writes({&group, 1}, deadline_of(request),
                                             of_round([this, &request](const Reply& reply) {
                                               if (is_error(reply)) answer(request, reply);
