@@ -92,7 +92,10 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
   std::vector<NodeId> surplus;  // voters; those that do not answer come first
   for (const raft::Member& member : membership.members) {
     if (is_among(record.nodes, member.node) || member.node == raft.node()) continue;
-    if (!member.voter) return ask(remove, member.node);
+    // One that has left the cluster never votes again, and would only raise the majority.
+    const bool has_left =
+        control_.roster().version > 0 && control_.roster().find(member.node) == nullptr;
+    if (!member.voter || has_left) return ask(remove, member.node);
     const bool answers = raft.progress().at(member.node).recently_active;
     surplus.insert(answers ? surplus.end() : surplus.begin(), member.node);
   }
