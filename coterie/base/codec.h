@@ -136,8 +136,10 @@ void encode(PayloadBuilder& out, const T& value) {
     out.extend(4);
     if constexpr (requires { T::wire_fields_min; }) {
       size_t count = T::wire_fields_min;
-      boost::pfr::for_each_field(value, [&](const auto& field, size_t i) {
-        if (i >= count && field != std::remove_cvref_t<decltype(field)>()) count = i + 1;
+      boost::pfr::for_each_field(value, [&](const auto& field, auto i) {
+        if constexpr (decltype(i)::value >= T::wire_fields_min) {
+          if (field != std::remove_cvref_t<decltype(field)>()) count = i + 1;
+        }
       });
       boost::pfr::for_each_field(value, [&](const auto& field, size_t i) {
         if (i < count) encode(out, field);

@@ -72,6 +72,7 @@ shard_bug(pipeline-passes-over-waiter Staged.APipelineDoesNotTakeAnElementPastAC
 shard_bug(resolver-ignores-closed-link ClosedLink.FreesTheKeysOfItsCoordinatorWithoutAPause)
 shard_bug(scan-misses-acknowledged-write Staged.ReadsThatNameNoKeysSeeAnAcknowledgedWrite)
 shard_bug(scan-reads-departed-slot Staged.AScanDoesNotReadASlotAtItsFormerOwner)
+shard_bug(message-overtakes-revocation MessageOrder.AMessageWaitsUntilTheNodeKnowsTheUsers)
 shard_bug(stage-ignores-guards Staged.AMultiWithWatchTakesOneCommitAndFailsAfterAChange)
 shard_bug(stage-waits-for-any-rank StagedContention.HotKeysNeitherDeadlockNorLoseAWrite)
 shard_bug(staged-at-several-times Staged.AMultiHasOneTimeInAllGroups)

@@ -163,6 +163,9 @@ struct Notices {
   Index index = {};  // 0: reads have caused them
   std::vector<state::Published> published = {};
   std::vector<state::MessageMark> follows = {};  // see message_order.h
+  uint64_t users = 0;                            // Users::serial() in the group
+
+  static constexpr size_t wire_fields_min = 3;
 };
 // A request of the link: RemoteRead::number, or a number of its session (state::routed_position_shift).
 struct RequestName {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -281,6 +282,7 @@ void GroupService::add_event(Stream& stream, LinkEvent event) {
 }
 
 void GroupService::publish(Notices notices) {
+  if (state().users() != nullptr) notices.users = state().users()->serial();
   for (auto& [node, stream] : streams_) {
     if (stream.replica) add_event(stream, notices);
   }

@@ -18,7 +18,12 @@ void deliver_notices(node::ClientSink& clients, const Notices& notices) {
   }
 }
 
+bool MessageOrder::knows_users_of(const Notices& notices) const {
+  return notices.users <= users_ || COTERIE_MUTANT("shard-message-overtakes-revocation");
+}
+
 bool MessageOrder::must_wait(const Notices& notices) const {
+  if (!knows_users_of(notices)) return true;
   if (COTERIE_MUTANT("shard-message-overtakes")) return false;
   return std::ranges::any_of(notices.follows, [&](const state::MessageMark& mark) {
     const auto found = sources_.find(mark.group);
@@ -49,22 +54,25 @@ void MessageOrder::forget(GroupId group) {
 }
 
 void MessageOrder::turn(Instant now) {
+  constexpr Duration patience_for_users = seconds(30);
+  const auto end_of = [&](const std::deque<Held>& held) {
+    return held.front().until +
+           (knows_users_of(held.front().notices) ? Duration() : patience_for_users);
+  };
   while (held_bytes_ > 0) {
     std::deque<Held>* next = nullptr;
     bool waits = true;
     for (auto& [group, source] : sources_) {
       if (source.held.empty()) continue;
       waits = must_wait(source.held.front().notices);
-      if (!waits || next == nullptr || source.held.front().until < next->front().until)
-        next = &source.held;
+      if (!waits || next == nullptr || end_of(source.held) < end_of(*next)) next = &source.held;
       if (!waits) break;
     }
-    if (next == nullptr || (waits && now < next->front().until && held_bytes_ <= held_bytes_max))
-      return;
+    if (next == nullptr || (waits && now < end_of(*next) && held_bytes_ <= held_bytes_max)) return;
     const Held first = std::move(next->front());
     next->pop_front();
     held_bytes_ -= first.bytes;
-    deliver_notices(clients_, first.notices);
+    if (knows_users_of(first.notices)) deliver_notices(clients_, first.notices);
   }
 }
 

@@ -6,6 +6,9 @@
 // back until it has delivered the named ones. So whatever is published through one node keeps its order.
 //
 // A message waits only for so long, because the group that it waits for may be down.
+//
+// It also waits until this node knows the users as its group did, since a subscriber may have lost its
+// permission. If that takes too long, it is dropped.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +34,7 @@ class MessageOrder {
   void receive(GroupId from, const Notices& notices, Instant now);
   // No more messages up to this index will come from the group.
   void advance(GroupId group, Index index) { sources_[group].received = index; }
+  void know_users(uint64_t serial) { users_ = serial; }
   void forget(GroupId group);  // it has left the map, or has gone back in time
   bool holds_any() const { return held_bytes_ > 0; }
   void turn(Instant now);  // delivers what need not wait any longer
@@ -53,12 +57,14 @@ class MessageOrder {
     std::deque<Held> held;
   };
 
+  bool knows_users_of(const Notices& notices) const;
   bool must_wait(const Notices& notices) const;
 
   node::ClientSink& clients_;
   const Duration patience_;
   std::map<GroupId, Source> sources_;
   uint64_t arrivals_ = 0;
+  uint64_t users_ = 0;
   uint64_t held_bytes_ = 0;
 };
 

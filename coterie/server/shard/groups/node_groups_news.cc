@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -59,8 +60,10 @@ void NodeGroups::on_control_message(const state::Published& message) {
 }
 
 void NodeGroups::release_messages() {
-  if (const state::State* control = control_.local_state())
+  if (const state::State* control = control_.local_state()) {
     messages_.advance(state::control_group, control->applied());
+    if (control->users() != nullptr) messages_.know_users(control->users()->serial());
+  }
   if (messages_.holds_any()) messages_.turn(world_.now().monotonic);
 }
 
