@@ -53,6 +53,8 @@ add_test(NAME sim.stop_before_lost_majority COMMAND coterie sim --seed 9467 ${sh
 add_test(NAME sim.sharded_backlog_after_partition COMMAND coterie sim --seed 14752 ${short_and_sharded} --eventual 2)
 add_test(NAME sim.scan_after_restart COMMAND coterie sim --seed 15305 ${short_and_sharded} --limits production --workload pipelines)
 add_test(NAME sim.two_replicas_leave COMMAND coterie sim --seed 16843 --shards 2 --nodes 4 --clients 8 --duration 1 --shard-first --everything --quiet)
+add_test(NAME sim.message_after_revocation COMMAND coterie sim --seed 15991 --shards 2 --nodes 4 --clients 8 --duration 1 --shard-first
+         --limits production --restricted 2 --quiet)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3

@@ -163,7 +163,7 @@ struct Notices {
   Index index = {};  // 0: reads have caused them
   std::vector<state::Published> published = {};
   std::vector<state::MessageMark> follows = {};  // see message_order.h
-  uint64_t users = 0;                            // Users::serial() in the group
+  uint64_t users = 0;  // the version of the group's catalog, if that has users
 
   static constexpr size_t wire_fields_min = 3;
 };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -282,7 +281,8 @@ void GroupService::add_event(Stream& stream, LinkEvent event) {
 }
 
 void GroupService::publish(Notices notices) {
-  if (state().users() != nullptr) notices.users = state().users()->serial();
+  if (const auto& shard = state().data().shard; shard != nullptr && state().users() != nullptr)
+    notices.users = shard->catalog_version;
   for (auto& [node, stream] : streams_) {
     if (stream.replica) add_event(stream, notices);
   }

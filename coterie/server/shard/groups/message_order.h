@@ -34,7 +34,7 @@ class MessageOrder {
   void receive(GroupId from, const Notices& notices, Instant now);
   // No more messages up to this index will come from the group.
   void advance(GroupId group, Index index) { sources_[group].received = index; }
-  void know_users(uint64_t serial) { users_ = serial; }
+  void know_users(uint64_t catalog) { users_ = catalog; }
   void forget(GroupId group);  // it has left the map, or has gone back in time
   bool holds_any() const { return held_bytes_ > 0; }
   void turn(Instant now);  // delivers what need not wait any longer

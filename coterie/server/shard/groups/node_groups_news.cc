@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -62,7 +61,7 @@ void NodeGroups::on_control_message(const state::Published& message) {
 void NodeGroups::release_messages() {
   if (const state::State* control = control_.local_state()) {
     messages_.advance(state::control_group, control->applied());
-    if (control->users() != nullptr) messages_.know_users(control->users()->serial());
+    if (const auto& shard = control->data().shard) messages_.know_users(shard->catalog_version);
   }
   if (messages_.holds_any()) messages_.turn(world_.now().monotonic);
 }
