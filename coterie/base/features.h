@@ -104,6 +104,8 @@ enum class Feature : uint16_t {
   sharded_imports = 13,
   slot_loads = 13,
   staged_commits = 13,
+
+  tiering = 14,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

@@ -1,7 +1,6 @@
 // See sha256.h.
 #include "coterie/server/hashing/sha256.h"
 
-#include <fmt/format.h>
 #include <openssl/sha.h>
 
 #include "coterie/base/assert.h"
@@ -13,7 +12,11 @@ std::string sha256(std::string_view bytes) {
   const unsigned char* done =
       SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest);
   COTERIE_ASSERT(done != nullptr);
-  return fmt::format("{:02x}", fmt::join(digest, ""));
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string hex;
+  hex.reserve(2 * sizeof digest);
+  for (const unsigned char byte : digest) hex += {digits[byte >> 4], digits[byte & 15]};
+  return hex;
 }
 
 }  // namespace coterie::hashing

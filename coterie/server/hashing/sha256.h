@@ -1,4 +1,4 @@
-// SHA-256 (FIPS 180-4), by which ACL rules name passwords. It is a module of its own because the state
+// SHA-256 (FIPS 180-4), which names passwords and stored values. It is a module of its own because the state
 // is also compiled for the browser, without OpenSSL.
 #pragma once
 

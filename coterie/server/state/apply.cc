@@ -207,6 +207,10 @@ class Application {
         return apply_eviction(state_, command, effects_, executor_.journal());
       case number::memory_ceiling:
         return set_ceiling(command);
+      case number::tiering:
+        if (state_.has(Feature::tiering) && command.argc() == 1)
+          state_.settings.tiering = command.arg(0) == "1";
+        return;
       case skip_revisions_number:
         return skip_revisions(command);
       case control_recovered_number:

@@ -29,6 +29,8 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -112,6 +114,23 @@ bool answers_with_data(const CommandDefinition& command) {
   return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
 }
 
+// False: the command is refused.
+bool has_room_for_values(Execution& x) {
+  const StateData& state = x.state();
+  if (state.stored_values != nullptr) {
+    make_room_between_commands(*state.stored_values,
+                               x.command().has(flag_write) ? x.context().writable : nullptr);
+  }
+  if (!state.settings.tiering || x.argc() < 2) return true;
+  const uint64_t bytes = storable_bytes_of_keys(state, x.command(), x.db(), x.args());
+  if (bytes <= tiered_bytes_of_command_max(state)) return true;
+  x.reply().error(fmt::format(
+      "OOM the values of these keys take {} bytes, and with tiering one command may read {}: name "
+      "fewer keys at a time",
+      bytes, tiered_bytes_of_command_max(state)));
+  return false;
+}
+
 }  // namespace
 
 Execution::Context reading_context(const StateData& state) {
@@ -130,6 +149,7 @@ void run_handler(Execution& execution) {
   const size_t before = reply.size();
   const CommandDefinition& command = execution.command();
   if (execution.context().journal != nullptr && refuse_write_to_feed(execution)) return;
+  if (execution.context().state != nullptr && !has_room_for_values(execution)) return;
   const Keyspace* changed = execution.context().writable;
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
   const size_t pieces_before = reclaim_backlog();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/large_reply.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
@@ -41,6 +42,7 @@ struct LongRead::Impl {
   std::optional<ReplyBuilder> reply{std::in_place};  // never none
   bool reserved = false;                             // it has room for the whole
   bool all_written = false;                          // but for deferred strings
+  bool may_defer = true;  // strings of stored values may be gone in the next turn
   LargeReplyUse large;
   Observer* observer = nullptr;
   RequestOrigin origin;
@@ -51,7 +53,7 @@ struct LongRead::Impl {
 // in one turn. With long strings the first element would already be too much.
 void LongRead::Impl::reserve_if_large() {
   const LargeReply::Cost& cost = large.cost;
-  const bool defers = large.reply->keeps_long_strings();
+  const bool defers = may_defer && large.reply->keeps_long_strings();
   const bool is_large = reply->size() > slice_bytes / 2 || (defers && cost.bytes > slice_bytes);
   if (!is_large || cost.bytes == 0 || reply->too_large() || std::exchange(reserved, true)) return;
   const Reply written = reply->take();
@@ -77,6 +79,7 @@ bool LongRead::Impl::write_slice(uint64_t elements) {
 LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, uint64_t chance)
     : impl_(std::make_unique<Impl>()) {
+  impl_->may_defer = state.data().stored_values == nullptr;
   impl_->words.assign(args.begin(), args.end());
   impl_->args.assign(impl_->words.begin(), impl_->words.end());
   if (Observer* observer = state.observer(); observer != nullptr && observer->interested()) {

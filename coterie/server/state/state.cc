@@ -136,6 +136,11 @@ const std::shared_ptr<const Users>& State::users() const { return impl_->users; 
 void State::observe_by(Observer* observer) { impl_->observer = observer; }
 Observer* State::observer() const { return impl_->observer; }
 
+Keyspace& State::store_values_in(const std::shared_ptr<StoredValues>& values) {
+  impl_->stored_values = values;
+  return impl_->keyspace;
+}
+
 void State::keep_view_copies_of(const State& older) {
   impl_->view_copies = older.impl_->view_copies;
   if (impl_->view_copies == nullptr) return;

@@ -32,7 +32,9 @@
 namespace coterie::state {
 
 class Activity;
+class Keyspace;
 class Observer;
+class StoredValues;
 class SubscriberCounts;
 class TrialCopies;
 class Users;
@@ -90,6 +92,8 @@ class State {
   // Likewise, which commands are executed (observer.h).
   void observe_by(Observer* observer);
   Observer* observer() const;
+  // From now on its values may be stored there. The keyspace is only for a ValueSweep.
+  Keyspace& store_values_in(const std::shared_ptr<StoredValues>& values);
   // For a state from a snapshot that replaces `older`: takes over its copies of the open views.
   void keep_view_copies_of(const State& older);
   // Drops this node's copies of the views that keep old values alive.

@@ -198,8 +198,9 @@ bool add_deleted_entries(RecordFields& fields, const StreamEntries& before,
     return a.base == b.base && a.packed == b.packed;
   };
   const auto consider = [&](const StreamBlock& block) {
+    if (block.last_added < first) return true;
     StreamBlockReader reader(block);
-    for (StreamEntry entry; block.last_added >= first && reader.next(entry);) {
+    for (StreamEntry entry; reader.next(entry);) {
       if (entry.id >= first && !after.find(entry.id)) deleted.insert(entry.id);
     }
     return deleted.size() <= bytes_max / 16;

@@ -131,7 +131,8 @@ uint64_t unshared_of_same_type(const Value& before, const Value& after, uint64_t
 
 uint64_t unshared_bytes(const Value& before, const Value& after, uint64_t& steps) {
   const uint64_t bytes = before.content_bytes();
-  if (before.type() != after.type()) return bytes;
+  if (before.is_stored()) return std::min(bytes, storable::overhead_bytes);
+  if (before.type() != after.type() || after.is_stored()) return bytes;
   uint64_t own_steps = 0;
   const uint64_t unshared = unshared_of_same_type(before, after, own_steps);
   steps += own_steps;

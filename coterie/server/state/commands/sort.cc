@@ -115,6 +115,7 @@ class Lookups {
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
       return std::nullopt;
     if (field.empty()) return record->value.string();
+    if (x_.settings().tiering) bytes_ += record->footprint().storable;  // it is read as a whole
     const auto value = record->value.hash().find(field, x_.expiry_ms());
     return value ? texts_.keep(*value) : Found();
   }

@@ -63,6 +63,7 @@ uint64_t trim_acknowledged(const Execution& x, Stream& stream, const StreamTrim&
       if (stays && is_feed) return false;
       if (!stays) going.push_back(entry.id);
     }
+    block.packed.end_reading();
     return goes_on;
   });
   for (const StreamId id : going) stream.entries.erase(id);

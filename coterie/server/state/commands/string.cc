@@ -149,7 +149,9 @@ class StringsReply final : public LargeReply {
       const Record* record = x.find(key);
       const bool is_string = record != nullptr && holds_string(record->value);
       records_.emplace_back(is_string ? record : nullptr);
-      if (is_string) bytes_ += StringText(record).size();
+      if (is_string)
+        bytes_ +=
+            record->value.is_stored() ? record->value.string_size() : StringText(record).size();
     }
   }
 

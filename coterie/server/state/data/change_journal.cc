@@ -44,8 +44,9 @@ void copy_element(const Value& from, std::string_view name, Value& to) {
 }
 
 bool can_name(const ChangeNote& note, const Value& value, const NamedElements& elements) {
-  const bool has_names = value.is(ValueType::set) || value.is(ValueType::sorted_set) ||
-                         (value.is(ValueType::hash) && !value.hash().has_deadlines());
+  const bool has_names =
+      value.is(ValueType::set) || value.is(ValueType::sorted_set) ||
+      (value.is(ValueType::hash) && (value.is_stored() || !value.hash().has_deadlines()));
   return has_names && !elements.words.empty() &&
          note.named.size() + elements.words.size() / elements.step <= named_elements_max;
 }

@@ -21,7 +21,7 @@ constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "
 constexpr std::string_view pubsub_defaults[] = {"resetchannels", "allchannels"};
 
 constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
-constexpr uint8_t bit_nominal_ceiling = 4;
+constexpr uint8_t bit_nominal_ceiling = 4, bit_tiering = 8;
 constexpr uint8_t bit_has_drains = 32;
 constexpr uint8_t bit_has_backups = 64;
 constexpr uint8_t bit_has_time_resets = 128;
@@ -216,7 +216,7 @@ std::string ClusterSettings::encode() const {
   out.put(static_cast<uint8_t>(
       (out_of_memory ? bit_out_of_memory : 0) | (memory_ceiling > 0 ? bit_has_ceiling : 0) |
       (drains.empty() ? 0 : bit_has_drains) | (backups.taken_ms > 0 ? bit_has_backups : 0) |
-      (has_time_resets ? bit_has_time_resets : 0) |
+      (has_time_resets ? bit_has_time_resets : 0) | (tiering ? bit_tiering : 0) |
       (ceiling_is_nominal ? bit_nominal_ceiling : 0)));
   if (memory_ceiling > 0) out.put(memory_ceiling);
   if (!drains.empty()) encode_drains(drains, out);
@@ -243,6 +243,7 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
   if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
   settings.ceiling_is_nominal =
       (bits & bit_nominal_ceiling) != 0 && level_has(level, Feature::true_estimate);
+  settings.tiering = (bits & bit_tiering) != 0 && level_has(level, Feature::tiering);
   bool valid = (bits & bit_has_drains) == 0 || decode_drains(in, settings.drains);
   if ((bits & bit_has_backups) != 0 && level_has(level, Feature::backup_times))
     settings.backups = {in.get<int64_t>(), in.get<int64_t>()};

@@ -79,6 +79,8 @@ struct ClusterSettings {
   // feature level 5 on (memory_limits.h).
   uint64_t memory_ceiling = 0;
   bool ceiling_is_nominal = false;  // it dates from before the cluster reached level 12
+  // From level 14 on: all voters have tiering, so storable values do not count against the ceiling.
+  bool tiering = false;
   BackupTimes backups;
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;

@@ -26,6 +26,14 @@ constexpr std::string_view above_ceiling =
 
 bool checks_at_apply(const StateData& state) { return state.has(Feature::memory_limits); }
 
+// With tiering, maxmemory is usually far above the ceiling, and so does not protect the nodes.
+bool are_keys_above_ceiling(const StateData& state) {
+  const ClusterSettings& settings = state.settings;
+  return settings.tiering && settings.memory_ceiling > 0 &&
+         static_cast<uint64_t>(settings.maxmemory) > settings.memory_ceiling &&
+         state.keyspace.memory_bytes() - tiered_bytes(state) > settings.memory_ceiling;
+}
+
 uint64_t bytes_on_node(const StateData& state) {
   if (state.room == nullptr) return counted_bytes(state);
   return own_bytes(state) + state.room->shares.node.elsewhere;
@@ -142,13 +150,27 @@ uint64_t credit_bytes(const StateData& state) {
   return keys.heap - std::min(keys.heap, keys.nominal);
 }
 
+uint64_t tiered_bytes(const StateData& state, Footprint keys) {
+  return state.settings.tiering ? keys.storable : 0;
+}
+
+uint64_t tiered_bytes(const StateData& state) {
+  return tiered_bytes(state, state.keyspace.footprint());
+}
+
+uint64_t tiered_bytes_of_command_max(const StateData& state) {
+  return state.settings.memory_ceiling == 0 ? UINT64_MAX : 2 * working_bytes(state);
+}
+
 uint64_t counted_bytes(const StateData& state) {
+  const uint64_t on_disk = state.settings.maxmemory == 0 ? tiered_bytes(state) : 0;
   return empty_state_bytes + state.keyspace.footprint().at(state.feature_level) -
-         credit_bytes(state) + counted_table_bytes(state);
+         std::max(credit_bytes(state), on_disk) + counted_table_bytes(state);
 }
 
 uint64_t counted_bytes(const StateData& state, const Record& record) {
   const Footprint bytes = Keyspace::footprint_of(record);
+  if (state.settings.tiering && state.settings.maxmemory == 0) return bytes.heap - bytes.storable;
   return credit_bytes(state) > 0 ? bytes.nominal : bytes.at(state.feature_level);
 }
 
@@ -209,6 +231,7 @@ bool awaits_eviction(const StateData& state) {
 bool is_out_of_memory(const StateData& state) {
   if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
     return state.settings.out_of_memory;
+  if (are_keys_above_ceiling(state)) return true;
   const uint64_t limit = state.room == nullptr ? data_limit_bytes(state) : own_limit_bytes(state);
   if (limit == 0 || counted_bytes(state) <= limit) return false;
   // While keys can be evicted, the leader's next decision makes room.
@@ -241,7 +264,8 @@ bool has_room_for(const StateData& state, uint64_t bytes) {
 bool is_out_of_memory_for_names(const StateData& state) { return !has_room_for(state, 1); }
 
 std::string_view out_of_memory_error(const StateData& state) {
-  return nearest_limit(state).is_ceiling ? above_ceiling : errors::out_of_memory;
+  return nearest_limit(state).is_ceiling || are_keys_above_ceiling(state) ? above_ceiling
+                                                                          : errors::out_of_memory;
 }
 
 MemoryLevel memory_level(const StateData& state) {

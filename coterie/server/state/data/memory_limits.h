@@ -23,6 +23,13 @@ void grant_memory_credit(StateData& state);
 // By how much counted_bytes() is lower for a credit.
 uint64_t credit_bytes(const StateData& state);
 
+// The part of `keys` that needs no memory, because the cluster has tiering. It does not count against the
+// ceiling, but it does count against maxmemory and quotas.
+uint64_t tiered_bytes(const StateData& state, Footprint keys);
+uint64_t tiered_bytes(const StateData& state);  // of all keys
+// What one command may read of such values.
+uint64_t tiered_bytes_of_command_max(const StateData& state);
+
 // What is compared with the limit: the estimate of keys and values, what an empty state takes, and
 // counted_table_bytes().
 uint64_t counted_bytes(const StateData& state);

@@ -46,9 +46,10 @@ struct StateData {
   Keyspace keyspace;
   Creations creations;  // from feature level 2 on
   ClusterSettings settings;
-  Activity* activity = nullptr;  // the node's own; not replicated
-  Observer* observer = nullptr;  // likewise
-  bool keys_dropped = false;     // likewise: see State::drop_keys()
+  Activity* activity = nullptr;                 // the node's own; not replicated
+  Observer* observer = nullptr;                 // likewise
+  bool keys_dropped = false;                    // likewise: see State::drop_keys()
+  std::shared_ptr<StoredValues> stored_values;  // likewise; null: all values are in memory
   Sessions sessions;
   Waiters waiters;
   OnceTable once;

@@ -114,7 +114,9 @@ void Undo::restore_bytes() {
   for (auto saved = saved_bytes_.rbegin(); saved != saved_bytes_.rend(); ++saved) {
     Record& record = record_of(*saved);
     record.revision = saved->revision;
+    const Footprint bytes_before = Keyspace::footprint_of(record);  // it may be stored by now
     std::ranges::copy(saved->bytes.view(), record.value.string_for_write() + saved->first);
+    state_.keyspace.update_size(saved->db, record, bytes_before);
   }
   // The oldest first, so that each string is cut once.
   for (const SavedBytes& saved : saved_bytes_) {

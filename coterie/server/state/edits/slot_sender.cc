@@ -119,13 +119,23 @@ bool SlotSender::write_key(EditWriter& out, uint8_t db, const SharedRecord* old,
     digest_sum_ += *new_digest - *old_digest;
     if (now == nullptr) return out.put(EditKind::remove_key, db, (*old)->key()), true;
     const Record& record = **now;
-    if (old != nullptr) value_ = edits_between((*old)->value, record.value);
+    const Value *before = old != nullptr ? &(*old)->value : nullptr, *after = &record.value;
+    if (after->is_stored() || (before != nullptr && before->is_stored())) {
+      versions_ =
+          std::make_unique<std::pair<Value, Value>>(before != nullptr ? *before : Value(), *after);
+      versions_->first.load();
+      versions_->second.load();
+      before = &versions_->first;
+      after = &versions_->second;
+    }
+    if (old != nullptr) value_ = edits_between(*before, *after);
     out.put(value_ != nullptr ? EditKind::open_old : EditKind::open_new, db, record.key(),
             static_cast<uint8_t>(record.value.type()), record.revision.value, record.deadline_ms());
-    if (value_ == nullptr) value_ = edits_from_empty(record.value);
+    if (value_ == nullptr) value_ = edits_from_empty(*after);
   }
   if (!value_->write(out)) return false;
   value_ = nullptr;
+  versions_ = nullptr;
   out.put(EditKind::close_key);
   return true;
 }

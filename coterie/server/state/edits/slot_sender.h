@@ -52,7 +52,9 @@ class SlotSender {
   std::vector<Table> tables_;    // in the order of database and slot
   size_t next_table_ = 0;
   TreePosition at_;
-  std::unique_ptr<ValueEdits> value_;  // of the key that is open
+  // Of the key that is open. The edits refer to these copies, which stay in memory.
+  std::unique_ptr<std::pair<Value, Value>> versions_;
+  std::unique_ptr<ValueEdits> value_;
   bool written_ = true;
   Payload unsent_;
   uint64_t round_work_ = 0;

@@ -74,7 +74,7 @@ class StreamEdits : public ValueEdits {
   bool write_blocks(EditWriter& out) {
     const auto same = [](const StreamBlock& a, const StreamBlock& b) {
       return a.base == b.base && a.last_added == b.last_added && a.entries == b.entries &&
-             a.added == b.added && a.redis_bytes == b.redis_bytes && same_bytes(a.packed, b.packed);
+             a.added == b.added && a.redis_bytes == b.redis_bytes && a.packed == b.packed;
     };
     return visit_changes(before_.entries.blocks(), after_.entries.blocks(), blocks_, out, same,
                          [&](const StreamBlock* old, const StreamBlock* now) {
@@ -153,7 +153,7 @@ bool apply_set_block(FrameReader& in, StreamEntries& entries) {
   block.entries = in.get<uint32_t>();
   block.added = in.get<uint32_t>();
   block.redis_bytes = in.get<uint32_t>();
-  block.packed = Bytes(in.get_bytes());
+  block.packed = BlockBytes(in.get_bytes());
   return entries.put_block(std::move(block));
 }
 

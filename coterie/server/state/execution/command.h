@@ -162,6 +162,7 @@ inline constexpr uint16_t change_users = 13;       // args: user_changes.h
 inline constexpr uint16_t set = 101;  // stands for any command that overwrites its first argument
 inline constexpr uint16_t publish = 802;    // a client's; its connection counts the receivers
 inline constexpr uint16_t eventual = 1261;  // a client's; never in the log
+inline constexpr uint16_t tiering = 1900;   // args: 1 or 0. In a block of session 0
 // Commands of connections that the state answers for scripts.
 inline constexpr uint16_t pubsub = 805, select = 1006, info = 1103;
 }  // namespace number

@@ -55,7 +55,9 @@ enum class FrameKind : uint8_t {
   prefixes = 105,       // the prefix rules, if there have ever been any
   room = 106,   // the group's shares of the limits on memory, and what transactions have reserved
   offer = 110,  // the offer that the waiter in the next frame has
-  end = 255,    // u64 bytes before this frame, u32 CRC32C of them; the last frame
+  stored_record = 120,  // a key whose value is in the value files
+  stored_blocks = 121,  // likewise, the next blocks of the stream before
+  end = 255,            // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 
 inline constexpr size_t frame_size_bytes = 4;
@@ -112,7 +114,7 @@ class ElementWriter {
 
   // For one more element.
   bool has_room() const {
-    return tail_.empty() && frame_.frame_bytes() < FrameWriter::tail_bytes_least;
+    return !is_stopped_ && tail_.empty() && frame_.frame_bytes() < FrameWriter::tail_bytes_least;
   }
   template <class Number>
   void put_number(Number value) {
@@ -126,11 +128,15 @@ class ElementWriter {
   }
   const Bytes& tail() const { return tail_; }  // empty: there is none
   Bookmark* bookmark() const { return bookmark_; }
+  void stop() { is_stopped_ = true; }
+
+  bool stops_at_stored_blocks = false;  // of a stream, which the caller writes itself
 
  private:
   FrameWriter& frame_;
   Bookmark* bookmark_;
   Bytes tail_;
+  bool is_stopped_ = false;
 };
 
 // Reads the fields of a frame. The first failure is latched; ok() is asked at the end.

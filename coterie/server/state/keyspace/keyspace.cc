@@ -191,7 +191,8 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   } else {
     const Record& old = **shared;
     if constexpr (std::is_same_v<std::remove_cvref_t<Content>, std::string_view>) {
-      same_size = old.value.is(ValueType::string) && old.value.string().size() == content.size() &&
+      same_size = old.value.is(ValueType::string) && !old.value.is_stored() &&
+                  old.value.string().size() == content.size() &&
                   (old.deadline_ms() == no_deadline) == (deadline_ms == no_deadline);
     }
     if (!same_size) bytes_before = footprint_of(old);
@@ -245,7 +246,7 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
 void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
   Footprint growth = footprint_of(record) - before;
   if (COTERIE_MUTANT("estimate-misses-edit")) growth.heap = 0;
-  if (growth != Footprint()) resize(db, slot_of(record.key()), record.key(), growth);
+  if (!growth.is_zero()) resize(db, slot_of(record.key()), record.key(), growth);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -347,11 +348,11 @@ Keyspace Keyspace::records_of(uint8_t db) const {
 
 // REQUIRES: the slot's page was taken for writing
 void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth) {
-  if (growth == Footprint()) return;
+  if (growth.is_zero()) return;
   databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots] += growth;
   databases_[db].footprint += growth;
   footprint_ += growth;
-  if (meter_ != nullptr) [[unlikely]]
+  if (meter_ != nullptr && growth != Footprint()) [[unlikely]]
     meter_for_write().change(db, slot, key, growth);
 }
 

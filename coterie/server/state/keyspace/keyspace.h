@@ -125,6 +125,8 @@ class Keyspace {
   void update_size(uint8_t db, const Record& record, Footprint before);
   // Moves a record into an allocation that fits its value. REQUIRES: it is there
   void reallocate(uint8_t db, const KeyPlace& place);
+  // Replaces a value by an equal one that is stored, or is not. The watcher is not told. REQUIRES: it is there
+  void change_form(uint8_t db, const KeyPlace& place, Value value);
   // Before and after a change of the value: the deadlines of its fields leave and enter the index.
   void forget_fields(uint8_t db, const Record& record) {
     if (record.has_field_deadlines()) databases_[db].hashes.erase(record);

@@ -1,9 +1,21 @@
-// The walk of a Mover over a Keyspace (keyspace.h).
+// Moving the records of a Keyspace (keyspace.h) without changing them: the walk of a Mover, and change_form().
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 
 namespace coterie::state {
+
+void Keyspace::change_form(uint8_t db, const KeyPlace& place, Value value) {
+  const uint16_t slot = slot_of(place);
+  SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
+  SharedRecord& shared = *table.find_for_write(RecordTraits::Probe{place.key},
+                                               RecordTraits::place_of_hash(place.hash));
+  const Footprint before = footprint_of(*shared);
+  const auto address = DeadlineIndex::address_of(shared.get());
+  const Record& record = shared.assign(place.key, std::move(value), shared->deadline_ms());
+  follow(db, record, address);
+  resize(db, slot, record.key(), footprint_of(record) - before);
+}
 
 bool Keyspace::defragment(Mover& mover) {
   return mover.each(databases, [&](uint64_t db) {

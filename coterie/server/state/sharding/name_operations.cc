@@ -124,11 +124,11 @@ Reply run_void(StateData& state, const VoidNumbers& request) {
 Reply run_heard(StateData& state, const Heard& news) {
   if (!COTERIE_MUTANT("shard-tokens-drift-apart"))
     state.revision = std::max(state.revision, news.revision);
-  for (const MessageMark& mark : news.messages) {
+  for (const MessageMark& message : news.messages) {
     std::vector<MessageMark>& heard = shard_for_write(state).messages_heard;
-    auto known = std::ranges::lower_bound(heard, mark.group, {}, &MessageMark::group);
-    if (known == heard.end() || known->group != mark.group) known = heard.insert(known, mark);
-    known->index = std::max(known->index, mark.index);
+    auto known = std::ranges::lower_bound(heard, message.group, {}, &MessageMark::group);
+    if (known == heard.end() || known->group != message.group) known = heard.insert(known, message);
+    known->index = std::max(known->index, message.index);
   }
   return reply_ok();
 }

@@ -63,8 +63,10 @@ void PartialDigest::freeze_slots(const Keyspace& keyspace, unsigned part) {
 // False: the step ends before this record is complete.
 bool PartialDigest::add_record(const SharedRecord& record, uint64_t& bytes_left) {
   if (bytes_left == 0) return false;
-  const uint64_t elements = std::max<uint64_t>(record->value.elements(), 1);
-  const uint64_t bytes = record->value.content_bytes() + elements * element_overhead_bytes;
+  const bool is_known = record->value.is_stored();
+  const uint64_t elements = is_known ? 1 : std::max<uint64_t>(record->value.elements(), 1);
+  const uint64_t bytes =
+      (is_known ? 0 : record->value.content_bytes()) + elements * element_overhead_bytes;
   const auto value =
       within(bytes_left / (bytes / elements), [&] { return RecordTraits::digest(record); });
   bytes_left -= value ? std::min(bytes_left, bytes + record->key().size()) : bytes_left;

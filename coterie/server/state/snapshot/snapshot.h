@@ -12,15 +12,20 @@
 
 namespace coterie::state {
 
+class WantedValues;
+
 // A frozen copy turned into bytes, piece by piece: next() costs about `size_bytes` whatever the
 // size of the state (one key with a large value may cost more than asked: values are cut too).
 class SnapshotSource {
  public:
-  explicit SnapshotSource(State frozen);
+  // With the number of a checkpoint (values/stored_values.h), stored values are only named. Without, their
+  // contents are read and included.
+  explicit SnapshotSource(State frozen, uint32_t checkpoint = 0);
   ~SnapshotSource();
   SnapshotSource(SnapshotSource&&) noexcept;
   SnapshotSource& operator=(SnapshotSource&&) noexcept;
-  std::optional<Payload> next(size_t size_bytes);  // none: the end
+  std::optional<Payload> next(size_t size_bytes);                   // none: the end
+  void want_values(size_t size_bytes, WantedValues& wanted) const;  // those of the next piece
   // Lets go of the hash slots that are complete, so that writes to them cost no memory any more.
   void release_sent_keys();
 
@@ -34,7 +39,10 @@ class SnapshotLoader {
  public:
   // With `header_only` the other frames are only held against the checksum, so they take no memory.
   enum class Keep : uint8_t { all, header_only };
-  explicit SnapshotLoader(Keep keep = Keep::all);
+  // Values go into `values` when they exceed its limits. Only a checkpoint may name stored values, and
+  // `header_only` adopts these names too.
+  explicit SnapshotLoader(Keep keep = Keep::all, std::shared_ptr<StoredValues> values = nullptr,
+                          uint32_t checkpoint = 0);
   ~SnapshotLoader();
   Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
   Result<State> finish();                     // Fault::corrupt when incomplete

@@ -24,6 +24,7 @@
 #include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/server/state/snapshot/stored_frames.h"
 
 namespace coterie::state {
 
@@ -44,6 +45,7 @@ uint8_t last_type_at(uint16_t feature_level) {
 struct SnapshotLoader::Impl {
   Keep keep = Keep::all;
   StateData state;
+  StoredFrames stored;
   std::string waiting;  // of a frame that is not complete
   uint64_t bytes_before = 0;
   uint32_t crc = 0;
@@ -53,12 +55,7 @@ struct SnapshotLoader::Impl {
 
   // The record whose elements are coming.
   uint8_t db = 0;
-  struct {
-    Bytes key;
-    Value value;
-    Revision revision;
-    int64_t deadline_ms = no_deadline;
-  } record;
+  LoadedRecord record;
   uint64_t elements_missing = 0;
   bool timed_hash = false;
   // The session whose replies are coming.
@@ -82,6 +79,8 @@ struct SnapshotLoader::Impl {
   Result<void> take_slots(FrameKind kind, FrameReader& in);
   Result<void> take_record(FrameReader& in);
   Result<void> take_elements(FrameReader& in);
+  Result<void> take_stored(FrameKind kind, FrameReader& in);
+  Result<void> complete_record();
   Result<void> take_session(FrameReader& in);
   Result<void> take_kept_replies(FrameReader& in);
   Result<void> take_late_reply(FrameReader& in);
@@ -97,7 +96,11 @@ struct SnapshotLoader::Impl {
   Result<void> complete_client();
 };
 
-SnapshotLoader::SnapshotLoader(Keep keep) : impl_(std::make_unique<Impl>()) { impl_->keep = keep; }
+SnapshotLoader::SnapshotLoader(Keep keep, std::shared_ptr<StoredValues> values, uint32_t checkpoint)
+    : impl_(std::make_unique<Impl>()) {
+  impl_->keep = keep;
+  impl_->stored = {std::move(values), checkpoint};
+}
 SnapshotLoader::~SnapshotLoader() = default;
 
 Result<void> SnapshotLoader::feed(std::string_view piece) {
@@ -157,14 +160,15 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   FrameReader in(whole.substr(snapshot::frame_size_bytes + 1));
   if (begun == (kind == FrameKind::header))
     return tl::unexpected(malformed("its header out of place"));
-  if (elements_missing > 0 && kind != FrameKind::elements)
+  if (elements_missing > 0 && kind != FrameKind::elements && kind != FrameKind::stored_blocks)
     return tl::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
     return tl::unexpected(malformed("a ONCE client cut short"));
   if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
-  if (keep == Keep::all || kind == FrameKind::header || kind == FrameKind::end) {
+  const bool names_values = kind == FrameKind::stored_record || kind == FrameKind::stored_blocks;
+  if (keep == Keep::all || names_values || kind == FrameKind::header || kind == FrameKind::end) {
     COTERIE_CHECK(take(kind, in));
     if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
   }
@@ -195,6 +199,9 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_record(in);
     case FrameKind::elements:
       return take_elements(in);
+    case FrameKind::stored_record:
+    case FrameKind::stored_blocks:
+      return take_stored(kind, in);
     case FrameKind::session:
       return take_session(in);
     case FrameKind::kept_reply:
@@ -240,11 +247,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::current_import:
       return malformed_unless(read_import(state, in), "an impossible import");
     case FrameKind::end:
-      if (in.get<uint64_t>() != bytes_before || in.get<uint32_t>() != crc) {
-        return tl::unexpected(malformed("a wrong checksum"));
-      }
-      ended = true;
-      return {};
+      ended = in.get<uint64_t>() == bytes_before && in.get<uint32_t>() == crc;
+      return malformed_unless(ended, "a wrong checksum");
   }
   return tl::unexpected(malformed("a frame of a kind this version does not know"));
 }
@@ -358,12 +362,28 @@ Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
     if (read == 0) return tl::unexpected(malformed("an element that is malformed or there twice"));
     elements_missing -= read;
   }
-  if (!in.ok() || elements_missing > 0) return {};
+  if (!in.ok()) return {};
+  stored.store_if_short(state, record.value, elements_missing == 0);
+  return elements_missing > 0 ? Result<void>() : complete_record();
+}
+
+Result<void> SnapshotLoader::Impl::take_stored(FrameKind kind, FrameReader& in) {
+  const bool is_read =
+      state.has(Feature::tiering) &&
+      (kind == FrameKind::stored_record
+           ? stored.read_record(in, db, record)
+           : stored.read_blocks(in, keep == Keep::all ? &record.value : nullptr, elements_missing));
+  if (!is_read)
+    return tl::unexpected(malformed("a stored value that is malformed or out of place"));
+  return keep == Keep::all && elements_missing == 0 ? complete_record() : Result<void>();
+}
+
+Result<void> SnapshotLoader::Impl::complete_record() {
   const uint64_t records_before = state.keyspace.records(db);
-  const Record* stored = nullptr;
+  const Record* added = nullptr;
   state.keyspace.put(db, KeyPlace(record.key.view()), std::exchange(record.value, Value()),
-                     record.revision, record.deadline_ms, &stored);
-  stored->usage.set(state.now_ms);
+                     record.revision, record.deadline_ms, &added);
+  added->usage.set(state.now_ms);
   if (state.keyspace.records(db) == records_before)
     return tl::unexpected(malformed("a key that is there twice"));
   return {};
@@ -543,6 +563,9 @@ Result<State> SnapshotLoader::finish() {
   }
   impl_->state.sessions.restore_last_id(SessionId(impl_->last_session));
   impl_->state.waiters.restore_last_id(impl_->last_waiter);
+  const std::shared_ptr<StoredValues>& values = impl_->stored.values;
+  if (values != nullptr && (!values->empty() || impl_->state.settings.tiering))
+    impl_->state.stored_values = values;
   State state(std::move(impl_->state));
   impl_ = std::make_unique<Impl>();
   return state;

@@ -18,6 +18,8 @@
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/server/state/snapshot/stored_frames.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 
@@ -96,10 +98,14 @@ struct SnapshotSource::Impl {
   Payload tail_payload;
   uint64_t bytes_before = 0;
   uint32_t crc = 0;
+  uint32_t checkpoint = 0;
   uint32_t released = 0;  // slots, of all databases in a row
 };
 
-SnapshotSource::SnapshotSource(State frozen) : impl_(std::make_unique<Impl>(frozen.data())) {}
+SnapshotSource::SnapshotSource(State frozen, uint32_t checkpoint)
+    : impl_(std::make_unique<Impl>(frozen.data())) {
+  impl_->checkpoint = checkpoint;
+}
 SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
 SnapshotSource& SnapshotSource::operator=(SnapshotSource&&) noexcept = default;
@@ -109,6 +115,7 @@ std::optional<Payload> SnapshotSource::next(size_t size_bytes) {
   size_bytes = std::max<size_t>(size_bytes, 1);
   PayloadBuilder out(size_bytes + 4096);
   impl_->fill(out, size_bytes);
+  if (impl_->state.stored_values != nullptr) impl_->state.stored_values->trim();
   if (impl_->stage == Impl::Stage::end && impl_->tail.empty()) {
     impl_->crc = crc32c(out.view(), impl_->crc);
     impl_->bytes_before += out.size();
@@ -123,6 +130,33 @@ std::optional<Payload> SnapshotSource::next(size_t size_bytes) {
     impl_->bytes_before += out.size();
   }
   return out.take();
+}
+
+void SnapshotSource::want_values(size_t size_bytes, WantedValues& wanted) const {
+  const Impl& at = *impl_;
+  if (at.state.stored_values == nullptr) return;
+  uint64_t bytes = 0;
+  const auto want = [&](const Value& value, uint64_t first_block) {
+    if (value.is_stored()) wanted.add(value.stored());
+    if (!value.is(ValueType::stream)) {
+      bytes += 32 + (value.is(ValueType::string) ? value.string_size() : value.content_bytes() / 4);
+    } else if (const auto& blocks = value.stream().get().entries.blocks();
+               first_block < blocks.size()) {
+      blocks.visit(first_block, [&](const StreamBlock& block) {
+        if (block.packed.is_stored()) wanted.add(block.packed.stored());
+        return (bytes += block.packed.size()) < size_bytes + FrameWriter::tail_bytes_least;
+      });
+    }
+    return bytes < size_bytes;
+  };
+  if (at.in_value) want(at.value, at.element - 1);
+  const Keyspace& keys = at.state.keyspace;
+  uint16_t slot = at.slot;
+  uint64_t rank = at.rank;
+  for (uint8_t db = at.db; db < databases && bytes < size_bytes; ++db, slot = 0) {
+    for (; slot < slots && bytes < size_bytes; slot = keys.next_used_slot(db, slot), rank = 0)
+      keys.visit_slot(db, slot, rank, [&](const Record& record) { return want(record.value, 0); });
+  }
 }
 
 void SnapshotSource::release_sent_keys() {
@@ -259,6 +293,8 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
 }
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {
+  if (checkpoint != 0 && record.value.is_stored())
+    return write_stored_record(frame, db, record, checkpoint);
   frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));
@@ -273,12 +309,18 @@ void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) 
 
 // Elements up to the end of the value or of the frame, which the caller has begun for a record.
 void SnapshotSource::Impl::put_elements(FrameWriter& frame, const Value& of) {
-  if (in_value) frame.begin(FrameKind::elements);
-  in_value = true;
-  snapshot::ElementWriter out(frame, &bookmark);
-  element += of.write_elements(element, out);
-  if (!out.tail().empty()) keep_tail(out.tail());
-  frame.end(tail.size());
+  const uint64_t named =
+      in_value && checkpoint != 0 ? write_stored_blocks(frame, of, element, checkpoint) : 0;
+  element += named;
+  if (named == 0) {
+    if (in_value) frame.begin(FrameKind::elements);
+    in_value = true;
+    snapshot::ElementWriter out(frame, &bookmark);
+    out.stops_at_stored_blocks = checkpoint != 0;
+    element += of.write_elements(element, out);
+    if (!out.tail().empty()) keep_tail(out.tail());
+    frame.end(tail.size());
+  }
   if (element < of.elements()) return;
   in_value = false;
   value = Value();

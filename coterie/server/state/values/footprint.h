@@ -12,7 +12,10 @@ namespace coterie::state {
 struct Footprint {
   // The text, with an allowance for each element. It measures work, replies and snapshots.
   uint64_t nominal = 0;
-  uint64_t heap = 0;  // what the allocator hands out
+  uint64_t heap = 0;      // what the allocator hands out
+  uint64_t storable = 0;  // the part of `heap` that can leave memory (stored_value.h)
+  // The part of that which has not. Unlike the rest it differs between nodes, so no reply may depend on it.
+  uint64_t unstored = 0;
 
   // What the limits of memory go by.
   uint64_t at(uint16_t feature_level) const {
@@ -20,14 +23,19 @@ struct Footprint {
   }
 
   Footprint operator+(Footprint other) const {
-    return {nominal + other.nominal, heap + other.heap};
+    return {nominal + other.nominal, heap + other.heap, storable + other.storable,
+            unstored + other.unstored};
   }
   Footprint operator-(Footprint other) const {
-    return {nominal - other.nominal, heap - other.heap};
+    return {nominal - other.nominal, heap - other.heap, storable - other.storable,
+            unstored - other.unstored};
   }
   Footprint& operator+=(Footprint other) { return *this = *this + other; }
   Footprint& operator-=(Footprint other) { return *this = *this - other; }
-  bool operator==(const Footprint&) const = default;
+  bool operator==(const Footprint& other) const {
+    return nominal == other.nominal && heap == other.heap;
+  }
+  bool is_zero() const { return (nominal | heap | storable | unstored) == 0; }
 };
 
 }  // namespace coterie::state

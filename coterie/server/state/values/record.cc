@@ -43,6 +43,7 @@ size_t room_for(std::string_view string, size_t others) {
 }
 
 size_t room_for(const Value& value, size_t others) {
+  if (value.is_stored()) return room_for(Value::room_bytes_least, others);
   return value.is(ValueType::string) ? room_for(value.string(), others)
                                      : room_for(Value::class_bytes(value.type()), others);
 }
@@ -78,10 +79,12 @@ bool Record::fits_value() const {
   const size_t others = bytes_besides_room(key(), deadline_ms());
   const uint64_t of_key = StringValue::content_bytes_of(key());
   if (value.is(ValueType::string)) {
-    const std::string_view string = value.string();
-    if (is_embedded(string.size(), others)) {
-      return {of_key + StringValue::content_bytes_of(string),
-              estimate::piece_bytes(others + std::max(string.size(), Value::room_bytes_least))};
+    const size_t size = value.string_size();
+    if (is_embedded(size, others)) {
+      const uint64_t heap = estimate::piece_bytes(others + std::max(size, Value::room_bytes_least));
+      const uint64_t saved = storable::saving(size);
+      return {of_key + StringValue::content_bytes_of(size), heap, saved,
+              value.is_stored() ? 0 : saved};
     }
   }
   const bool is_one_pointer = value.type() >= ValueType::list && value.type() <= ValueType::stream;

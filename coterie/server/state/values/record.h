@@ -36,7 +36,7 @@ class Record {
     return ms;
   }
   bool has_field_deadlines() const {
-    return value.is(ValueType::hash) && value.hash().has_deadlines();
+    return value.is(ValueType::hash) && !value.is_stored() && value.hash().has_deadlines();
   }
   bool has_expired_fields(int64_t now_ms) const {
     return has_field_deadlines() && value.hash().first_deadline_ms() <= now_ms;

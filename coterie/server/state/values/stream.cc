@@ -95,9 +95,10 @@ class StreamWriter {
           producers.duplicates);
   }
   void put(const StreamBlock& block) {
+    if (block.packed.is_stored() && out_.stops_at_stored_blocks) return out_.stop();
     begin(ElementKind::block, block.base.ms, block.base.sequence, block.last_added.ms,
           block.last_added.sequence, block.entries, block.added, block.redis_bytes);
-    out_.put_last(block.packed);
+    out_.put_last(block.packed.bytes());
   }
   void put(const StreamProducers::Message& message) {
     begin(ElementKind::message, message.arrival.ms, message.arrival.order, message.entry.ms,
@@ -148,9 +149,9 @@ bool read_block(FrameReader& in, Stream& stream) {
   block.added = in.get<uint32_t>();
   if (COTERIE_MUTANT("snapshot-without-trimmed")) block.added = block.entries;
   block.redis_bytes = in.get<uint32_t>();
-  block.packed = Bytes(in.get_bytes());
-  return stream.entries.restore(std::move(block)) &&
-         !stream.entries.first(StreamRange::after(stream.last_id));
+  block.packed = BlockBytes(in.get_bytes());
+  return block.count(StreamRange::after(stream.last_id)) == 0 &&
+         stream.entries.restore(std::move(block));
 }
 
 bool read_message(FrameReader& in, Stream& stream) {

@@ -146,14 +146,14 @@ uint32_t StreamBlock::erase(const StreamRange& range, uint64_t most) {
   }
   if (erased == 0) return 0;
   std::string kept(packed.view().substr(0, packed.size() - from.size()));
-  packed = Bytes(kept.append(behind));
+  packed = BlockBytes(kept.append(behind));
   entries -= erased;
   return erased;
 }
 
 uint32_t StreamBlock::count(const StreamRange& range) const {
   if (range.first <= base && last_added <= range.last) return entries;
-  if (last_added < range.first) return 0;
+  if (last_added < range.first || base > range.last) return 0;
   StreamBlockReader reader(*this);
   uint32_t within = 0;
   for (StreamEntry entry; reader.next(entry) && entry.id <= range.last;)

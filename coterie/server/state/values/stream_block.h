@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/block_bytes.h"
 #include "coterie/server/state/values/stream_id.h"
 
 namespace coterie::state {
@@ -52,7 +53,7 @@ struct StreamEntry {
 struct StreamBlock {
   StreamId base;        // of the first entry that was added
   StreamId last_added;  // no entry is above it
-  Bytes packed;
+  BlockBytes packed;
   uint32_t entries = 0;
   // Of all that was ever added: how many entries, and the bytes that Redis would take for them. A
   // block is full when a node of Redis is, so approximate trimming removes the same entries.

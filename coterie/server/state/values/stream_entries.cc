@@ -27,6 +27,7 @@ bool has_room(const StreamBlock& block, StreamFields fields, const StreamBlockSi
 }  // namespace
 
 uint64_t StreamEntries::BlockTraits::digest(const StreamBlock& block) {
+  if (block.packed.is_stored()) return block.packed.stored().digest;
   Digest digest;
   block.base.add_to(digest);
   block.last_added.add_to(digest);
@@ -66,6 +67,7 @@ void StreamEntries::visit(const StreamRange& range, StreamOrder order,
   if (blocks_.empty()) return;
   if (order == StreamOrder::rising) {
     return blocks_.visit(block_of(range.first), [&](const StreamBlock& block) {
+      if (block.base > range.last) return false;
       if (block.last_added < range.first) return true;
       StreamBlockReader reader(block);
       for (StreamEntry entry; reader.next(entry);) {
@@ -92,9 +94,9 @@ void StreamEntries::append(StreamId id, StreamFields fields, const StreamBlockSi
   if (!blocks_.empty()) {
     StreamBlock& last = *blocks_.at_for_write(blocks_.size() - 1);
     if (has_room(last, fields, full)) {
-      packed_.remove(last.packed.size());
+      count_out(last.packed);
       last.append(id, fields);
-      packed_.add(last.packed.size());
+      count_in(last.packed);
       ++size_;
       return;
     }
@@ -123,23 +125,46 @@ uint64_t StreamEntries::trim(const StreamTrim& trim) {
   return size_before - size_;
 }
 
+void StreamEntries::count_in(const BlockBytes& packed) {
+  const uint64_t saved = packed.storable_bytes();
+  packed_bytes_ += packed.size();
+  slab_bytes_ += estimate::slab_bytes(packed.size());
+  storable_bytes_ += saved;
+  if (!packed.is_stored()) unstored_bytes_ += saved;
+}
+
+void StreamEntries::count_out(const BlockBytes& packed) {
+  const uint64_t saved = packed.storable_bytes();
+  packed_bytes_ -= packed.size();
+  slab_bytes_ -= estimate::slab_bytes(packed.size());
+  storable_bytes_ -= saved;
+  if (!packed.is_stored()) unstored_bytes_ -= saved;
+}
+
+void StreamEntries::change_form(uint64_t rank, BlockBytes packed) {
+  BlockBytes& own = blocks_.at_for_write(rank)->packed;
+  count_out(own);
+  own = std::move(packed);
+  count_in(own);
+}
+
 void StreamEntries::add_block(StreamBlock block) {
   size_ += block.entries;
-  packed_.add(block.packed.size());
+  count_in(block.packed);
   blocks_.insert(std::move(block));
 }
 
 void StreamEntries::erase_block(uint64_t rank) {
   const StreamBlock gone = blocks_.erase_at(rank);
   size_ -= gone.entries;
-  packed_.remove(gone.packed.size());
+  count_out(gone.packed);
 }
 
 uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most) {
   StreamBlock& block = *blocks_.at_for_write(rank);
-  packed_.remove(block.packed.size());
+  count_out(block.packed);
   const uint64_t erased = block.erase(range, most);
-  packed_.add(block.packed.size());
+  count_in(block.packed);
   size_ -= erased;
   if (block.entries == 0) erase_block(rank);
   return erased;
@@ -147,16 +172,22 @@ uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, 
 
 uint64_t StreamEntries::content_bytes() const {
   constexpr uint64_t block_allowance = 80;
-  return packed_.bytes + blocks_.size() * block_allowance;
+  return packed_bytes_ + blocks_.size() * block_allowance;
 }
 
 uint64_t StreamEntries::heap_bytes() const {
   constexpr estimate::Tree nodes{72, 63};
-  return packed_.slabs + nodes.bytes(blocks_.size());
+  return slab_bytes_ + nodes.bytes(blocks_.size());
 }
 
+// Stored blocks cannot be read yet. Their names vouch for them.
 bool StreamEntries::restore(StreamBlock block) {
-  if (!block.is_well_formed() || first({block.base})) return false;
+  if (block.packed.is_stored() ? block.entries == 0 : !block.is_well_formed()) return false;
+  if (!blocks_.empty()) {
+    const StreamBlock& last = *blocks_.at(blocks_.size() - 1);
+    if (last.base >= block.base || (!last.packed.is_stored() && last.count({block.base}) > 0))
+      return false;
+  }
   add_block(std::move(block));
   return true;
 }

@@ -59,7 +59,12 @@ class StreamEntries {
 
   uint64_t content_bytes() const;
   uint64_t heap_bytes() const;
+  uint64_t storable_bytes() const { return storable_bytes_; }  // both as in Footprint
+  uint64_t unstored_bytes() const { return unstored_bytes_; }
   const CowTree<BlockTraits>& blocks() const { return blocks_; }
+  // The rank of the only block that can hold the id; 0 if none can.
+  uint64_t block_of(StreamId id) const;
+  void change_form(uint64_t rank, BlockBytes packed);  // REQUIRES: the bytes are the same
   // Appends a block of a snapshot. False: it is malformed, or not behind all entries.
   bool restore(StreamBlock block);
   // For making the blocks equal to those of another stream; in between they may overlap.
@@ -69,15 +74,15 @@ class StreamEntries {
   bool defragment(Mover& mover);
 
  private:
-  // The rank of the only block that can hold the id; 0 if none can.
-  uint64_t block_of(StreamId id) const;
+  void count_in(const BlockBytes& packed);
+  void count_out(const BlockBytes& packed);
   void add_block(StreamBlock block);
   void erase_block(uint64_t rank);
   uint64_t erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most);
 
   CowTree<BlockTraits> blocks_;  // none is empty
   uint64_t size_ = 0;
-  estimate::Texts<> packed_;
+  uint64_t packed_bytes_ = 0, slab_bytes_ = 0, storable_bytes_ = 0, unstored_bytes_ = 0;
 };
 
 }  // namespace coterie::state

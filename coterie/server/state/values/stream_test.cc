@@ -348,7 +348,7 @@ TEST(StreamBlock, HasTheDocumentedBytesAndNoticesWhenSomeAreMissing) {
   EXPECT_TRUE(entries.restore(block));
   EXPECT_FALSE(entries.restore(block));
   for (size_t size = 0; size < bytes.size(); ++size) {
-    block.packed = Bytes(bytes.substr(0, size));
+    block.packed = BlockBytes(bytes.substr(0, size));
     EXPECT_FALSE(block.is_well_formed()) << size;
   }
 }

@@ -23,8 +23,11 @@ class StringValue : public Bytes {
 
   // Also for strings that are embedded in their Value.
   static uint64_t content_bytes_of(std::string_view string) {
+    return content_bytes_of(string.size());
+  }
+  static uint64_t content_bytes_of(size_t size) {
     constexpr uint64_t short_bytes_max = 15, allowance = 8;
-    return string.size() <= short_bytes_max ? 0 : string.size() + allowance;
+    return size <= short_bytes_max ? 0 : size + allowance;
   }
   static uint64_t digest_of(std::string_view string) { return hash_of(string, 3); }
 

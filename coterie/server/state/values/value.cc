@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "coterie/base/assert.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 
@@ -52,8 +53,30 @@ size_t Value::class_bytes(ValueType type) {
   return with_class_of(type, [](auto named) { return sizeof(typename decltype(named)::type); });
 }
 
+void Value::refer_to(StoredRef stored) {
+  type_ = stored->type;
+  stored_ = true;
+  embedded_ = false;
+  new (room_) StoredRef(std::move(stored));
+}
+
+void Value::take_content() {
+  const StoredRef kept = reference();
+  *this = kept->content();
+}
+
+bool Value::can_be_stored() const {
+  if (is(ValueType::string)) return string_size() <= storable::string_bytes_max;
+  if (is(ValueType::stream) || is(ValueType::paged_string)) return false;
+  return stored_ || (content_bytes() <= storable::collection_bytes_max &&
+                     !(is(ValueType::hash) && hash().has_deadlines()));
+}
+
 void Value::clear() {
-  if (!embedded_) {
+  if (stored_) {
+    std::destroy_at(&reference());
+    stored_ = false;
+  } else if (!embedded_) {
     with_content(*this, [this]<class Content>(Content& content) {
       this->is_boxed<Content>() ? delete &content : std::destroy_at(&content);
     });
@@ -64,13 +87,15 @@ void Value::clear() {
 }
 
 bool Value::copies_bytes_of(const Value& other) const {
-  return other.embedded_ || (other.is(ValueType::string) && other.string().size() <= room_bytes_);
+  return other.embedded_ ||
+         (other.is(ValueType::string) && !other.stored_ && other.string().size() <= room_bytes_);
 }
 
 Value& Value::operator=(const Value& other) {
   if (this == &other) return *this;
   if (copies_bytes_of(other)) return *this = other.string();
   clear();
+  if (other.stored_) return refer_to(other.reference()), *this;
   with_content(other, [this](const auto& content) { this->emplace(content); });
   return *this;
 }
@@ -79,6 +104,7 @@ Value& Value::operator=(Value&& other) noexcept {
   if (this == &other) return *this;
   if (copies_bytes_of(other)) return *this = other.string();
   clear();
+  if (other.stored_) return refer_to(other.reference()), *this;
   with_content(other, [this](auto& content) { this->emplace(std::move(content)); });
   return *this;
 }
@@ -93,7 +119,7 @@ Value& Value::operator=(std::string_view string) {
   const bool has_room = string.size() <= room_bytes_;
   if (embedded_ && has_room) {
     embed(string);
-  } else if (!embedded_ && !has_room && is(ValueType::string)) {
+  } else if (!embedded_ && !stored_ && !has_room && is(ValueType::string)) {
     as<StringValue>().assign(string);
   } else {
     StringValue copy(string);  // it may lie in what is cleared
@@ -104,6 +130,7 @@ Value& Value::operator=(std::string_view string) {
 }
 
 void Value::append_to_string(std::string_view more) {
+  load();
   if (!embedded_) return as<StringValue>().append(more);
   if (embedded_bytes_ + more.size() <= room_bytes_) {
     std::ranges::copy(more, room() + embedded_bytes_);
@@ -121,28 +148,40 @@ void Value::wrong_type() {
 }
 
 uint64_t Value::elements() const {
-  if (embedded_) return 1;
+  if (is(ValueType::string)) return 1;
+  if (stored_) return stored().count;
   return with_content(*this, [](const auto& content) { return content.elements(); });
 }
 
 uint64_t Value::content_bytes() const {
   if (embedded_) return StringValue::content_bytes_of(string());
+  if (stored_) return stored().nominal;
   return with_content(*this, [](const auto& content) { return content.content_bytes(); });
 }
 
 Footprint Value::footprint() const {
-  if (embedded_) return {content_bytes(), estimate::slab_bytes(embedded_bytes_)};
-  return with_content(*this, [](const auto& content) {
-    return Footprint{content.content_bytes(), content.heap_bytes()};
-  });
+  if (stored_) return {stored().nominal, stored().heap, storable::saving(stored().heap)};
+  Footprint bytes = embedded_ ? Footprint{content_bytes(), estimate::slab_bytes(embedded_bytes_)}
+                              : with_content(*this, [](const auto& content) {
+                                  return Footprint{content.content_bytes(), content.heap_bytes()};
+                                });
+  if (is(ValueType::stream)) {
+    bytes.storable = stream().get().entries.storable_bytes();
+    bytes.unstored = stream().get().entries.unstored_bytes();
+  } else if (bytes.heap >= storable::bytes_least && can_be_stored()) {
+    bytes.storable = bytes.unstored = storable::saving(bytes.heap);
+  }
+  return bytes;
 }
 
 uint64_t Value::digest() const {
   if (embedded_) return StringValue::digest_of(string());
+  if (stored_) return stored().digest;
   return with_content(*this, [](const auto& content) { return content.digest(); }) + type_ - 1;
 }
 
 uint64_t Value::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
+  if (stored_) return loaded().write_elements(first, out);
   if (!embedded_)
     return with_content(*this,
                         [&](const auto& content) { return content.write_elements(first, out); });
@@ -157,6 +196,7 @@ uint64_t Value::read_elements(snapshot::FrameReader& in, uint64_t most, bool tim
 }
 
 bool Value::read_element(snapshot::FrameReader& in) {
+  load();
   if (!embedded_)
     return with_content(*this, [&](auto& content) { return content.read_element(in); });
   *this = in.get_bytes();
@@ -164,6 +204,7 @@ bool Value::read_element(snapshot::FrameReader& in) {
 }
 
 bool Value::defragment(Mover& mover) {
+  if (stored_) return reference().defragment(mover);
   return embedded_ || with_content(*this, [&](auto& content) { return content.defragment(mover); });
 }
 

@@ -2,6 +2,9 @@
 // except for a string that is embedded: it lies in the room of the Value. That is 16 bytes, except at
 // the end of a record (record.h).
 //
+// A value may be stored (stored_value.h). Its content is then read from the disk when it is needed, and
+// views of it are valid only until the next command. An accessor that is not const brings it back for good.
+//
 // A type of value is a class in a header of its own, and a row below. The class takes 16 bytes at most, and has
 //   type_name                        as TYPE answers it
 //   elements()                       0: the key that holds it does not exist; 1 for a string
@@ -30,6 +33,7 @@
 #include "coterie/server/state/values/paged_string.h"
 #include "coterie/server/state/values/set.h"
 #include "coterie/server/state/values/sorted_set.h"
+#include "coterie/server/state/values/stored_value.h"
 #include "coterie/server/state/values/stream_value.h"
 #include "coterie/server/state/values/string.h"
 
@@ -62,6 +66,7 @@ class Value {
   explicit Value(std::string_view string) { *this = string; }
   explicit Value(Bytes string) { emplace(StringValue(std::move(string))); }
   explicit Value(ValueType type);  // empty. REQUIRES: one of the list
+  explicit Value(StoredRef stored) { refer_to(std::move(stored)); }  // REQUIRES: it is no block
   Value(const Value& other) { *this = other; }
   Value(Value&& other) noexcept { *this = std::move(other); }
   Value& operator=(const Value& other);
@@ -75,10 +80,14 @@ class Value {
   bool is(ValueType type) const { return this->type() == type; }
   // REQUIRES: type() is that type (asserted).
   std::string_view string() const {  // valid until this object is changed or moved
-    return embedded_ ? std::string_view(room(), embedded_bytes_) : as<StringValue>().view();
+    const Value& own = loaded();
+    return own.embedded_ ? std::string_view(own.room(), own.embedded_bytes_)
+                         : own.in_room<StringValue>().view();
   }
+  size_t string_size() const { return stored_ ? stored().count : string().size(); }
   void write_string(ReplyBuilder& reply) const {  // as a bulk string; a very long one is shared
-    embedded_ ? reply.bulk(string()) : as<StringValue>().write_bulk(reply);
+    const Value& own = loaded();
+    own.embedded_ ? reply.bulk(own.string()) : own.in_room<StringValue>().write_bulk(reply);
   }
   const ListValue& list() const { return as<ListValue>(); }
   const HashValue& hash() const { return as<HashValue>(); }
@@ -86,7 +95,10 @@ class Value {
   const SortedSetValue& sorted_set() const { return as<SortedSetValue>(); }
   const StreamValue& stream() const { return as<StreamValue>(); }
   const JsonValue& json() const { return as<JsonValue>(); }
-  char* string_for_write() { return embedded_ ? room() : as<StringValue>().mutable_data(); }
+  char* string_for_write() {
+    load();
+    return embedded_ ? room() : as<StringValue>().mutable_data();
+  }
   void append_to_string(std::string_view more);
   ListValue& list() { return as<ListValue>(); }
   HashValue& hash() { return as<HashValue>(); }
@@ -96,14 +108,20 @@ class Value {
   JsonValue& json() { return as<JsonValue>(); }
   template <class Content>
   const Content& as() const {
-    if (embedded_ || type_ != number_of<Content>()) wrong_type();
-    if (is_boxed<Content>()) [[unlikely]]
-      return **std::launder(reinterpret_cast<Content* const*>(room_));
-    return *std::launder(reinterpret_cast<const Content*>(room_));
+    return loaded().template in_room<Content>();
   }
   template <class Content>
   Content& as() {
-    return const_cast<Content&>(std::as_const(*this).template as<Content>());
+    load();
+    return const_cast<Content&>(in_room<Content>());
+  }
+
+  bool is_stored() const { return stored_; }
+  StoredValue& stored() const { return *reference(); }  // REQUIRES: is_stored()
+  bool can_be_stored() const;                           // as a whole, even if that saves nothing
+  void load() {
+    if (stored_) [[unlikely]]
+      take_content();
   }
 
   // What the types have in common, above.
@@ -138,7 +156,24 @@ class Value {
   bool is_boxed() const {
     return sizeof(Content) > room_bytes_least && sizeof(Content) > room_bytes_;
   }
-  // REQUIRES: embedded_, so that there is nothing to destroy
+  template <class Content>
+  const Content& in_room() const {
+    if (embedded_ || type_ != number_of<Content>()) wrong_type();
+    if (is_boxed<Content>()) [[unlikely]]
+      return **std::launder(reinterpret_cast<Content* const*>(room_));
+    return *std::launder(reinterpret_cast<const Content*>(room_));
+  }
+  const Value& loaded() const {
+    if (stored_) [[unlikely]]
+      return stored().content();
+    return *this;
+  }
+  StoredRef& reference() const {
+    return *std::launder(reinterpret_cast<StoredRef*>(const_cast<char*>(room_)));
+  }
+  void take_content();
+  // REQUIRES for both: embedded_, so that there is nothing to destroy
+  void refer_to(StoredRef stored);
   template <class Content>
   void emplace(Content content) {
     static_assert(sizeof(Content) <= own_room_bytes && alignof(Content) <= alignof(Value));
@@ -158,7 +193,8 @@ class Value {
   const char* room() const { return const_cast<Value*>(this)->room(); }
   [[noreturn]] static void wrong_type();
 
-  uint32_t type_ : 6 = number_of<StringValue>();
+  uint32_t type_ : 5 = number_of<StringValue>();
+  uint32_t stored_ : 1 = false;   // the room holds a StoredRef
   uint32_t embedded_ : 1 = true;  // the room holds the bytes of a string, else one of ValueContent
   uint32_t embedded_bytes_ : size_bits = 0;
   // These three describe the memory that the Value lies in. A Record sets them; no assignment does.

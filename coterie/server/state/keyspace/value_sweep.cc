@@ -1,0 +1,124 @@
+// See value_sweep.h.
+#include "coterie/server/state/keyspace/value_sweep.h"
+
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/values/stream.h"
+
+namespace coterie::state {
+
+namespace {
+// In bytes that take as long to store.
+constexpr int64_t work_of_looking = 16, work_of_moving = 512, work_of_reading = 16 << 10;
+}  // namespace
+
+bool ValueSweep::is_due(const Record& record) const {
+  if (record.value.is_stored()) return goal_ == Goal::load;
+  if (goal_ == Goal::store) return record.footprint().unstored > 0;
+  return record.value.is(ValueType::stream) ||
+         (goal_ == Goal::store_all && record.value.can_be_stored());
+}
+
+auto ValueSweep::step(Keyspace& keyspace, uint64_t bytes) -> Outcome {
+  for (work_left_ = static_cast<int64_t>(bytes); work_left_ > 0 && !has_failed_;) {
+    if (db_ == databases) return Outcome::done;
+    if (slot_ == slots || keyspace.records(db_) == 0 || !may_have_work(keyspace.footprint(db_))) {
+      ++db_;
+      slot_ = 0;
+      rank_ = block_ = 0;
+    } else if (!may_have_work(keyspace.footprint(db_, slot_)) || !step_in_slot(keyspace)) {
+      slot_ = keyspace.next_used_slot(db_, slot_);
+      rank_ = block_ = 0;
+      work_left_ -= work_of_looking;
+    }
+  }
+  return has_failed_ ? Outcome::failed : Outcome::goes_on;
+}
+
+bool ValueSweep::step_in_slot(Keyspace& keyspace) {
+  if (rank_ >= keyspace.slot_size(db_, slot_)) return false;
+  const Record* due = nullptr;
+  keyspace.visit_slot(db_, slot_, rank_, [&](const Record& record) {
+    work_left_ -= work_of_looking;
+    if (is_due(record)) return due = &record, false;
+    ++rank_;
+    block_ = 0;
+    return work_left_ > 0;
+  });
+  if (due == nullptr) return true;
+  Value value = due->value;
+  if (move(value)) keyspace.change_form(db_, KeyPlace(due->key()), std::move(value));
+  if (block_ == 0) ++rank_;
+  values_.trim();
+  return true;
+}
+
+void ValueSweep::move_whole(Value& value, uint64_t first_block) {
+  work_left_ = INT64_MAX;
+  block_ = first_block;
+  if (value.footprint().unstored > 0) move(value);
+  values_.trim();
+}
+
+bool ValueSweep::move(Value& value) {
+  if (value.is(ValueType::stream)) return move_blocks(value);
+  block_ = 0;
+  work_left_ -= work_of_moving + static_cast<int64_t>(value.content_bytes());
+  if (goal_ == Goal::load) {
+    work_left_ -= work_of_reading;
+    has_failed_ = !values_.storage()->try_load(value.stored());
+    if (!has_failed_) value.load();
+  } else {
+    StoredRef stored = values_.store(value);
+    has_failed_ = !stored;
+    if (stored) value = Value(std::move(stored));
+  }
+  return !has_failed_;
+}
+
+bool ValueSweep::move_blocks(Value& stream) {
+  const auto is_wanted = [&](const BlockBytes& packed) {
+    if (packed.is_stored() || goal_ == Goal::load) return packed.is_stored() && goal_ == Goal::load;
+    return packed.storable_bytes() > 0 ||
+           (goal_ == Goal::store_all && packed.size() < storable::bytes_least);
+  };
+  bool has_changed = false;
+  do {
+    const auto& blocks = stream.stream().get().entries.blocks();
+    if (block_ >= blocks.size()) return block_ = 0, has_changed;
+    const StreamBlock* due = nullptr;
+    blocks.visit(block_, [&](const StreamBlock& block) {
+      ++block_;
+      if (is_wanted(block.packed)) due = &block;
+      return due == nullptr && --work_left_ > 0;
+    });
+    if (due == nullptr) continue;
+    const bool loads = goal_ == Goal::load;
+    work_left_ -=
+        (loads ? work_of_reading : work_of_moving) + static_cast<int64_t>(due->packed.size());
+    const StoredRef stored = loads ? StoredRef() : values_.store(*due);
+    has_failed_ = loads ? !values_.storage()->try_load(due->packed.stored()) : !stored;
+    if (has_failed_) break;
+    BlockBytes packed = loads ? BlockBytes(due->packed.view()) : BlockBytes(stored);
+    stream.stream().change().entries.change_form(block_ - 1, std::move(packed));
+    has_changed = true;
+  } while (work_left_ > 0);
+  return has_changed;
+}
+
+void make_room_between_commands(StoredValues& values, Keyspace* changing) {
+  constexpr uint64_t step_bytes = 1u << 20;
+  if (COTERIE_MUTANT("tiering-script-fills-memory")) return;
+  if (values.cache.bytes() > values.limits.cache_bytes_max) values.trim();
+  const uint64_t most = values.limits.unstored_bytes_max;
+  if (changing == nullptr || changing->footprint().unstored <= most) return;
+  ValueSweep sweep(values, ValueSweep::Goal::store);
+  ValueSweep::Outcome outcome = ValueSweep::Outcome::goes_on;
+  while (outcome == ValueSweep::Outcome::goes_on && changing->footprint().unstored > most / 4 * 3)
+    outcome = sweep.step(*changing, step_bytes);
+  // Trying again before each command would only slow down those that make room.
+  if (outcome == ValueSweep::Outcome::failed) values.limits.unstored_bytes_max = UINT64_MAX;
+}
+
+}  // namespace coterie::state

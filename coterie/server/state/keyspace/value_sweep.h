@@ -1,0 +1,51 @@
+// A pass over a keyspace that moves values to the disk, or back into memory. It changes nothing that a
+// command can see, and the keyspace may change between its steps. Like any write it copies what frozen
+// copies share, so they keep their values where they were.
+#pragma once
+
+#include <cstdint>
+
+#include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/values/stored_values.h"
+
+namespace coterie::state {
+
+class ValueSweep {
+ public:
+  enum class Goal : uint8_t {
+    store,
+    store_all,  // also those that are too small to save memory
+    load,
+  };
+  enum class Outcome : uint8_t { goes_on, done, failed };  // failed: the disk is full, or damaged
+
+  ValueSweep(StoredValues& values, Goal goal) : values_(values), goal_(goal) {}
+
+  Goal goal() const { return goal_; }
+  // Does about as much work as moving `bytes`. REQUIRES: as StoredValues::trim()
+  Outcome step(Keyspace& keyspace, uint64_t bytes);
+  // For a value that is in no keyspace yet. Of a stream, only the blocks from that rank on.
+  void move_whole(Value& value, uint64_t first_block);
+
+ private:
+  bool may_have_work(Footprint bytes) const { return goal_ != Goal::store || bytes.unstored > 0; }
+  bool is_due(const Record& record) const;
+  bool step_in_slot(Keyspace& keyspace);  // false: the slot is done
+  // Both return whether the value has changed.
+  bool move(Value& value);
+  bool move_blocks(Value& stream);
+
+  StoredValues& values_;
+  Goal goal_;
+  uint8_t db_ = 0;
+  uint16_t slot_ = 0;
+  uint64_t rank_ = 0;
+  uint64_t block_ = 0;  // not 0: the stream at `rank_` is done up to this block
+  int64_t work_left_ = 0;
+  bool has_failed_ = false;
+};
+
+// Keeps a long entry or script within the limits of the table. `changing`: nullptr before a read.
+void make_room_between_commands(StoredValues& values, Keyspace* changing);
+
+}  // namespace coterie::state

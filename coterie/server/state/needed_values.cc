@@ -1,0 +1,155 @@
+// See needed_values.h.
+#include "coterie/server/state/needed_values.h"
+
+#include <algorithm>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/stream_handlers.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/read_part.h"
+#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/text/keywords.h"
+
+namespace coterie::state {
+
+namespace {
+
+bool uses_contents(const CommandDefinition& command, std::span<const std::string_view> args) {
+  if (command.number == number::set) {
+    return std::ranges::any_of(args.subspan(2), [](std::string_view word) {
+      return same_word(word, "get") || same_word(word.substr(0, 2), "if");
+    });
+  }
+  if (command.group == "generic" || command.group == "server")
+    return command.name == "dump" || command.name.starts_with("sort") ||
+           command.name == "object|encoding";
+  return std::ranges::any_of(command.keys, [](const KeySpecification& keys) {
+    return (keys.flags & (key_ow | key_not_key)) == 0;
+  });
+}
+
+// Calls visit(record, argument, keys) for the keys that exist. `keys`: how many there are in their run.
+template <class Visit>
+void visit_named_records(const StateData& state, const CommandDefinition& command, uint8_t db,
+                         std::span<const std::string_view> args, const Visit& visit) {
+  for (const ArgumentRun& run : keys_of_request(command, args).keys) {
+    for (size_t i = 0, at = run.first; i < run.count; ++i, at += run.step) {
+      if (const Record* record = state.keyspace.find(db, KeyPlace(args[at]), state.now_ms))
+        visit(*record, at, run.count);
+    }
+  }
+}
+
+void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
+                 uint64_t count, WantedValues& wanted) {
+  constexpr uint64_t blocks_max = 4'096;
+  const uint64_t first = entries.block_of(range.first), last = entries.block_of(range.last);
+  for (uint64_t i = 0; first + i <= last && i < blocks_max && !wanted.is_full(); ++i) {
+    const StreamBlock& block =
+        *entries.blocks().at(order == StreamOrder::rising ? first + i : last - i);
+    if (block.packed.is_stored()) wanted.add(block.packed.stored());
+    // Of a block at the edge of the range, it is not known how many entries count.
+    if (range.first <= block.base && block.last_added <= range.last)
+      count -= std::min<uint64_t>(count, block.entries);
+    if (count == 0) return;
+  }
+}
+
+// `id_at`: where XREAD and XREADGROUP have the id for this stream.
+void want_blocks(const Stream& stream, std::string_view command,
+                 std::span<const std::string_view> args, size_t id_at, WantedValues& wanted) {
+  using enum StreamOrder;
+  if (stream.entries.size() == 0 || command == "xlen" || command == "xack") return;
+  uint64_t count = UINT64_MAX;
+  for (size_t i = 0; i + 1 < args.size() && i < 8; ++i) {
+    if (same_word(args[i], "count")) parse_unsigned(args[i + 1], count);
+  }
+  if (command == "xrange" || command == "xrevrange") {
+    const bool rises = command == "xrange";
+    if (const auto range = streams::parse_range(args[rises ? 1 : 2], args[rises ? 2 : 1]))
+      want_blocks(stream.entries, *range, rises ? rising : falling, count, wanted);
+    return;
+  }
+  want_blocks(stream.entries, {}, rising, 1, wanted);
+  want_blocks(stream.entries, {}, falling, 1, wanted);
+  if (!command.starts_with("xread") || id_at >= args.size()) return;
+  const StreamGroup* group = command == "xread" ? nullptr : stream.groups.all().find(args[1]);
+  const auto after =
+      group != nullptr ? Result<StreamId>(group->last_delivered) : streams::parse_id(args[id_at]);
+  if (after) want_blocks(stream.entries, StreamRange::after(*after), rising, count, wanted);
+}
+
+// A transaction, also one within a routed request, nests no deeper than this.
+void want_for_commands(const StateData& state, std::string_view commands, WantedValues& wanted,
+                       bool opens_transactions) {
+  std::vector<std::string_view> args;
+  while (!commands.empty()) {
+    const auto inner = CommandView::check(commands);
+    const CommandDefinition* command = inner ? command_by_number(inner->command()) : nullptr;
+    if (command == nullptr) return;
+    commands.remove_prefix(inner->size_bytes());
+    if (command->kind != CommandClass::internal ||
+        (opens_transactions && command->number == number::exec))
+      want_values(state, *inner, wanted, args);
+  }
+}
+
+void want_for_internal(const StateData& state, uint16_t command,
+                       std::span<const std::string_view> args, WantedValues& wanted) {
+  if (args.size() == 2 &&
+      (command == number::exec || command == number::routed || command == number::staging))
+    return want_for_commands(state, args[1], wanted, command != number::exec);
+  if (command != number::read_part || args.size() != 1) return;
+  if (const auto part = from_wire<ReadPart>(Payload::copy_of(args[0])))
+    want_for_commands(state, part->commands.view(), wanted, true);
+}
+
+}  // namespace
+
+void want_values(const StateData& state, const CommandView& request, WantedValues& wanted,
+                 std::vector<std::string_view>& args) {
+  const CommandDefinition* command = command_by_number(request.command());
+  if (command == nullptr) return;
+  request.args(args);
+  want_values(state, *command, request.db(), args, wanted);
+}
+
+void want_values(const StateData& state, const CommandDefinition& command, uint8_t db,
+                 std::span<const std::string_view> args, WantedValues& wanted) {
+  if (command.kind == CommandClass::internal)
+    return want_for_internal(state, command.number, args, wanted);
+  const CommandDefinition* inner = &command;
+  while ((inner->number == number::once || inner->number == number::fence) &&
+         args.size() > arguments_before_nested) {
+    inner = command_table().find(args.subspan(arguments_before_nested));
+    if (inner == nullptr) return;
+    args = args.subspan(arguments_before_nested + inner->name_words);
+  }
+  if (inner->keys.empty() || !arity_fits(*inner, args.size() + inner->name_words) ||
+      !uses_contents(*inner, args))
+    return;
+  visit_named_records(state, *inner, db, args, [&](const Record& record, size_t at, size_t keys) {
+    if (record.value.is_stored()) wanted.add(record.value.stored());
+    if (record.value.is(ValueType::stream))
+      want_blocks(record.value.stream().get(), inner->name, args, at + keys, wanted);
+  });
+}
+
+uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,
+                                uint8_t db, std::span<const std::string_view> args) {
+  // A script uses its keys one after the other.
+  if (command.keys.empty() || command.reach != Reach::keys ||
+      !arity_fits(command, args.size() + command.name_words) || !uses_contents(command, args))
+    return 0;
+  const KeySpecification& last = command.keys.back();
+  if (last.last == 0 && !last.counted) return 0;  // it has only a few
+  uint64_t bytes = 0;
+  visit_named_records(state, command, db, args, [&](const Record& record, size_t, size_t) {
+    if (!record.value.is(ValueType::stream)) bytes += record.footprint().storable;
+  });
+  return bytes;
+}
+
+}  // namespace coterie::state

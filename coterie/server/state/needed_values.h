@@ -1,0 +1,29 @@
+// Which stored values a request is going to use, as far as its arguments tell. A node fetches them ahead, so
+// that the request need not wait for the disk. No reply depends on that: a value that is overlooked here,
+// such as a key that a script has not declared, is read when it is used.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/values/stored_values.h"
+
+namespace coterie::state {
+
+struct StateData;
+
+// `args` is room for the work, whose capacity the next call can use.
+void want_values(const StateData& state, const CommandView& request, WantedValues& wanted,
+                 std::vector<std::string_view>& args);
+void want_values(const StateData& state, const CommandDefinition& command, uint8_t db,
+                 std::span<const std::string_view> args, WantedValues& wanted);
+
+// What a command would have to hold in memory at once if all of its keys were stored. This is format.
+uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,
+                                uint8_t db, std::span<const std::string_view> args);
+
+}  // namespace coterie::state

@@ -1,0 +1,41 @@
+// The frames with which a checkpoint names stored values (docs/formats/state-snapshot.md). Writing or reading
+// a name makes the table keep that value for as long as the checkpoint is needed.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "coterie/server/state/values/record.h"
+#include "coterie/server/state/values/stored_values.h"
+
+namespace coterie::state {
+
+struct StateData;
+
+void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
+                         uint32_t checkpoint);
+// Writes a frame if that element is a stored block of a stream. Returns how many blocks it names.
+uint64_t write_stored_blocks(snapshot::FrameWriter& frame, const Value& value, uint64_t element,
+                             uint32_t checkpoint);
+
+struct LoadedRecord {
+  Bytes key;
+  Value value;
+  Revision revision;
+  int64_t deadline_ms = no_deadline;
+};
+
+struct StoredFrames {
+  // False: the frame is malformed, or this is no checkpoint.
+  bool read_record(snapshot::FrameReader& in, uint8_t& db, LoadedRecord& record) const;
+  // `stream`: nullptr if only the names are wanted.
+  bool read_blocks(snapshot::FrameReader& in, Value* stream, uint64_t& elements_missing) const;
+  // For a snapshot with more contents than fit in memory, as after a restore. After each frame of a value.
+  void store_if_short(const StateData& state, Value& value, bool is_complete);
+
+  std::shared_ptr<StoredValues> values = nullptr;
+  uint32_t checkpoint = 0;
+  uint64_t blocks_done = 0;  // of the stream that is being read
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,171 @@
+// A state whose values are stored behaves like one that has them in memory.
+#include "coterie/server/state/values/stored_values.h"
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/random_log.h"
+
+namespace coterie::state {
+namespace {
+
+struct StorageInMap : ValueStorage {
+  bool write(StoredValue& value, std::string_view content) override {
+    contents[value.name] = content;
+    value.is_missing = false;
+    return true;
+  }
+  bool try_load(StoredValue& value) override {
+    ++reads;
+    return value.table->fill(value, contents.at(value.name));
+  }
+  void load(StoredValue& value) override { ASSERT_TRUE(try_load(value)); }
+  void forget(const StoredValue& value) override { contents.erase(value.name); }
+
+  std::map<ValueName, std::string> contents;
+  uint64_t reads = 0;
+};
+
+class StoredState : public ::testing::Test {
+ protected:
+  ~StoredState() override { values_->close(); }
+
+  void sweep(State& state, ValueSweep::Goal goal = ValueSweep::Goal::store_all) {
+    ValueSweep pass(*values_, goal);
+    while (pass.step(state.store_values_in(values_), 2'000) == ValueSweep::Outcome::goes_on)
+      continue;
+  }
+  std::string run(const LogDriver::Words& words) { return log_.run(session_, words); }
+  void limit_memory(uint64_t ceiling) {
+    log_.acknowledge_all = true;
+    log_.apply(block_of({}, {encoded({"#12", std::to_string(ceiling)}), encoded({"#1900", "1"})}));
+  }
+  State through_snapshot(const State& state, uint32_t checkpoint) {
+    SnapshotSource source(state, checkpoint);
+    SnapshotLoader loader(SnapshotLoader::Keep::all, values_, checkpoint);
+    while (const auto piece = source.next(700)) EXPECT_TRUE(loader.feed(piece->view()));
+    return loader.finish().value_or(State());
+  }
+  static std::string large(int number) { return std::to_string(number) + std::string(4'000, 'v'); }
+
+  StorageInMap storage_;
+  std::shared_ptr<StoredValues> values_ = std::make_shared<StoredValues>(&storage_);
+  LogDriver log_;
+  SessionId session_ = log_.open(1);
+};
+
+TEST_F(StoredState, RandomLogsGiveTheSameRepliesAndDigests) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    RandomLog entries(seed);
+    State plain, stored;
+    for (uint32_t i = 1; i <= 1'500; ++i) {
+      const Entry entry = entries.next(plain);
+      ApplyEffects expected, got;
+      plain.apply(entry, expected);
+      stored.apply(entry, got);
+      ASSERT_TRUE(std::ranges::equal(got.replies, expected.replies, {}, &SessionReply::reply,
+                                     &SessionReply::reply))
+          << seed << " " << i;
+      sweep(stored, i % 97 == 0 ? ValueSweep::Goal::load : ValueSweep::Goal::store_all);
+      if (i % 50 == 0)
+        stored = through_snapshot(stored, stored.has(Feature::tiering) ? i / 50 % 2 : 0);
+      ASSERT_EQ(stored.digest(), plain.digest()) << seed << " " << i;
+      ASSERT_EQ(stored.memory_bytes(), plain.memory_bytes()) << seed << " " << i;
+    }
+  }
+  EXPECT_GT(storage_.reads, 1'000u);
+}
+
+TEST_F(StoredState, CommandsAboutKeysReadNothing) {
+  run({"set", "a", large(1)});
+  run({"hset", "h", "f", large(2)});
+  sweep(log_.state);
+  for (const LogDriver::Words& words :
+       std::vector<LogDriver::Words>{{"exists", "a", "h"},
+                                     {"type", "h"},
+                                     {"expire", "h", "100"},
+                                     {"ttl", "h"},
+                                     {"rename", "h", "g"},
+                                     {"copy", "g", "h"},
+                                     {"copy", "a", "b"},
+                                     {"copy", "a", "c"},
+                                     {"scan", "0"},
+                                     {"setnx", "a", "x"},
+                                     {"set", "a", "x"},
+                                     {"set", "c", "x", "XX", "KEEPTTL"},
+                                     {"del", "h", "g"}}) {
+    EXPECT_NE(run(words)[0], '-') << words[0];
+    EXPECT_EQ(std::exchange(storage_.reads, 0), 0u) << words[0];
+  }
+  EXPECT_EQ(run({"get", "b"}), bulk(large(1)));
+}
+
+TEST_F(StoredState, ACheckpointKeepsItsValuesUntilTheNextOne) {
+  run({"set", "a", large(1), "EX", "100"});
+  for (int i = 0; i < 5; ++i) run({"xadd", "s", "*", "f", large(i)});
+  sweep(log_.state);
+  run({"xadd", "s", "*", "f", large(9)});
+  EXPECT_EQ(through_snapshot(log_.state, 1).digest(), log_.state.digest());
+  EXPECT_EQ(storage_.reads, 0u);
+  run({"flushall"});
+  reclaim_all();
+  EXPECT_EQ(storage_.contents.size(), 6u);
+  values_->keep_checkpoints_from(2);
+  values_->free_retired(100);
+  EXPECT_EQ(storage_.contents.size(), 0u);
+}
+
+TEST_F(StoredState, OnlyACheckpointMayNameValues) {
+  run({"set", "a", large(1)});
+  sweep(log_.state);
+  EXPECT_FALSE(SnapshotLoader().feed(SnapshotSource(log_.state, 1).next(10'000)->view()));
+}
+
+TEST_F(StoredState, AScriptThatChangesAllValuesStaysWithinTheLimits) {
+  for (int i = 0; i < 200; ++i) run({"set", std::to_string(i), large(i)});
+  sweep(log_.state);
+  values_->limits = {.cache_bytes_max = 50'000, .unstored_bytes_max = 50'000};
+  const std::string script = "for i = 0, 199 do redis.call('append', i, '!') end";
+  run({"eval", script, "0"});
+  EXPECT_LT(log_.state.data().keyspace.footprint().unstored + values_->cache.bytes(), 120'000u);
+  EXPECT_EQ(run({"get", "7"}), bulk(large(7) + "!"));
+}
+
+TEST_F(StoredState, TheCeilingCountsOnlyWhatMustStayInMemory) {
+  limit_memory(100'000);
+  int keys = 0;
+  while (run({"set", std::to_string(keys), large(keys)}) == "+OK\r\n" && keys < 2'000) ++keys;
+  EXPECT_NEAR(keys, 100'000 / 160, 50);
+  LogDriver::Words all{"mget"};
+  for (int i = 0; i < 100; ++i) all.push_back(std::to_string(i));
+  EXPECT_THAT(run(all), ::testing::HasSubstr("name fewer keys"));
+  all[0] = "del";
+  EXPECT_EQ(run(all), ":100\r\n");
+  EXPECT_FALSE(is_out_of_memory(log_.state.data()));
+  run({"#8", "maxmemory", "1000000"});
+  EXPECT_TRUE(is_out_of_memory(log_.state.data()));
+}
+
+TEST_F(StoredState, ASnapshotThatExceedsMemoryIsStoredWhileItIsLoaded) {
+  limit_memory(10'000'000);
+  for (int i = 0; i < 100; ++i) {
+    run({"set", std::to_string(i), large(i)});
+    run({"xadd", "s", "*", "f", large(i)});
+  }
+  values_->limits.unstored_bytes_max = 50'000;
+  const State loaded = through_snapshot(log_.state, 0);
+  EXPECT_LE(loaded.data().keyspace.footprint().unstored, 50'000u);
+  EXPECT_EQ(loaded.digest(), log_.state.digest());
+}
+
+}  // namespace
+}  // namespace coterie::state

@@ -1,0 +1,110 @@
+// A StoredValue stands in memory for a value, or a block of a stream, whose content is on this node's disk
+// (docs/decisions/0091-tiering.md). It never changes, and it knows all that digests and estimates need. Keys
+// and frozen copies with the same content share one, so moving the content updates a single place.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <utility>
+
+namespace coterie::state {
+
+class Mover;         // containers/mover.h
+class StoredValues;  // stored_values.h
+class Value;
+struct CachedValue;
+
+// The first half of the SHA-256 of the encoded content (value_content.h). It is the same on every node.
+struct ValueName {
+  uint64_t high = 0, low = 0;
+
+  auto operator<=>(const ValueName&) const = default;
+};
+
+// What a checkpoint holds in place of the content.
+struct ValueSummary {
+  ValueName name = {};
+  uint64_t digest = 0;
+  uint32_t count = 0;              // the elements of a collection; the bytes of a string or a block
+  uint32_t nominal = 0, heap = 0;  // as in Footprint
+  uint8_t type = 0;                // a ValueType; that of streams stands for one block
+
+  bool operator==(const ValueSummary&) const = default;
+};
+
+struct FilePlace {
+  uint32_t file = 0;  // 0: nowhere
+  uint32_t offset = 0, bytes = 0;
+
+  bool operator==(const FilePlace&) const = default;
+};
+
+struct StoredValue {
+  static constexpr unsigned size_bits = 28;
+
+  // Waits for the disk unless it is cached. Valid until StoredValues::trim().
+  const Value& content();
+  bool is_cached() const;
+  ValueSummary summary() const {
+    return {name, digest, count, nominal, heap, static_cast<uint8_t>(type)};
+  }
+
+  StoredValues* table = nullptr;
+  CachedValue* cached = nullptr;
+  uint32_t references = 0;
+  uint32_t count = 0;
+  uint32_t nominal : size_bits = 0;
+  uint32_t type : 4 = 0;
+  uint32_t heap : size_bits = 0;
+  uint32_t is_missing : 1 = true;  // the disk has no copy that is believed to be good
+  uint32_t is_retired : 1 =
+      false;  // it is on the table's list of those that only checkpoints may need
+  uint64_t digest = 0;
+  ValueName name = {};
+  StoredValue* next = nullptr;  // in its bucket
+  FilePlace place = {};
+  uint32_t checkpoint = 0;  // the newest that names it
+};
+
+// A counted reference to one, or to none. Not atomic; may be moved by memmove.
+class StoredRef {
+ public:
+  StoredRef() = default;
+  explicit StoredRef(StoredValue* value) : value_(value) {
+    if (value_ != nullptr) ++value_->references;
+  }
+  StoredRef(const StoredRef& other) : StoredRef(other.value_) {}
+  StoredRef(StoredRef&& other) noexcept : value_(std::exchange(other.value_, nullptr)) {}
+  StoredRef& operator=(StoredRef other) noexcept {
+    std::swap(value_, other.value_);
+    return *this;
+  }
+  ~StoredRef() {
+    if (value_ != nullptr && --value_->references == 0) release(*value_);
+  }
+
+  explicit operator bool() const { return value_ != nullptr; }
+  StoredValue& operator*() const { return *value_; }
+  StoredValue* operator->() const { return value_; }
+  bool defragment(Mover& mover);
+
+ private:
+  static void release(StoredValue& value);
+
+  StoredValue* value_ = nullptr;
+};
+
+// Which values can leave memory. These numbers are format (docs/formats/estimate.md).
+namespace storable {
+inline constexpr uint64_t bytes_least = 256;
+inline constexpr uint64_t string_bytes_max = 32u << 20;     // also of a block
+inline constexpr uint64_t collection_bytes_max = 1u << 20;  // nominal; it is read as a whole
+inline constexpr uint64_t overhead_bytes = 96;              // a StoredValue and its bucket
+
+// What is saved if so much of the heap gives way to a StoredValue.
+constexpr uint64_t saving(uint64_t heap_bytes) {
+  return heap_bytes < bytes_least ? 0 : heap_bytes - overhead_bytes;
+}
+}  // namespace storable
+
+}  // namespace coterie::state

@@ -1,0 +1,130 @@
+// The stored values of one replica (stored_value.h), by name. They are the node's own business: nothing that
+// is replicated depends on them. A value exists while a state refers to it, or a checkpoint that the node
+// may still need names it. The table stays alive as long as any of its values does.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "coterie/base/payload.h"
+#include "coterie/server/state/values/value_cache.h"
+
+namespace coterie::state {
+
+struct StreamBlock;
+
+// Where the contents are. No function may change a state.
+class ValueStorage {
+ public:
+  virtual ~ValueStorage() = default;
+
+  // Gives the value a place, so that it is not missing any more. False: there is no room.
+  virtual bool write(StoredValue& value, std::string_view content) = 0;
+  // These two put the content into the cache. A command cannot go on without it, so load() ends the process
+  // where try_load() returns false.
+  virtual bool try_load(StoredValue& value) = 0;
+  virtual void load(StoredValue& value) = 0;
+  virtual void fetch(StoredValue& value) { load(value); }  // the same, but it need not wait
+  virtual void forget(const StoredValue& /*value*/) {}
+};
+
+class StoredValues : public std::enable_shared_from_this<StoredValues> {
+ public:
+  struct Limits {
+    uint64_t cache_bytes = 0;
+    // Beyond these, values leave memory even between the commands of one entry or script.
+    uint64_t cache_bytes_max = 0;
+    uint64_t unstored_bytes_max = UINT64_MAX;
+  };
+
+  // Without a storage it only keeps names. With one that it does not own, close() is due before that ends.
+  explicit StoredValues(ValueStorage* storage = nullptr) : storage_(storage) {}
+  explicit StoredValues(std::unique_ptr<ValueStorage> storage)
+      : owned_(std::move(storage)), storage_(owned_.get()) {}
+  void close();
+  ValueStorage* storage() const { return storage_; }
+
+  uint64_t size() const { return size_; }
+  bool empty() const { return size_ == 0; }
+  bool are_all_cached() const { return cache.size() == size_; }
+  StoredValue* find(const ValueName& name) const;
+  void visit(
+      const std::function<void(StoredValue&)>& visit) const;  // it must not add or remove any
+
+  // The content stays in the cache. None: there is no room. REQUIRES: value.can_be_stored()
+  StoredRef store(const Value& value);
+  StoredRef store(const StreamBlock& block);
+  // For a checkpoint that is being read. A new value is missing. None: the name has another summary.
+  StoredRef adopt(const ValueSummary& summary, uint32_t checkpoint);
+  bool fill(StoredValue& value, std::string_view content);  // of the cache. False: it is malformed
+  // REQUIRES: nobody has a reference into the cache, as between commands
+  void trim() { cache.trim(limits.cache_bytes); }
+
+  // Checkpoints are numbered from 1 in the order in which they are begun. Those before this one are gone.
+  void keep_checkpoints_from(uint32_t oldest);
+  // Frees some of the values that only those have named. False: there is no more to do.
+  bool free_retired(uint64_t most);
+  uint64_t retired() const { return retired_.size(); }
+  uint64_t retired_bytes() const { return to_review_ > 0 ? 0 : retired_bytes_; }
+
+  Limits limits;
+  ValueCache cache;
+  bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
+
+ private:
+  friend class StoredRef;
+  // The table is divided, so that growing it never takes long.
+  struct Part {
+    std::vector<StoredValue*> buckets = std::vector<StoredValue*>(1);
+    uint64_t size = 0;
+  };
+  static constexpr size_t parts = 1'024;
+
+  StoredRef store(ValueSummary summary, const Value& value);
+  StoredValue*& link_to(const ValueName& name) const;  // REQUIRES: there are parts
+  static void resize(Part& part, size_t buckets);
+  void release(StoredValue& value);
+
+  std::unique_ptr<ValueStorage> owned_;
+  ValueStorage* storage_;
+  std::shared_ptr<StoredValues> self_;  // while there are values
+  mutable std::vector<Part> parts_;
+  uint64_t size_ = 0;
+  uint32_t oldest_checkpoint_ = 1;
+  std::deque<StoredValue*> retired_;
+  uint64_t retired_bytes_ = 0;
+  uint64_t to_review_ = 0;  // at the front of `retired_`
+};
+
+// Values that a request is about to use. They are fetched in the background, and stay in the cache until
+// this is cleared.
+class WantedValues {
+ public:
+  static constexpr uint64_t bytes_max = 8u << 20;  // further ones are read when they are used
+
+  WantedValues() = default;
+  WantedValues(WantedValues&& other) noexcept { swap(other); }
+  WantedValues& operator=(WantedValues&& other) noexcept { return swap(other), *this; }
+  ~WantedValues() { clear(); }
+
+  void add(StoredValue& value);  // without fetching it yet
+  void fetch();
+  bool are_ready();
+  bool are_beyond_repair() const;  // at least one of them
+  bool is_full() const { return bytes_ >= bytes_max; }
+  uint64_t bytes() const { return bytes_; }
+  void clear();
+
+ private:
+  void swap(WantedValues& other);
+
+  std::vector<StoredRef> values_;
+  size_t ready_ = 0;  // at the front
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,86 @@
+// See value_content.h.
+#include "coterie/server/state/values/value_content.h"
+
+#include <string>
+
+#include "coterie/server/hashing/sha256.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+Payload encode_content(const ValueSummary& summary, const Value& value) {
+  PayloadBuilder out(summary.nominal + 32);
+  snapshot::FrameWriter head(out);
+  head.put(summary.type);
+  if (static_cast<ValueType>(summary.type) == ValueType::stream) head.put(summary.digest);
+  if (value.is(ValueType::string)) {
+    head.put_bytes(value.string());
+    return out.take();
+  }
+  snapshot::ElementWriter::Bookmark bookmark;
+  PayloadBuilder piece;
+  for (uint64_t written = 0; written < value.elements(); piece.clear()) {
+    snapshot::FrameWriter frame(piece);
+    snapshot::ElementWriter elements(frame, &bookmark);
+    written += value.write_elements(written, elements);
+    out.append(piece.view());
+    out.append(elements.tail().view());
+  }
+  return out.take();
+}
+
+std::optional<Value> decode_content(const ValueSummary& summary, std::string_view content) {
+  snapshot::FrameReader in(content);
+  const auto type = static_cast<ValueType>(summary.type);
+  if (in.get<uint8_t>() != summary.type) return std::nullopt;
+  if (type == ValueType::stream && in.get<uint64_t>() != summary.digest) return std::nullopt;
+  Value value;
+  if (type == ValueType::string || type == ValueType::stream) {
+    value = in.get_bytes();
+    if (value.string_size() != summary.count) return std::nullopt;
+  } else {
+    value = Value(type);
+    for (uint64_t left = summary.count; left > 0;) {
+      const uint64_t read = value.read_elements(in, left, false);
+      if (read == 0 || !in.ok()) return std::nullopt;
+      left -= read;
+    }
+  }
+  if (!in.ok() || !in.at_end()) return std::nullopt;
+  return value;
+}
+
+ValueName name_of_content(std::string_view content) {
+  const std::string hex = hashing::sha256(content);
+  ValueName name;
+  parse_unsigned(std::string_view(hex).substr(0, 16), name.high, 16);
+  parse_unsigned(std::string_view(hex).substr(16, 16), name.low, 16);
+  return name;
+}
+
+void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary) {
+  frame.put(summary.name.high);
+  frame.put(summary.name.low);
+  frame.put(summary.digest);
+  frame.put(summary.count);
+  frame.put(summary.nominal);
+  frame.put(summary.heap);
+  frame.put(summary.type);
+}
+
+std::optional<ValueSummary> read_summary(snapshot::FrameReader& in) {
+  const ValueSummary summary{{in.get<uint64_t>(), in.get<uint64_t>()},
+                             in.get<uint64_t>(),
+                             in.get<uint32_t>(),
+                             in.get<uint32_t>(),
+                             in.get<uint32_t>(),
+                             in.get<uint8_t>()};
+  const auto type = static_cast<ValueType>(summary.type);
+  if (!in.ok() || summary.type == 0 || summary.type > value_classes ||
+      type == ValueType::paged_string || (summary.count == 0 && type != ValueType::string) ||
+      (summary.count | summary.nominal | summary.heap) >> StoredValue::size_bits != 0)
+    return std::nullopt;
+  return summary;
+}
+
+}  // namespace coterie::state

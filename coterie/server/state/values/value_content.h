@@ -1,0 +1,21 @@
+// The bytes that stand for a stored value on disks and between nodes (docs/formats/values.md).
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "coterie/base/payload.h"
+#include "coterie/server/state/values/value.h"
+
+namespace coterie::state {
+
+// For a block of a stream, `value` is a string with its packed entries.
+Payload encode_content(const ValueSummary& summary, const Value& value);
+// Any bytes will do. None: they are malformed, or do not fit the summary.
+std::optional<Value> decode_content(const ValueSummary& summary, std::string_view content);
+ValueName name_of_content(std::string_view content);
+
+void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary);
+std::optional<ValueSummary> read_summary(snapshot::FrameReader& in);  // none: it is malformed
+
+}  // namespace coterie::state
