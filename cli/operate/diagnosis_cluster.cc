@@ -269,10 +269,27 @@ class ClusterJudge {
                                        : "");
   }
 
+  void stored_values(const NodeReport& node) {
+    if (node.damaged_values > 0) {
+      alarm(node.id, fmt::format("cannot read {} of the values on its disk", node.damaged_values),
+            "Make sure that its peers are up. Without peers, overwrite these keys or restore a "
+            "backup");
+    } else if (node.repaired_values > 0) {
+      warn(node.id,
+           fmt::format("has had to repair {} of the values on its disk", node.repaired_values),
+           "Check that disk, and replace it if this recurs");
+    }
+    if (node.tiering && !node.tiering_in_force) {
+      warn(node.id, "has tiering, but all data must still fit into memory",
+           "Start every voter with `--tiering yes`, and without a feature-level-max below 14");
+    }
+  }
+
   std::string disks() {
     Duration longest{};
     for (const NodeReport* node : answered_) {
       longest = std::max(longest, node->recent_sync);
+      stored_values(*node);
       if (node->disk_full) {
         alarm(node->id, "has a full disk", free_space_advice);
       } else if (node->recent_sync > milliseconds(150)) {

@@ -173,6 +173,10 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.just_started = fields.number("uptime_in_seconds") < 10;
   node.not_ready_reason = fields.text("not_ready_reason");
   node.disk_full = fields.flag("disk_full");
+  node.tiering = fields.number("tiering_on") == 1;
+  node.tiering_in_force = fields.number("tiering_in_force") == 1;
+  node.damaged_values = fields.number("tiering_damaged_values");
+  node.repaired_values = fields.number("tiering_repaired_values");
   node.divergence = fields.text("divergence");
   for (const ReportedFields& member : answer.members) {
     if (member.number("id") != node.id && !member.flag("connected"))

@@ -15,6 +15,7 @@
 #include "cli/serve/join_options.h"
 #include "cli/serve/limit_options.h"
 #include "cli/serve/login_options.h"
+#include "cli/serve/memory_options.h"
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/tls_folder.h"
 #include "cli/serve/tls_options.h"
@@ -138,6 +139,9 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"memory-limit", &ServeSettings::memory_limit, "SIZE",
      "the memory that this process may use, such as 8gb, if it shares its machine "
      "[what its cgroup, its ulimit or the machine allows]"},
+    {"tiering", &ServeSettings::tiering, "yes|no", "keep cold values only on the disk"},
+    {"tiering-cache", &ServeSettings::tiering_cache, "SIZE",
+     "with tiering: the memory for values [what the keys leave of the memory ceiling]"},
     {"maxmemory", &ServeSettings::maxmemory, "SIZE",
      "the memory limit for keys and values, such as 2gb; applies to the whole cluster"},
     {"maxmemory-policy", &ServeSettings::maxmemory_policy, "POLICY",
@@ -254,17 +258,6 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
   }
   options.election_timeout = *election;
   return {};
-}
-
-// 0: none was given.
-Result<uint64_t> parse_memory_limit(std::string_view given) {
-  constexpr int64_t least = 64 << 20;
-  const std::string_view text = without_blanks(given);
-  if (text.empty()) return 0;
-  const Result<int64_t> bytes = state::syntax::bytes(least).parse(text);
-  if (bytes) return static_cast<uint64_t>(*bytes);
-  return fail(Fault::invalid,
-              fmt::format("--memory-limit: '{}' is not a size of 64mb or more, such as 8gb", text));
 }
 
 // As typed or written, but for what means nothing: blanks around a value, capital letters in a
@@ -540,8 +533,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_TRY(clients_max, parse_number(settings.maxclients, "--maxclients", clients_most));
   options.clients_max = clients_max;
   COTERIE_CHECK(parse_client_io(settings, options));
-  COTERIE_TRY(memory_limit, parse_memory_limit(settings.memory_limit));
-  options.memory_limit_bytes = memory_limit;
+  COTERIE_CHECK(parse_memory(settings, options));
   COTERIE_TRY(direct_io,
               one_of<bool>("--disk-io", settings.disk_io, {{"direct", true}, {"buffered", false}}));
   options.direct_io = direct_io;

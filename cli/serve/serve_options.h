@@ -74,6 +74,8 @@ struct ServeSettings {
   std::string io_threads = "1";
   std::string io_uring = "auto";
   std::string memory_limit;
+  std::string tiering = "no";
+  std::string tiering_cache;
   std::string maxmemory;
   std::string maxmemory_policy;
   std::string notify_keyspace_events;

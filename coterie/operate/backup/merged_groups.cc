@@ -92,6 +92,8 @@ void MergedGroups::merge(const state::StateData& data) {
   state::StateData all = merged_->data();
   merged_.reset();
   if (keeps_keys_) all.keyspace.take_slots(data.keyspace);
+  if (data.stored_values != nullptr) all.stored_values = data.stored_values;
+  all.settings.tiering |= data.settings.tiering;
   all.now_ms = std::max(all.now_ms, data.now_ms);
   if (!COTERIE_MUTANT("shard-restore-revision-of-control"))
     all.revision = std::max(all.revision, data.revision);

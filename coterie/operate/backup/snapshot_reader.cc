@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/operate/backup/scratch_values.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -40,7 +41,7 @@ Result<void> GroupSnapshots::feed(std::string_view data) {
     return fail(Fault::corrupt, "the pieces of its groups are malformed or out of order");
   if (piece->last) ++ended_;
   if (!taker_.wants(piece->group)) return {};
-  if (!loader_) loader_.emplace();
+  if (!loader_) loader_.emplace(state::SnapshotLoader::Keep::all, scratch_values());
   if (!piece->data.empty()) COTERIE_CHECK(loader_->feed(piece->data.view()));
   if (!piece->last) return {};
   Result<void> taken = end_group(*piece);
@@ -72,7 +73,7 @@ Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& readin
     return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
   header.master_key = part.master_key();
   COTERIE_CHECK(taker.begin(header));
-  state::SnapshotLoader loader;
+  state::SnapshotLoader loader(state::SnapshotLoader::Keep::all, scratch_values());
   std::optional<GroupSnapshots> groups;
   for (bool first = true;; first = false) {
     COTERIE_TRY(frame, part.next());

@@ -12,6 +12,7 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
+#include "coterie/server/log/value_format.h"
 
 namespace coterie::store {
 
@@ -109,7 +110,7 @@ Result<SnapshotFile> load_candidate(const world::FileInfo& file, const FileLoade
   return load_snapshot(file.size_bytes, read, snapshot_index(file.name), taker, keys);
 }
 
-// From the header of a segment, snapshot or backlog file. Empty: it has none, or the header cannot be read.
+// From the header of a segment, a snapshot, a backlog or a value file. Empty: it has none, or the header cannot be read.
 std::string wrapped_key_of(const world::FileInfo& file, const FileLoader& load) {
   const auto read = [&](uint64_t offset, uint64_t size_bytes) {
     return load(file.name, offset, size_bytes);
@@ -117,6 +118,11 @@ std::string wrapped_key_of(const world::FileInfo& file, const FileLoader& load) 
   if (snapshot_index(file.name)) {
     const auto about = load_snapshot_header(file.size_bytes, read);
     return about ? about->key.wrapped : std::string();
+  }
+  if (const auto number = value_file_number(file.name)) {
+    const auto format =
+        ValueFormat::decode_header(read(0, value_header_bytes).value_or(Payload()).view(), *number);
+    return format ? format->key.wrapped : std::string();
   }
   if (BacklogName::parse(file.name)) {
     const auto front = read(0, std::min<uint64_t>(file.size_bytes, backlog_header_bytes_max));

@@ -142,7 +142,8 @@ std::string console_node(const Reading& reading) {
       R"("leader":{},"term":{},"voters":{},"votersReachable":{},"divergence":{},)"
       R"("diskFull":{},"keys":{},"dataBytes":{},"dataLimit":{},"memoryLevel":{},"clients":{},)"
       R"("clientsMax":{},"backup":{},"verifiedBackup":{},"backlog":{},"featureLevel":{},)"
-      R"("certificateDue":{},"logTimeAhead":{},"importSilent":{})",
+      R"("certificateDue":{},"logTimeAhead":{},"importSilent":{},"storedBytes":{},)"
+      R"("damagedValues":{},"tieringWaits":{})",
       status.node.value, json_text(status.cluster), json_text(reading.version), reading.now.wall.ms,
       reading.started.ms, status.ready, json_text(status.not_ready_reason), status.leader.value,
       status.term.value, voters.all, voters.reachable, json_text(status.divergence),
@@ -152,7 +153,8 @@ std::string console_node(const Reading& reading) {
       status.backups.last_verified.value_or(WallTime{}).ms, status.eventual.commands,
       status.feature_level.in_force, certificate_due(reading).ms,
       ahead_ms > node::log_time_ahead_ms_tolerated ? ahead_ms : 0,
-      silent_ms > node::import_silence_ms_tolerated ? silent_ms : 0);
+      silent_ms > node::import_silence_ms_tolerated ? silent_ms : 0, status.tiering.stored_bytes,
+      status.tiering.damaged_values, status.tiering.on && !status.tiering.in_force);
 }
 
 }  // namespace

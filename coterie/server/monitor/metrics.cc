@@ -163,6 +163,15 @@ void add_clients(Families& out, const Reading& reading) {
               counters.turns_overloaded);
 }
 
+void add_tiering(Families& out, const node::TieringStatus& tiering) {
+  out.gauge("tiering_in_force", "1 if all voters have tiering.", tiering.in_force ? 1 : 0);
+  for (const node::TieringFigure& figure : node::tiering_figures) {
+    const std::string name = "tiering_" + std::string(figure.name);
+    figure.is_counter ? out.counter(name + "_total", figure.help, tiering.*figure.field)
+                      : out.gauge(name, figure.help, tiering.*figure.field);
+  }
+}
+
 void add_memory(Families& out, const Reading& reading) {
   const node::NodeStatus& status = reading.status;
   out.gauge("keys", "Keys in all databases.", status.keys);
@@ -183,6 +192,7 @@ void add_memory(Families& out, const Reading& reading) {
             static_cast<int>(status.memory.pressure));
   out.counter("defragmentation_passes_total", "Passes of defragmentation over all data.",
               status.memory.defragmentation_passes);
+  add_tiering(out, status.tiering);
   out.gauge("views_open", "Views whose lease is running.", reading.views.open);
   out.gauge("views_pinned_bytes", "Memory that only this node's copies of views keep in use.",
             reading.views.pinned_bytes);

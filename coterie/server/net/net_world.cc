@@ -120,7 +120,9 @@ Result<std::unique_ptr<NetWorld>> NetWorld::open(NetOptions options, FileCalls* 
   COTERIE_TRY(store, FileStore::open({.directory = options.data_dir,
                                       .write_and_sync_in_one = options.disk.write_and_sync_in_one,
                                       .open_files_max = options.disk.open_files_max,
-                                      .direct_io = options.disk.direct_io},
+                                      .direct_io = options.disk.direct_io,
+                                      .random_files_max = options.disk.random_files_max,
+                                      .batches_reads = options.disk.batches_reads},
                                      calls == nullptr ? *own_calls : *calls));
   const std::string warning = store->durability_warning();
   auto impl = std::make_unique<Impl>(std::move(options), std::move(sink), std::move(own_calls),

@@ -43,6 +43,7 @@ Node::~Node() = default;
 
 Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions options,
                                           ClientSink& clients) {
+  options.replica.tiering.memory = std::make_shared<TieredMemory>();
   COTERIE_TRY(control, ControlGroup::start(world, std::move(options), clients));
   std::unique_ptr<Node> node(new Node(world, std::move(control), clients));
   COTERIE_CHECK(node->groups_->open());

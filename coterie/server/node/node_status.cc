@@ -110,6 +110,8 @@ NodeStatus Node::status() const {
   for (const auto& [group, replica] : groups_->replicas().all()) {
     const NodeStatus own = replica->status();
     status.log_bytes += own.log_bytes;
+    for (const TieringFigure& figure : tiering_figures)
+      status.tiering.*figure.field += own.tiering.*figure.field;
     if (const state::State* local = replica->local_state())
       status.log_time = std::max(status.log_time, WallTime{local->now_ms()});
     if (replica->replica() != nullptr) add_saves(status.saves, own.saves);

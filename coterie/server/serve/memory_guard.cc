@@ -55,6 +55,8 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
   options.ceiling_percent = plan_.announced.percent;
   options.applying = crash_record_.applying();
   lower(options.memory_log_bytes, plan_.log);
+  lower(options.tiering.file_bytes, plan_.ceiling / 8);  // a start may read one as a whole
+  lower(options.tiering.burst_bytes, plan_.ceiling / 32);
 }
 
 void MemoryGuard::fit(Settings& settings) const {

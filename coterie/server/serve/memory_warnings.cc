@@ -21,7 +21,7 @@ std::string MemoryWarnings::observe(const state::State& state) {
   const auto& room = state.data().room;
   const bool concerns_node =
       state.data().shard == nullptr || (room != nullptr && room->shares.node.limit > ceiling);
-  if (concerns_node && ceiling > 0 && maxmemory + credit > ceiling &&
+  if (concerns_node && ceiling > 0 && !state.settings().tiering && maxmemory + credit > ceiling &&
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(
         "maxmemory{} ({} MiB) is above the {} MiB that the smallest node can safely hold: it may "

@@ -81,6 +81,8 @@ const char* fsync_name(store::FsyncMode mode) {
 world::NetOptions net_options(const ServeOptions& options, const world::DescriptorShares& shares) {
   world::NetOptions net;
   net.disk.open_files_max = shares.files;
+  if (shares.value_files > 0) net.disk.random_files_max = shares.value_files;
+  net.disk.batches_reads = options.io_uring;
   net.disk.direct_io = options.direct_io && options.fsync == store::FsyncMode::always;
   net.peers.unidentified_max = std::max(static_cast<int>(shares.peers_unidentified), 2);
   net.peers.attempt_timeout = std::max(net.peers.attempt_timeout, options.election_timeout * 2);
@@ -113,6 +115,12 @@ node::NodeOptions node_options(const ServeOptions& options) {
   node.log.keys = options.keys;
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
+  node.replica.tiering.on = options.tiering;
+  node.replica.tiering.cache_bytes = options.tiering_cache_bytes;
+  node.replica.tiering.halt = [](const state::ValueName&, const std::string& reason) -> Payload {
+    std::fprintf(stderr, "coterie serve: %s\n", reason.c_str());
+    std::_Exit(exit_input_output);
+  };
   node.replica.may_have_promised_leases = true;
   node.replica.request_timeout = options.request_timeout;
   node::set_election_timeout(node.replica.raft, options.election_timeout);
@@ -403,8 +411,9 @@ int run_server(const ServeOptions& options) {
                        : descriptors >= 4096 ? 16
                        : options.join        ? 5
                                              : 1;
-  const auto shares = world::share_descriptors(descriptors, std::max(nodes, options.cluster.size()),
-                                               options.clients_max, options.tls_port != nullptr);
+  const auto shares =
+      world::share_descriptors(descriptors, std::max(nodes, options.cluster.size()),
+                               options.clients_max, options.tls_port != nullptr, options.tiering);
   if (!shares) {
     std::fprintf(stderr, "coterie serve: %s\n", shares.error().message.c_str());
     return exit_config;

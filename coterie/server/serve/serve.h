@@ -74,10 +74,12 @@ struct ServeOptions {
   Duration request_timeout = seconds(10);
   Duration election_timeout = milliseconds(300);  // the shortest; other timeouts follow it
   uint64_t memory_limit_bytes = 0;  // that the process may use; 0: what the system allows
-  size_t clients_max = 10'000;      // fewer where the process may not open so many files
-  size_t io_threads = 1;            // as in ClientLimits
-  bool io_uring = true;             // likewise
-  std::string password;  // empty: none is asked for, and clients beyond loopback are refused
+  bool tiering = false;
+  std::optional<uint64_t> tiering_cache_bytes;  // as in node::TieringOptions
+  size_t clients_max = 10'000;  // fewer where the process may not open so many files
+  size_t io_threads = 1;        // as in ClientLimits
+  bool io_uring = true;         // likewise
+  std::string password;         // empty: none is asked for, and clients beyond loopback are refused
   AllowList allowed_peers, allowed_http;  // that of the clients is among `node_parameters`
   DebugAccess debug_access = DebugAccess::no;
   // What flags and file say of the parameters of CONFIG SET (client/parameters.h).

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/ids.h"
@@ -69,6 +70,22 @@ class Disk {
   virtual void rename(std::string_view from, std::string_view to, Done done) = 0;
   // A loss of power may undo it until a later create or rename has completed.
   virtual void remove(std::string_view name, Done done) = 0;
+
+  // For files that are read at random, and that are otherwise only listed and removed. The first two wait
+  // for the disk, and may be called at any time. A write creates its file if need be, and is not durable.
+  virtual Result<void> write_now(std::string_view /*name*/, uint64_t /*offset*/,
+                                 std::string_view /*bytes*/) {
+    return fail(Fault::io, "this disk cannot write at once");
+  }
+  virtual Result<Payload> read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) {
+    return load_piece(name, offset, size_bytes);
+  }
+  // As read() and sync(), but in any order. The sync makes the file's name durable too.
+  virtual void read_apart(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                          ReadDone done) {
+    read(name, offset, size_bytes, std::move(done));
+  }
+  virtual void sync_apart(std::string_view name, Done done) { sync(name, std::move(done)); }
 
   // What this process may still use of the file system. Answered at once, at any time. None: it is
   // not known. A quota may leave less.

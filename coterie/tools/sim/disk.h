@@ -74,6 +74,8 @@ class SimDisk final : public world::Disk {
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
+  Result<void> write_now(std::string_view name, uint64_t offset, std::string_view bytes) override;
+  Result<Payload> read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) override;
   std::optional<uint64_t> free_bytes() override { return room(); }
 
   // Alone: completes the oldest submission that can complete; false when there is none.

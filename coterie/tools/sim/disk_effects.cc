@@ -112,6 +112,22 @@ Result<Payload> SimDisk::carry_out_write(Pending& pending) {
   return nothing();
 }
 
+Result<void> SimDisk::write_now(std::string_view name, uint64_t offset, std::string_view bytes) {
+  Pending pending;
+  pending.name = name;
+  pending.offset = offset;
+  pending.size_bytes = bytes.size();
+  pending.parts = {Payload::copy_of(bytes)};
+  if (!exists(name)) files_.emplace(name, std::make_shared<FileImage>(0));
+  if (const Result<Payload> written = carry_out_write(pending); !written)
+    return tl::unexpected(written.error());
+  return {};
+}
+
+Result<Payload> SimDisk::read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) {
+  return read_range(name, offset, size_bytes);
+}
+
 Result<Payload> SimDisk::carry_out_sync(const Pending& pending) {
   FileImage* file = find(pending.name);
   if (file == nullptr) return missing(pending.name);

@@ -134,6 +134,12 @@ struct NodeWords {
     const bool is_answer = notice.kind != node::RemovalNotice::Kind::notice;
     return {"removal notice", is_answer ? "answer to the notice" : "notice of removal", false};
   }
+  MessageName operator()(const node::ValuesWanted& wanted) const {
+    return {"values wanted", fmt::format("wants {} values", wanted.names.size()), false};
+  }
+  MessageName operator()(const node::ValuesSent& sent) const {
+    return {"values", fmt::format("{} values", sent.contents.size()), false};
+  }
   MessageName operator()(const node::MemberReply& reply) const {
     return {"member change reply", fmt::format("roster is {}", reply.version), false};
   }

@@ -43,6 +43,8 @@ encryptionSecret: ""
 
 storage:
   size: 10Gi
+  # Cold values stay only on the volume, which then needs 2.5 times the data (docs/operate/tiering.md).
+  tiering: false
   # Empty: the default class.
   className: ""
 

@@ -130,6 +130,15 @@ void add_scripts(Fields& out, const state::ScriptCounts& counts) {
   out.add("number_of_libraries", counts.libraries);
 }
 
+uint64_t uncounted_tiered_bytes(const Facts& facts) {
+  const state::State* local = facts.services.view().local_state();
+  if (local == nullptr || local->settings().maxmemory > 0) return 0;
+  uint64_t bytes = state::tiered_bytes(local->data());
+  for (size_t i = 1; facts.shards != nullptr && i < facts.shards->groups.size(); ++i)
+    bytes += facts.shards->groups[i].status.tiered_bytes;
+  return bytes;
+}
+
 void add_memory_limits(Fields& out, const Facts& facts) {
   if (const uint64_t limit = facts.services.settings().memory_limit_bytes; limit > 0) {
     out.bytes("memory_limit_of_node", limit);
@@ -207,7 +216,8 @@ std::string memory_section(const Facts& facts) {
   const uint64_t credit = facts.shards != nullptr ? facts.shards->credit_bytes()
                           : local != nullptr      ? state::credit_bytes(local->data())
                                                   : 0;
-  out.add("mem_counted_for_evict", excess(counted, credit));
+  out.add("mem_counted_for_evict",
+          excess(counted, std::max(credit, uncounted_tiered_bytes(facts))));
   out.add("memory_credit", credit);
   out.add("mem_not_counted_for_evict",
           excess(used, facts.shards != nullptr ? facts.shards->own_bytes : counted));
@@ -430,6 +440,18 @@ std::string tls_section(const Facts& facts) {
   return text.empty() ? text : Fields("TLS").text + text;
 }
 
+// Empty without tiering.
+std::string tiering_section(const Facts& facts) {
+  const node::TieringStatus& tiering = facts.status.tiering;
+  if (!tiering.is_in_use()) return {};
+  Fields out("Tiering");
+  out.add("tiering_on", tiering.on ? 1 : 0);
+  out.add("tiering_in_force", tiering.in_force ? 1 : 0);
+  for (const node::TieringFigure& figure : node::tiering_figures)
+    out.add(fmt::format("tiering_{}", figure.name), tiering.*figure.field);
+  return out.text;
+}
+
 struct Section {
   std::string_view name;
   std::string (*text)(const Facts&);
@@ -454,6 +476,7 @@ constexpr Section sections[] = {
     {"keyspace", keyspace_section},
     {"coterie", coterie_section},
     {"sharding", sharding_section},
+    {"tiering", tiering_section},
     {"limits", limits_section, false},
 };
 

@@ -61,6 +61,7 @@ function findings(node) {
   note(node.divergence, "error", "Replicas differ: " + node.divergence);
   note(!node.ready, "error", "This node is not ready: " + node.reason);
   note(node.diskFull, "error", "The disk of this node is full");
+  note(node.damagedValues, "error", `The disk of this node has ${counted(node.damagedValues, "damaged value")}`);
   const groups = (node.shards?.groups ?? []).filter(isFounded), dataGroups = groups.filter(group => group.id > 1);
   for (const group of dataGroups) note(group.leader === null, "error", `Group ${group.id} has no leader: its keys are unavailable`);
   for (const group of groups) {
@@ -86,6 +87,7 @@ function findings(node) {
   }
   for (const member of lessProtected) note(!isOpen(member), "warning", `Node ${member.id} ${member.protection.gap}`);
   note(node.importSilent > 0, "warning", `An unfinished import has been silent for ${span(node.importSilent)}`);
+  note(node.tieringWaits, "warning", "Some voters have no tiering, so all data must still fit into memory");
   note(node.memoryLevel === 1, "warning", "Memory is nearly full");
   note(node.backlog > 0 && !node.ready, "warning", `${counted(node.backlog, "write")} of EVENTUAL not applied yet`);
   const left = node.certificateDue - node.now;
@@ -118,6 +120,7 @@ function showFigures(node) {
     figure("Voters reachable", `${node.votersReachable} of ${node.voters}`, `${Math.floor(node.voters / 2) + 1} needed`),
     figure("Keys", node.keys < 1e7 ? node.keys.toLocaleString("en") : amount(node.keys), "in all databases"),
     figure("Data", bytes(node.dataBytes), limit),
+    ...(node.storedBytes ? [figure("On disk", bytes(node.storedBytes), "stored values")] : []),
     figure("Clients here", node.clients.toLocaleString("en"), `limit ${node.clientsMax.toLocaleString("en")}`),
     figure("Last backup", node.backup ? ago(node.backup) : "None", node.verifiedBackup ? "verified up to " + ago(node.verifiedBackup) : "none verified")]);
 }

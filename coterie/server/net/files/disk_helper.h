@@ -1,4 +1,4 @@
-// The helper thread for slow work on the disk, the only one beside the loop: making and removing
+// The helper thread for slow work on the disk: making and removing
 // files, syncing large ones, reading, compressing, and while the disk is slow the synced writes too. Those go
 // first: they overtake other work and are let in between the slices of long work, unless they touch
 // the same file. The two kinds take turns, so that steady writes cannot hold up a snapshot for ever.

@@ -36,8 +36,10 @@ class FileStore {
   struct Settings {
     std::string directory;
     bool write_and_sync_in_one = true;
-    size_t open_files_max = 64;  // beyond: the one unused for longest is closed
-    bool direct_io = false;      // see DiskLimits
+    size_t open_files_max = 64;   // beyond: the one unused for longest is closed
+    bool direct_io = false;       // see DiskLimits
+    size_t random_files_max = 8;  // likewise
+    bool batches_reads = false;   // likewise
   };
 
   // Makes the directory if need be and locks it for this process. Fault::refused: another process
@@ -66,6 +68,7 @@ class FileStore {
   static bool name_allowed(std::string_view name);
 
  private:
+  friend class RandomAccess;
   struct OpenFile;
   using OpenFilePtr = std::shared_ptr<OpenFile>;
 

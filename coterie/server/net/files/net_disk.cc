@@ -70,7 +70,30 @@ void NetDisk::rename(std::string_view from, std::string_view to, Done done) {
 }
 
 void NetDisk::remove(std::string_view name, Done done) {
-  submit(DiskTask::Kind::remove, name).done = std::move(done);
+  random_.close(std::string(name));
+  // A read that was under way may have opened it again.
+  submit(DiskTask::Kind::remove, name).done = [this, file = std::string(name),
+                                               tell = std::move(done)](Result<void> result) {
+    random_.close(file);
+    if (tell) tell(std::move(result));
+  };
+}
+
+Result<void> NetDisk::write_now(std::string_view name, uint64_t offset, std::string_view bytes) {
+  return random_.write_now(std::string(name), offset, bytes);
+}
+
+Result<Payload> NetDisk::read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) {
+  return random_.read_now(std::string(name), offset, size_bytes);
+}
+
+void NetDisk::read_apart(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                         ReadDone done) {
+  random_.read(std::string(name), offset, size_bytes, std::move(done));
+}
+
+void NetDisk::sync_apart(std::string_view name, Done done) {
+  random_.sync(std::string(name), std::move(done));
 }
 
 // Tasks with the same name complete in their order.
@@ -89,6 +112,7 @@ bool NetDisk::short_enough(const DiskTask& task, uint64_t inline_bytes, bool slo
 }
 
 void NetDisk::work() {
+  random_.work();
   if (submitted_.empty()) return;
   const bool slow_now = slow() || pace_.reads_arrive(surroundings_.now());
   DiskTasks here;
@@ -165,6 +189,7 @@ void NetDisk::note(const DiskTask& task) {
 }
 
 void NetDisk::deliver(const std::function<bool()>& stopped) {
+  random_.deliver(stopped);
   for (std::unique_ptr<DiskTask>& task : std::exchange(completed_, {})) {
     if (stopped()) return;
     if (task->kind != DiskTask::Kind::read) {

@@ -12,6 +12,7 @@
 
 #include "coterie/server/net/files/disk_helper.h"
 #include "coterie/server/net/files/file_store.h"
+#include "coterie/server/net/files/random_access.h"
 #include "coterie/server/net/files/sync_pace.h"
 #include "coterie/server/net/options/net_options.h"
 
@@ -37,7 +38,9 @@ class NetDisk final : public Disk {
   bool has_completions() const { return !completed_.empty(); }
   void deliver(const std::function<bool()>& stopped);  // calls their `done`, until stopped
   // Nothing is submitted, under way or undelivered.
-  bool idle() const { return submitted_.empty() && completed_.empty() && with_helper_.empty(); }
+  bool idle() const {
+    return submitted_.empty() && completed_.empty() && with_helper_.empty() && random_.idle();
+  }
   bool slow() const;  // the helper has the synced writes now
   void count_reads(uint64_t count, Instant now) { pace_.count_reads(count, now); }
 
@@ -52,6 +55,11 @@ class NetDisk final : public Disk {
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
+  Result<void> write_now(std::string_view name, uint64_t offset, std::string_view bytes) override;
+  Result<Payload> read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) override;
+  void read_apart(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                  ReadDone done) override;
+  void sync_apart(std::string_view name, Done done) override;
   std::optional<uint64_t> free_bytes() override { return store_.free_bytes(); }
   void compute(const std::function<void()>& work, const std::function<void()>& done) override;
 
@@ -69,6 +77,7 @@ class NetDisk final : public Disk {
   DiskTasks completed_;
   std::map<std::string, int> with_helper_;  // how many tasks it has that touch a file
   DiskHelper helper_;
+  RandomAccess random_{store_, surroundings_.wake_loop};
 };
 
 }  // namespace coterie::world

@@ -58,6 +58,8 @@ struct DiskLimits {
   // New files are filled, and whole sectors written with a sync, past the page cache, where the
   // file system can. Not for a log that is written without syncs: each page would be read first.
   bool direct_io = false;
+  size_t random_files_max = 8;  // that are kept open for random reads
+  bool batches_reads = false;   // those, with io_uring
 };
 
 struct NetOptions {

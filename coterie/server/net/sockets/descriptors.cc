@@ -27,16 +27,20 @@ size_t part(uint64_t limit, size_t least, size_t most) {
 }  // namespace
 
 Result<DescriptorShares> share_descriptors(uint64_t limit, size_t nodes, size_t clients_wished,
-                                           bool with_tls) {
+                                           bool with_tls, bool with_tiering) {
   DescriptorShares shares{.files = part(limit, 8, 64),
                           .peers_unidentified = nodes > 1 ? part(limit, 8, 32) : 0,
                           .http = part(limit, 8, 64),
                           .clients_leaving = part(limit, 8, 256),
                           .client_handshakes = with_tls ? part(limit, 8, 1024) : 0,
-                          .http_handshakes = with_tls ? part(limit, 8, 256) : 0};
+                          .http_handshakes = with_tls ? part(limit, 8, 256) : 0,
+                          .value_files = with_tiering ? part(limit, 8, 4096) : 0};
+  // Further ones are being written, or are still read by a thread.
+  const size_t for_values =
+      with_tiering ? shares.value_files + shares.files / 2 + part(limit, 16, 256) : 0;
   const size_t taken = own_descriptors + for_each_peer * (nodes - 1) + shares.files +
                        shares.peers_unidentified + shares.http + shares.clients_leaving +
-                       shares.client_handshakes + shares.http_handshakes;
+                       shares.client_handshakes + shares.http_handshakes + for_values;
   if (limit <= taken) {
     return fail(
         Fault::invalid,

@@ -19,6 +19,7 @@ struct DescriptorShares {
   size_t clients = 0;
   size_t client_handshakes = 0;  // unfinished ones of TLS
   size_t http_handshakes = 0;
+  size_t value_files = 0;  // kept open for random reads
 
   bool operator==(const DescriptorShares&) const = default;
 };
@@ -26,7 +27,7 @@ struct DescriptorShares {
 // For a node of a cluster of `nodes`; `clients` at most `clients_wished`. Fault::invalid: the limit
 // leaves no room for a client, and the message says what to do.
 Result<DescriptorShares> share_descriptors(uint64_t limit, size_t nodes, size_t clients_wished,
-                                           bool with_tls = false);
+                                           bool with_tls = false, bool with_tiering = false);
 
 // Raises this process's limit as far as it may by itself (the hard limit), and returns it.
 uint64_t raise_descriptor_limit();

@@ -5,6 +5,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
 
@@ -35,7 +36,9 @@ Group::Group(GroupIo io, NodeOptions options, ClientSink& sink)
 }
 
 Result<void> Group::open() {
-  StateTaker taker(options_.replica.codec);
+  ValueStore& values = tiering_->store();
+  COTERIE_CHECK(values.open());
+  StateTaker taker(options_.replica.codec, state::SnapshotLoader::Keep::all, &values);
   COTERIE_TRY(recovery, log_.open(&taker, loading_of_log(options_.replica)));
   if (recovery.snapshot) recovery.snapshot->plain_bytes = taker.plain_bytes();
   history_.emplace(io_);
@@ -59,6 +62,7 @@ Result<void> Group::open() {
   if (record) {
     std::optional<LoadedSnapshot> snapshot;
     if (recovery.snapshot) snapshot = taker.loaded();
+    values.find_values(!recovery.hard_state.damaged);
     start_replica(std::move(recovery), std::move(snapshot), *record);
   }
   follow_members();
@@ -86,7 +90,8 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
            [this](const Payload& channel, const Payload& message) {
              diverted_ ? diverted_({channel, message, true})
                        : sink_.on_shard_published(channel, message);
-           }});
+           }},
+      tiering_);
   replica_->observe_by(sink_.observer());
   replica_->set_parameters(parameters_);
   divergence_.set_replica(enrollment_->identity().replica);
@@ -154,6 +159,8 @@ Now Group::time_of_requests() {
 Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
                     std::span<const std::string_view> args, state::Caller caller) {
   if (const Ticket refused = refuse_unless_serving()) return refused;
+  if (replica_ && replica_->needs_lost_value(definition, db, args))
+    return refuse(damaged_value_error);
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->write(ticket, definition, db, args, time_of_requests(), caller);
@@ -164,12 +171,13 @@ Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
 }
 
 Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
-                   std::span<const std::string_view> args, bool stale, state::Caller caller) {
+                   std::span<const std::string_view> args, bool stale, state::Caller caller,
+                   uint64_t line) {
   if (const Ticket refused = refuse_unless_serving()) return refused;
   if (const Ticket refused = stale ? refuse_in_doubt("not executed") : 0) return refused;
   const Ticket ticket = next_ticket_++;
   if (replica_) {
-    replica_->read(ticket, definition, db, args, stale, time_of_requests(), caller);
+    replica_->read(ticket, definition, db, args, stale, time_of_requests(), caller, line);
   } else {
     const auto way = stale ? EarlyRequest::Way::stale_read : EarlyRequest::Way::read;
     early_.submit(ticket, definition, db, args, way, io_.now());
@@ -243,6 +251,7 @@ void Group::run_replica(uint16_t level_limit) {
   member_changes_->end_turn();
   replica_->levels().limit_to(level_limit);
   replica_->end_turn();
+  if (replica_->needs_new_copy()) history_->give_up("no peer has the values that are damaged here");
   if (!replica_->state_checks().idle() || has_diverged()) compare_replicas();
 }
 

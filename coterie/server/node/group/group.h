@@ -31,7 +31,8 @@ class Group {
   Ticket write(const state::CommandDefinition& definition, uint8_t db,
                std::span<const std::string_view> args, state::Caller caller = {});
   Ticket read(const state::CommandDefinition& definition, uint8_t db,
-              std::span<const std::string_view> args, bool stale, state::Caller caller = {});
+              std::span<const std::string_view> args, bool stale, state::Caller caller = {},
+              uint64_t line = 0);                     // as in Reads::submit
   std::optional<Ticket> save();                       // as in Durability
   Ticket change_members(const MemberChange& change);  // as in Administration
   bool transfer_leadership(NodeId to);                // likewise
@@ -151,6 +152,7 @@ class Group {
   ClientSink& sink_;
   std::function<void(const state::Published&)> diverted_;
   store::Log log_;
+  std::shared_ptr<Tiering> tiering_ = make_tiering(io_, log_, options_.replica);
   PeerTable peers_;
   DiskWatch disks_{io_, log_, peers_, election_timeout()};
   std::optional<Members> members_;  // from open() on

@@ -65,6 +65,8 @@ void Group::on_message(NodeId from, NodeMessage&& message) {
   if (auto* progress = std::get_if<LogProgress>(&message))
     return replica_->copies().on_progress(from, *progress);
   if (auto* refused = std::get_if<ForwardRefused>(&message)) return replica_->on_refused(*refused);
+  if (std::holds_alternative<ValuesWanted>(message) || std::holds_alternative<ValuesSent>(message))
+    return replica_->on_values(from, std::move(message));
   on_node_message(from, message);
 }
 
@@ -204,6 +206,7 @@ Hello Group::own_hello() const {
   hello.memory_ceiling = options_.replica.memory_ceiling;
   hello.ceiling_percent = options_.replica.ceiling_percent;
   if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
+  hello.tiering = options_.replica.tiering.on;
   hello.feature_level_max = parameters_.feature_level_max;
   hello.roster_version = members_->committed().version;
   hello.generation = members_->generation();

@@ -27,6 +27,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   for (uint8_t db = 0; db < state::databases; ++db) {
     status.databases.push_back({replica.state().keys_in(db), replica.state().expiring_in(db)});
   }
+  status.tiering = replica.tiering_status();
   status.data_bytes = replica.state().memory_bytes();
 }
 }  // namespace

@@ -14,6 +14,7 @@
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/state/snapshot/partial_digest.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::node {
 
@@ -76,13 +77,17 @@ class BackupCopy {
   explicit BackupCopy(const state::State& state)
       : source_(state), partial_(digest_for_backup(state)) {}
 
-  Payload next(size_t bytes);  // may be empty, while the digest catches up
+  // Fetches the stored values of the next piece. False: they are not there yet.
+  bool is_ready(size_t bytes);
+  bool is_damaged() const { return values_ && values_->are_beyond_repair(); }
+  Payload next(size_t bytes);  // may be empty, while values are fetched or the digest catches up
   bool is_read() const { return !source_ && !partial_; }
   uint64_t digest() const { return digest_; }  // once it is read
 
  private:
   std::optional<state::SnapshotSource> source_;
   std::optional<state::PartialDigest> partial_;
+  std::optional<state::WantedValues> values_;
   uint64_t digest_ = 0;
 };
 

@@ -56,8 +56,13 @@ struct GroupStatus {
   Payload room = {};                        // a state::RoomReport, from feature level 13 on
   Revision revision = {};                   // these two from feature level 13 on
   std::vector<SessionId> subscribing = {};  // whose subscribers it counts
+  uint64_t tiered_bytes = 0;                // as in memory_limits.h, from feature level 14 on
+  bool counts_tiered_bytes = false;         // they count against its limit, which is maxmemory
 
-  uint64_t counted_bytes() const { return bytes + table_bytes - std::min(bytes, credit_bytes); }
+  uint64_t counted_bytes() const {
+    return bytes + table_bytes -
+           std::min(bytes, std::max(credit_bytes, counts_tiered_bytes ? 0 : tiered_bytes));
+  }
 
   static constexpr size_t wire_fields_min = 17;
 };

@@ -11,6 +11,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/memory_pressure.h"
+#include "coterie/server/node/messages/tiering_status.h"
 
 namespace coterie::node {
 
@@ -136,6 +137,7 @@ struct NodeStatus {
   uint64_t log_bytes = 0;
   uint64_t data_bytes = 0;  // an estimate, from keys and values alone
   MemoryUse memory;         // without a process of its own `data_bytes` stand for it
+  TieringStatus tiering = {};
   double recent_sync_ms = 0;
   DurationHistogram sync_times;  // of the log, since the start
   bool disk_full = false;

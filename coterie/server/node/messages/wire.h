@@ -15,6 +15,7 @@
 #include "coterie/server/node/messages/roster.h"
 #include "coterie/server/raft/message.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/values/stored_value.h"
 
 namespace coterie::node {
 
@@ -104,6 +105,7 @@ struct Hello {
   uint16_t cluster_port = 0;     // as in MemberStatus
   uint64_t log_room = 0;         // DiskRoom::told()
   uint16_t ceiling_percent = 0;  // NodeCeiling::percent, for both ceilings above
+  bool tiering = false;
 
   static constexpr size_t wire_fields_min = 19;
 
@@ -209,9 +211,23 @@ struct RemovalNotice {
   int64_t given_ns = 0;  // by the leader's monotonic clock. The answer repeats it
 };
 
-using NodeMessage = std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress,
-                                 ProgressWanted, KeysRead, Busy, RosterNotice, MemberRequest,
-                                 MemberReply, LeaseMessage, RemovalNotice>;
+// These two are sent only in a group with Feature::tiering. See tiering/value_exchange.h.
+struct ValuesWanted {
+  uint64_t number = 0;
+  std::vector<state::ValueName> names = {};
+  bool repairs = false;  // false: they are for a snapshot
+};
+struct ValuesSent {
+  uint64_t number = 0;
+  std::vector<Payload> contents = {};  // of those that the sender has, in any order
+  bool may_vote = false;               // both about the sender
+  bool has_damage = false;
+};
+
+using NodeMessage =
+    std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted,
+                 KeysRead, Busy, RosterNotice, MemberRequest, MemberReply, LeaseMessage,
+                 RemovalNotice, ValuesWanted, ValuesSent>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

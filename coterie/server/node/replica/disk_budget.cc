@@ -72,7 +72,8 @@ uint64_t DiskBudget::snapshot_bytes() const {
 uint64_t DiskBudget::needed_bytes() const {
   const uint64_t next = snapshot_bytes();
   const uint64_t margin = space_.segment_bytes / 2;
-  return next + excess(next, newest_.snapshot_bytes) + std::min(reserve_bytes_ + margin, next * 4);
+  return next + excess(next, newest_.snapshot_bytes) +
+         std::min(reserve_bytes_ + margin, next * 4 + spared_bytes_) + spared_bytes_;
 }
 
 // What would be free if the log were as short as it can be.

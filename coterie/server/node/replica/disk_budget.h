@@ -16,7 +16,7 @@ namespace coterie::node {
 
 class DiskBudget {
  public:
-  // A snapshot's size on the disk, and State::nominal_bytes() of what it holds.
+  // A snapshot's size on the disk, and Tiering::checkpoint_bytes() of what it holds.
   struct Sizes {
     uint64_t snapshot_bytes = 0;
     uint64_t data_bytes = 0;
@@ -26,6 +26,8 @@ class DiskBudget {
 
   // In each turn, before the questions below. While the free space is not known it asks for nothing.
   void observe(const store::LogSpace& space, uint64_t data_bytes, Instant now);
+
+  void spare(uint64_t bytes) { spared_bytes_ = bytes; }  // the data stop growing so much earlier
 
   void begun();
   // The files that it replaces count as gone, and will be by `settled_at`.
@@ -53,6 +55,7 @@ class DiskBudget {
   Sizes newest_;
   store::LogSpace space_;
   uint64_t data_bytes_;
+  uint64_t spared_bytes_ = 0;
   Instant now_{0};
 
   // Of the last attempt.

@@ -63,6 +63,24 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
   return {};
 }
 
+bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::State& state) const {
+  const bool current = state.settings().tiering;
+  const auto agrees = [&](const raft::Member& member) {
+    const auto known = tiering_.find(member.node);
+    return (!member.voter && !member.standby) ||
+           (known == tiering_.end() ? current : known->second);
+  };
+  const bool wanted = COTERIE_MUTANT("tiering-if-any-node-has-it")
+                          ? std::ranges::any_of(raft.membership().members, agrees)
+                          : std::ranges::all_of(raft.membership().members, agrees);
+  return state.applied() >= proposed_at_ && wanted != current;
+}
+
+void CeilingProposer::propose_tiering(bool on, Index index, PayloadBuilder& body) {
+  proposed_at_ = index;
+  state::encode_leader_block(body, state::number::tiering, on ? 1 : 0);
+}
+
 void CeilingProposer::propose(uint64_t ceiling, Index index, PayloadBuilder& body) {
   proposed_at_ = index;
   state::encode_leader_block(body, state::number::memory_ceiling, ceiling);

@@ -41,7 +41,14 @@ class CeilingProposer {
  public:
   CeilingProposer(NodeId self, NodeCeiling own, uint64_t whole = 0) { heard(self, own, whole); }
 
-  void forget(NodeId node) { ceilings_.erase(node); }
+  void forget(NodeId node) {
+    ceilings_.erase(node);
+    tiering_.erase(node);
+  }
+  void heard_tiering(NodeId node, bool on) {
+    tiering_[node] = on;
+    settled_for_.reset();
+  }
   // `whole`: that of all groups of the node together, as NodeCeiling::cautious; 0: it is the same.
   void heard(NodeId node, NodeCeiling ceiling, uint64_t whole = 0) {
     ceilings_[node] = {ceiling, {whole > 0 ? whole : ceiling.cautious, ceiling.percent}};
@@ -57,8 +64,11 @@ class CeilingProposer {
   // but rises only when all have been heard: the smallest may be the one that is down.
   std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state,
                               uint16_t feature_level);
-  // Appends a block to the body of the entry that will have `index`.
+  // Whether the leader should switch ClusterSettings::tiering, by the same rule.
+  bool is_tiering_wrong(const raft::Raft& raft, const state::State& state) const;
+  // Both append a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);
+  void propose_tiering(bool on, Index index, PayloadBuilder& body);
   // Another term or feature level has begun.
   void reset() {
     proposed_at_ = {};
@@ -73,6 +83,7 @@ class CeilingProposer {
   uint64_t ceiling_of(const Heard& heard, uint16_t feature_level) const;
 
   std::map<NodeId, Heard> ceilings_;
+  std::map<NodeId, bool> tiering_;
   uint64_t divisor_ = 1;
   Index proposed_at_;
   std::optional<Index> settled_for_;  // the membership for which the ceiling is right

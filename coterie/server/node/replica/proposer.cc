@@ -167,11 +167,15 @@ void Proposer::raise_feature_level() {
 
 void Proposer::propose_memory_ceiling() {
   if (!level_has(levels_.of_proposals(), Feature::memory_limits)) return;
+  const bool switches = level_has(levels_.of_proposals(), Feature::tiering) &&
+                        ceiling_.is_tiering_wrong(core_.raft, core_.state);
   const auto ceiling = ceiling_.due(core_.raft, core_.state, levels_.of_proposals());
-  if (!ceiling) return;
+  if (!ceiling && !switches) return;
   PayloadBuilder body;
   reserve_entry_header(body);
-  ceiling_.propose(*ceiling, core_.raft.last_index().next(), body);
+  const Index index = core_.raft.last_index().next();
+  if (ceiling) ceiling_.propose(*ceiling, index, body);
+  if (switches) ceiling_.propose_tiering(!core_.state.settings().tiering, index, body);
   propose(EntryKind::commands, body);
 }
 

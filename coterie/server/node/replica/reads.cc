@@ -13,7 +13,9 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/admission.h"
 
 namespace coterie::node {
@@ -51,11 +53,12 @@ Reads::Read Reads::make_read(Ticket ticket, const state::CommandDefinition& defi
 
 void Reads::submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, Now now,
-                   state::Caller caller) {
+                   state::Caller caller, uint64_t line) {
   if (!stale && waiting_.empty()) waiting_.reserve(last_round_size_);
-  (stale ? stale_ : waiting_)
-      .emplace_back(make_read(ticket, definition, db, args, now, caller))
-      .stale = stale;
+  Read& read = (stale ? stale_ : waiting_)
+                   .emplace_back(make_read(ticket, definition, db, args, now, caller));
+  read.stale = stale;
+  read.line = line;
 }
 
 void Reads::refuse(Read& read, std::string_view error) {
@@ -80,6 +83,7 @@ void Reads::refuse_servable(Index applied, std::string_view error) {
     for (Read& read : at->second.reads) refuse(read, error);
     at = rounds_.erase(at);
   }
+  refuse_cold(Instant::never(), error);
   for (const SlicedRead& read : std::exchange(long_reads_, {}))
     answers_.emplace_back(read.ticket, reply_error(error));
   more_to_serve_ = false;
@@ -105,6 +109,12 @@ std::optional<Recalled> Reads::recall(Ticket ticket) {
   for (auto& [number, round] : rounds_) {
     if (auto command = cancel_in(round.reads, ticket))
       return Recalled{*std::move(command), round.stale};
+  }
+  if (const auto cold = cold_.find(ticket); cold != cold_.end()) {
+    const Read read = cold->second.read;
+    remove_cold(cold);
+    pending_bytes_ -= bytes_of(read);
+    return Recalled{read.command, read.stale};
   }
   const auto sliced = std::ranges::find(long_reads_, ticket, &SlicedRead::ticket);
   if (sliced == long_reads_.end()) return {};
@@ -250,6 +260,12 @@ bool Reads::submit_pipelined(Ticket ticket, const state::CommandDefinition& defi
                              uint64_t reply_bytes, const state::State& state) {
   if (pipelined_reply_bytes_ + reply_bytes > state::session_window_bytes(state.data()))
     return false;
+  // As a request in the log, it has its values fetched with those of its entry.
+  if (state.data().stored_values != nullptr) {
+    state::WantedValues values;
+    state::want_values(state.data(), definition, db, args, values);
+    if (!values.are_ready()) return false;
+  }
   pipelined_reply_bytes_ += reply_bytes;
   pipelined_.push_back(make_read(ticket, definition, db, args, now, caller));
   pipelined_.back().reply_bytes = static_cast<uint32_t>(reply_bytes);
@@ -334,7 +350,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
         COTERIE_COVERAGE_MARK("reads: a command of a feature level that is about to begin");
         early.push_back(read);
         read.wanted = false;
-      } else {
+      } else if (!steps_aside(read, state)) {
         bytes += serve_one(read, state);
       }
     }
@@ -345,6 +361,8 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
       it = rounds_.erase(it);
     }
   }
+  wanted_.clear();
+  serve_cold(state, reply_bytes_a_turn);
   if (state::Observer* observer = state.observer()) observer->clear_origin();
   if (args_.capacity() > arguments_kept) std::vector<std::string_view>().swap(args_);
   if (!early.empty()) {
@@ -383,6 +401,7 @@ void Reads::tick(Now now) {
     ++it;
   }
   expire(waiting_);
+  refuse_cold(now.monotonic, "CLUSTERDOWN not executed: its values could not be read in time");
   pipelined_bytes_of_turn_ = 0;
   for (; !pipelined_.empty() && pipelined_.front().deadline <= now.monotonic; pop_pipelined())
     refuse(pipelined_.front(), read_timed_out);
@@ -396,6 +415,8 @@ void Reads::excuse(Duration time, Now now) {
   postpone(waiting_);
   postpone(stale_);
   postpone(pipelined_);
+  for (auto& [ticket, cold] : cold_)
+    cold.read.deadline = std::min(cold.read.deadline + time, latest);
   for (auto& [number, round] : rounds_) {
     postpone(round.reads);
     round.asked = std::min(round.asked + time, now.monotonic);
@@ -406,6 +427,7 @@ void Reads::excuse(Duration time, Now now) {
 Instant Reads::next_deadline() const {
   Instant next = Instant::never();
   if (!pipelined_.empty()) next = pipelined_.front().deadline;
+  if (!cold_.empty()) next = std::min(next, cold_.begin()->second.read.deadline);
   if (!waiting_.empty())
     next = std::min({next, next_round_at(rounds_, retry_at_), waiting_.front().deadline});
   for (const auto& [number, round] : rounds_) {

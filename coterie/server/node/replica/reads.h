@@ -23,6 +23,7 @@
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/state/long_read.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::node {
 
@@ -38,9 +39,10 @@ class Reads {
                  Duration round_patience = usual_round_patience)
       : request_timeout_(request_timeout), round_patience_(round_patience), random_(seed) {}
 
+  // Reads of different lines, such as connections, need not wait for each other's values (reads_cold.cc).
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale, Now now,
-              state::Caller caller = {});
+              state::Caller caller = {}, uint64_t line = 0);
   // False: it is not a read that waits.
   bool cancel(Ticket ticket);
   // See Gateway::recall. Not for the reads between writes.
@@ -99,7 +101,14 @@ class Reads {
     bool wanted = true;
     bool stale = false;
     uint32_t reply_bytes = 0;  // of a pipelined one, as estimated
+    uint64_t line = 0;
   };
+  struct ColdRead {
+    Read read;
+    state::WantedValues values = {};
+    bool is_fetching = false;
+  };
+  using ColdReads = std::map<Ticket, ColdRead>;
   // In order of their tickets.
   using List = std::vector<Read>;
   struct Round {
@@ -135,6 +144,10 @@ class Reads {
                  std::span<const std::string_view> args, Now now, state::Caller caller);
   void refuse(Read& read, std::string_view error);
   void pop_pipelined();
+  bool steps_aside(Read& read, const state::State& state);
+  void serve_cold(const state::State& state, size_t reply_bytes_max);
+  void refuse_cold(Instant due_by, std::string_view error);
+  ColdReads::iterator remove_cold(ColdReads::iterator cold);
   static uint64_t bytes_of(const Read& read) { return sizeof(Read) + read.command.size(); }
 
   Duration request_timeout_;
@@ -148,7 +161,10 @@ class Reads {
   uint64_t pipelined_bytes_of_turn_ = 0;  // of the replies that were made
   std::map<uint64_t, Round> rounds_;
   std::vector<SlicedRead> long_reads_;
-  std::vector<std::string_view> args_;  // of the read that is being served
+  ColdReads cold_;
+  std::map<uint64_t, size_t> cold_lines_;  // how many of those each line has
+  state::WantedValues wanted_;             // of the read that is being served
+  std::vector<std::string_view> args_;     // of the read that is being served
   size_t last_round_size_ = 0;
   uint64_t next_round_ = 1;
   uint64_t applied_round_ = 0;

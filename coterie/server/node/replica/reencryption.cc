@@ -41,6 +41,13 @@ void Reencryption::note_old_snapshots() {
   }
 }
 
+std::vector<store::KeyId> Reencryption::other_files() const {
+  std::vector<store::KeyId> masters;
+  for (const auto& master_keys : others_)
+    std::ranges::copy(master_keys(), std::back_inserter(masters));
+  return masters;
+}
+
 bool Reencryption::step(Index applied, bool damaged, Instant now) {
   if (done_) return false;
   const bool due = now >= look_at_;
@@ -64,7 +71,7 @@ bool Reencryption::step(Index applied, bool damaged, Instant now) {
   }
   if (segments.keep_from) log_.compact(segments.keep_from);
   if (has_old_segments && !COTERIE_MUTANT("old-segments-overlooked")) return false;
-  if (std::ranges::any_of(other_files_(), [&](store::KeyId master) { return master != key_; })) {
+  if (std::ranges::any_of(other_files(), [&](store::KeyId master) { return master != key_; })) {
     had_old_files_ = true;
     return false;
   }
@@ -126,7 +133,7 @@ EncryptionStatus Reencryption::status() const {
   EncryptionStatus status{key_, segments.in_clear, segments.under_old_keys, done_};
   for (const auto& [index, master] : old_snapshots_)
     ++(master == 0 ? status.plaintext_files : status.old_key_files);
-  for (const store::KeyId master : other_files_()) {
+  for (const store::KeyId master : other_files()) {
     if (master != key_) ++(master == 0 ? status.plaintext_files : status.old_key_files);
   }
   return status;

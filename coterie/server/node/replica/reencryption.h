@@ -31,7 +31,7 @@ class Reencryption {
 
   // `master_keys` gives the key of each file that is not the log's, and goes by itself in time.
   void also_wait_for(std::function<std::vector<store::KeyId>()> master_keys) {
-    other_files_ = std::move(master_keys);
+    others_.push_back(std::move(master_keys));
   }
 
   // Does what can be done now. True: the replica should have an entry written, any entry.
@@ -42,6 +42,7 @@ class Reencryption {
 
  private:
   void note_old_snapshots();
+  std::vector<store::KeyId> other_files() const;
   void remove_the_rest();
   void make_removals_durable();
   void end_removal(bool succeeded);
@@ -52,9 +53,7 @@ class Reencryption {
   store::KeyId key_ = 0;
   std::map<Index, store::KeyId> old_snapshots_;  // finished or not, perhaps removed already
   std::vector<std::string> leftovers_;           // what the start has found, and has not read
-  std::function<std::vector<store::KeyId>()> other_files_ = [] {
-    return std::vector<store::KeyId>();
-  };
+  std::vector<std::function<std::vector<store::KeyId>()>> others_;
   bool done_ = false;
   bool had_old_files_ = false;
   bool wants_snapshot_ = false;

@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
@@ -38,7 +39,9 @@ raft::Options default_raft_options() {
 std::unique_ptr<Replica> Replica::start(GroupIo& io, store::Log& log, store::Recovery&& recovery,
                                         std::optional<LoadedSnapshot>&& snapshot,
                                         const BootstrapRecord& bootstrap,
-                                        const ReplicaOptions& options, Callbacks callbacks) {
+                                        const ReplicaOptions& options, Callbacks callbacks,
+                                        std::shared_ptr<Tiering> tiering) {
+  if (tiering == nullptr) tiering = make_tiering(io, log, options);
   COTERIE_ASSERT(recovery.snapshot.has_value() == snapshot.has_value());
   raft::Recovered recovered;
   recovered.hard_state = recovery.hard_state;
@@ -58,7 +61,8 @@ std::unique_ptr<Replica> Replica::start(GroupIo& io, store::Log& log, store::Rec
     log.reset(recovered.snapshot.index.next());
   }
   std::unique_ptr<Replica> replica(new Replica(io, log, std::move(recovered), std::move(state),
-                                               recovery.snapshot, options, std::move(callbacks)));
+                                               recovery.snapshot, options, std::move(callbacks),
+                                               std::move(tiering)));
   if (recovery.outline.last_sought > replica->state().applied())
     replica->users_changed_at_ = recovery.outline.last_sought;
   return replica;
@@ -66,10 +70,11 @@ std::unique_ptr<Replica> Replica::start(GroupIo& io, store::Log& log, store::Rec
 
 Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, state::State&& state,
                  std::optional<store::SnapshotFile> snapshot, const ReplicaOptions& options,
-                 Callbacks callbacks)
+                 Callbacks callbacks, std::shared_ptr<Tiering> tiering)
     : core_{io,
             log,
             options,
+            std::move(tiering),
             raft::Raft(options.raft, raft::Recovered(recovered), io.now()),
             std::move(state),
             std::move(recovered.snapshot.membership)},
@@ -86,6 +91,7 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
           core_, std::move(snapshot), catch_up_, backup_readers_,
           {[this] { on_state_replaced(); }, [this](Instant now) { session_.keep_alive(now); }}) {
   key_reports_.follow(core_.state);
+  ceiling().heard_tiering(options.raft.node, options.tiering.on);
 }
 
 void Replica::write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
@@ -99,8 +105,8 @@ void Replica::write(Ticket ticket, const state::CommandDefinition& definition, u
 
 void Replica::read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, Now now,
-                   state::Caller caller) {
-  reads_.submit(ticket, definition, db, args, stale, now, caller);
+                   state::Caller caller, uint64_t line) {
+  reads_.submit(ticket, definition, db, args, stale, now, caller, line);
 }
 
 void Replica::cancel(Ticket ticket) {
@@ -152,6 +158,7 @@ void Replica::on_hello(const Hello& hello, bool admitted) {
   long_work_.on_hello(hello);
   proposer_.ceiling().heard(hello.node, {hello.memory_ceiling, hello.ceiling_percent},
                             hello.ceiling_of_node);
+  ceiling().heard_tiering(hello.node, hello.tiering);
   if (hello.feature_level < core_.state.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
     if (newly_outdated) {
@@ -279,12 +286,15 @@ void Replica::apply_committed() {
   bool any = false;
   const Duration enough_work = core_.io.long_work() + apply_time_a_turn;
   while (!to_apply_.empty() && bytes < core_.options.apply_bytes_a_turn &&
-         core_.io.long_work() < enough_work && may_apply_entry()) {
+         core_.io.long_work() < enough_work && may_apply_entry() &&
+         core_.tiering->is_ready_for(to_apply_, core_.state,
+                                     core_.raft.membership().members.size() > 1)) {
     const Entry entry = std::move(to_apply_.front());
     to_apply_.pop_front();
     bytes += entry.bytes.size();
     core_.apply_pace.applied(entry.bytes.size());
     apply(entry);
+    core_.tiering->applied();
     if (core_.options.after_apply) core_.options.after_apply(entry);
     any = true;
   }
@@ -347,6 +357,7 @@ void Replica::apply(const Entry& entry) {
 
 void Replica::on_state_replaced() {
   if (!COTERIE_MUTANT("deferred-entries-outlive-snapshot")) to_apply_.clear();
+  core_.tiering->forget_entries();
   key_reports_.follow(core_.state);
   refuse_skipped_reads();
   session_.reconcile(core_.state, core_.io.now());
@@ -367,7 +378,8 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
 Instant Replica::next_deadline() const {
   Instant next = std::min({core_.raft.next_deadline(), reads_.next_deadline(), probe_at_,
                            copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
-  next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline()});
+  next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline(),
+                   core_.tiering->next_deadline()});
   if (!backup_readers_.idle()) next = std::min(next, backup_readers_.next_deadline());
   if (core_.entries_wait) next = std::min(next, core_.io.now().monotonic + waiting_entries_look);
   if (link_is_full_) next = std::min(next, core_.io.now().monotonic + full_link_look);

@@ -36,16 +36,24 @@ class Replica {
   };
 
   // `recovery` is what log.open() gave, and `snapshot` what its snapshot holds, if it has one; the
-  // identity names a cluster. `log` and `io` outlive the replica.
+  // identity names a cluster. `log` and `io` outlive the replica. `tiering`: with which the snapshot was
+  // read; null if it names no stored values.
   static std::unique_ptr<Replica> start(GroupIo& io, store::Log& log, store::Recovery&& recovery,
                                         std::optional<LoadedSnapshot>&& snapshot,
                                         const BootstrapRecord& bootstrap,
-                                        const ReplicaOptions& options, Callbacks callbacks);
+                                        const ReplicaOptions& options, Callbacks callbacks,
+                                        std::shared_ptr<Tiering> tiering = nullptr);
 
   void write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
              std::span<const std::string_view> args, Now now, state::Caller caller = {});
   void read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
-            std::span<const std::string_view> args, bool stale, Now now, state::Caller caller = {});
+            std::span<const std::string_view> args, bool stale, Now now, state::Caller caller = {},
+            uint64_t line = 0);
+  bool needs_lost_value(const state::CommandDefinition& definition, uint8_t db,
+                        std::span<const std::string_view> args) const;
+  // No peer can repair its damaged values, and the group can do without it until it has joined anew.
+  bool needs_new_copy() const;
+  TieringStatus tiering_status() const;
   void cancel(Ticket ticket);
   std::optional<Recalled> recall(Ticket ticket) { return reads_.recall(ticket); }
   bool logs_reads() const { return logs_reads_; }
@@ -61,6 +69,7 @@ class Replica {
     leases_.on_message(from, message, core_.io.now().monotonic);
   }
   void on_keys_read(const KeysRead& report) { key_reports_.on_report(report, core_.state); }
+  void on_values(NodeId from, NodeMessage&& message);  // ValuesWanted or ValuesSent
   // `admitted`: its replica may take its node's place in the group.
   void on_hello(const Hello& hello, bool admitted = true);
   void forget(NodeId peer);  // it has left the cluster
@@ -143,7 +152,7 @@ class Replica {
  private:
   Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, state::State&& state,
           std::optional<store::SnapshotFile> snapshot, const ReplicaOptions& options,
-          Callbacks callbacks);
+          Callbacks callbacks, std::shared_ptr<Tiering> tiering);
 
   // The phases of end_turn(), in their order (replica_turn.cc).
   void run_timers(Now now);
@@ -163,6 +172,9 @@ class Replica {
   void refuse_skipped_reads();
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
+  // replica_tiering.cc
+  void tend_values(Now now);
+  void exchange_values(Now now);
   // replica_pressure.cc
   void drop_copies();
   bool may_apply_entry() const;
@@ -221,6 +233,7 @@ class Replica {
   bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};
+  Index stuck_at_;  // the last entry that was reported to need a lost value
   std::optional<std::pair<uint64_t, Instant>> term_write_;  // its number, and when it began
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include "coterie/server/log/log.h"
@@ -13,10 +14,13 @@
 #include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/tiering/tiering_options.h"
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::node {
+
+class Tiering;  // tiering/tiering.h
 
 // Those of the server: with pacing, and timeouts that adapt to slow disks.
 raft::Options default_raft_options();
@@ -65,12 +69,18 @@ struct ReplicaOptions {
   bool may_have_promised_leases = false;
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
+  TieringOptions tiering = {};
 };
+
+// `io` and `log` outlive it.
+std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
+                                      const ReplicaOptions& options);
 
 struct ReplicaCore {
   GroupIo& io;
   store::Log& log;
   const ReplicaOptions options;
+  const std::shared_ptr<Tiering> tiering;
   raft::Raft raft;
   state::State state;
   raft::Membership applied_membership;

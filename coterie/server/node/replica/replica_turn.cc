@@ -11,7 +11,7 @@
 //    until a write is durable.
 // 5. Apply. Phase 4 has handed over the committed entries and the granted read indexes.
 // 6. Answer. This follows applying, so that a read need not wait another turn for its index.
-// 7. Compact. A snapshot should include this turn's entries.
+// 7. Compact. A snapshot should include this turn's entries. Then values move between memory and disk.
 //
 // Phases 5 to 7 can give Raft further input. Its effects wait for the next turn, which is then
 // requested at once.
@@ -20,6 +20,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
 
@@ -37,6 +38,7 @@ void Replica::end_turn() {
   answer_clients(now);
   if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped()) drop_copies();
   const bool snapshot_goes_on = snapshotter_.compact(now);
+  tend_values(now);
   if (snapshot_goes_on || has_work_left()) core_.io.want_turn();
 }
 
@@ -90,7 +92,9 @@ void Replica::answer_clients(Now now) {
 }
 
 bool Replica::has_work_left() const {
-  return snapshotter_.has_work() || (!to_apply_.empty() && may_apply_entry()) ||
+  return snapshotter_.has_work() ||
+         (!to_apply_.empty() && may_apply_entry() &&
+          (!core_.tiering->holds_entries() || turns_deferred_ > 0)) ||
          !core_.effects.empty() || reads_.wants_turn() ||
          (last_leader_ && !link_is_full_ && session_.wants_turn());
 }

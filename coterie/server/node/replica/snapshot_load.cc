@@ -13,8 +13,8 @@ constexpr int reclaims_of_load_step = 4;
 }  // namespace
 
 SnapshotLoad::SnapshotLoad(world::Disk& disk, store::SnapshotFile file,
-                           const world::BlockCodec* codec)
-    : disk_(disk), file_(std::move(file)), taker_(codec) {
+                           const world::BlockCodec* codec, ValueStore* values)
+    : disk_(disk), file_(std::move(file)), taker_(codec, state::SnapshotLoader::Keep::all, values) {
   taker_.begin(file_);
   read_next();
 }

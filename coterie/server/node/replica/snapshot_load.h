@@ -12,8 +12,9 @@ namespace coterie::node {
 
 class SnapshotLoad {
  public:
-  // `disk` and `codec` outlive it.
-  SnapshotLoad(world::Disk& disk, store::SnapshotFile file, const world::BlockCodec* codec);
+  // `disk`, `codec` and `values` outlive it.
+  SnapshotLoad(world::Disk& disk, store::SnapshotFile file, const world::BlockCodec* codec,
+               ValueStore* values = nullptr);
 
   bool has_work() const;  // false: it waits for the disk
   // Returns the state once it is complete. REQUIRES: no earlier step has completed it, or has failed

@@ -9,6 +9,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/snapshot_load.h"
+#include "coterie/server/node/tiering/value_store.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
@@ -30,9 +31,13 @@ store::SnapshotFile about(const raft::SnapshotPoint& point) {
 
 struct Snapshots::Making {
   Making(world::Disk& disk, const raft::SnapshotPoint& at, state::State&& frozen,
-         uint64_t bytes_max, const store::Keyring* keys)
-      : point(at), source(std::move(frozen)), writer(disk, about(at), bytes_max, keys) {}
+         uint64_t bytes_max, const store::Keyring* keys, uint32_t number)
+      : checkpoint(number),
+        point(at),
+        source(std::in_place, std::move(frozen), number),
+        writer(disk, about(at), bytes_max, keys) {}
 
+  uint32_t checkpoint;
   raft::SnapshotPoint point;
   std::optional<state::SnapshotSource> source;  // none: it is finishing
   store::SnapshotWriter writer;
@@ -43,12 +48,15 @@ struct Snapshots::Making {
 
 struct Snapshots::Receiving {
   Receiving(world::Disk& disk, const raft::SnapshotPoint& at, uint64_t bytes_max,
-            const store::Keyring* keys, const world::BlockCodec* codec, Loading way)
+            const store::Keyring* keys, const world::BlockCodec* codec, Loading way,
+            ValueStore* values)
       : point(at),
         writer(disk, about(at), bytes_max, keys),
         loading(way),
-        taker(codec, way == Loading::from_file ? state::SnapshotLoader::Keep::header_only
-                                               : state::SnapshotLoader::Keep::all) {
+        taker(codec,
+              way == Loading::from_file ? state::SnapshotLoader::Keep::header_only
+                                        : state::SnapshotLoader::Keep::all,
+              values) {
     taker.begin(about(at));
   }
   void check(Result<void> taken);
@@ -78,10 +86,17 @@ Result<raft::SnapshotPoint> snapshot_point(const store::SnapshotFile& file) {
   return raft::SnapshotPoint{file.index, file.term, std::move(header.membership), header.stamp_ms};
 }
 
+StateTaker::StateTaker(const world::BlockCodec* codec, state::SnapshotLoader::Keep keep,
+                       ValueStore* values)
+    : codec_(codec),
+      keep_(keep),
+      values_(values != nullptr ? values->values() : std::make_shared<state::StoredValues>()),
+      checkpoint_(values != nullptr ? values->begin_checkpoint() : 1) {}
+
 void StateTaker::begin(const store::SnapshotFile& about) {
   about_ = about;
   expander_ = SnapshotExpander(codec_);
-  loader_.emplace(keep_);
+  loader_.emplace(keep_, values_, checkpoint_);
   loaded_.reset();
 }
 
@@ -116,11 +131,13 @@ Result<void> StateTaker::finish() {
 }
 
 Snapshots::Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newest,
-                     uint64_t bytes_max, Callbacks callbacks, const world::BlockCodec* codec)
+                     uint64_t bytes_max, Callbacks callbacks, const world::BlockCodec* codec,
+                     ValueStore* values)
     : disk_(disk),
       newest_(std::move(newest)),
       bytes_max_(bytes_max),
       codec_(codec),
+      values_(values),
       callbacks_(std::move(callbacks)) {}
 
 Snapshots::~Snapshots() { *alive_ = false; }
@@ -131,7 +148,8 @@ void Snapshots::make(state::State frozen, const raft::Membership& membership, bo
       compress && codec_ != nullptr && frozen.has(Feature::compressed_snapshots);
   const raft::SnapshotPoint point{frozen.applied(), frozen.applied_term(), membership,
                                   frozen.now_ms()};
-  making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys());
+  making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys(),
+                                     values_ != nullptr ? values_->begin_checkpoint() : 0);
   making_->compressed = compressed;
   if (compressed) making_->writer.append(Payload::copy_of(compressed_snapshot_preamble));
 }
@@ -195,15 +213,19 @@ void Snapshots::compress(Payload piece) {
 }
 
 void Snapshots::finish_making() {
-  making_->writer.finish(
-      [this, alive = alive_, point = making_->point](Result<store::SnapshotFile> file) {
-        if (*alive) made(std::move(file), point);
-      });
+  const auto finish = [this, alive = alive_](const Result<void>& values) {
+    if (!*alive) return;
+    if (!values) making_->writer.give_up(values.error());
+    making_->writer.finish([this, alive, point = making_->point](Result<store::SnapshotFile> file) {
+      if (*alive) made(std::move(file), point);
+    });
+  };
+  values_ != nullptr && !making_->writer.failed() ? values_->when_durable(finish) : finish({});
 }
 
 void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint& point) {
   if (file) file->plain_bytes = making_->plain_bytes;
-  making_.reset();
+  const uint32_t checkpoint = std::exchange(making_, nullptr)->checkpoint;
   if (!file) {
     callbacks_.note(world::LogLevel::warning, "snapshot at " + std::to_string(point.index.value) +
                                                   " not written: " + file.error().message);
@@ -216,6 +238,7 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
   }
   store::remove_old_snapshots(disk_, newest_, file->index);
   newest_ = *std::move(file);
+  if (values_ != nullptr) values_->put_in_force(checkpoint);
   callbacks_.made(point, {});
 }
 
@@ -277,7 +300,7 @@ void Snapshots::write(raft::SnapshotWrite&& chunk, Loading loading) {
     if (keys() != nullptr) abandon_up_to(Index(UINT64_MAX));
     receiving_ = std::make_unique<Receiving>(
         disk_, chunk.point, bytes_max_,
-        COTERIE_MUTANT("received-snapshot-in-clear") ? nullptr : keys(), codec_, loading);
+        COTERIE_MUTANT("received-snapshot-in-clear") ? nullptr : keys(), codec_, loading, values_);
     receiving_->compressed = chunk.data.view().starts_with(compressed_snapshot_preamble);
   }
   if (!receiving_ || receiving_->finishing || receiving_->point.index != chunk.point.index) return;
@@ -305,13 +328,19 @@ void Snapshots::abandon_up_to(Index index) {
 }
 
 // A file that has its name is believed at the next start: it gets it only when its content has
-// passed all checks.
+// passed all checks, and the values that it names are here.
 void Snapshots::finish_receiving() {
   receiving_->sealed = true;
   if (!receiving_->writer.failed()) receiving_->check(receiving_->taker.finish());
-  receiving_->writer.finish([this, alive = alive_](Result<store::SnapshotFile> file) {
-    if (*alive && receiving_) received(std::move(file));
-  });
+  const auto finish = [this, alive = alive_](const Result<void>& values) {
+    if (!*alive) return;
+    receiving_->check(values);
+    receiving_->writer.finish([this, alive](Result<store::SnapshotFile> file) {
+      if (*alive && receiving_) received(std::move(file));
+    });
+  };
+  if (values_ == nullptr || receiving_->writer.failed()) return finish({});
+  values_->when_complete(receiving_->taker.checkpoint(), finish);
 }
 
 void Snapshots::received(Result<store::SnapshotFile> file) {
@@ -325,7 +354,7 @@ void Snapshots::received(Result<store::SnapshotFile> file) {
   file->plain_bytes = receiving_->taker.plain_bytes();
   receiving_->file = *std::move(file);
   if (receiving_->loading == Loading::from_file && !COTERIE_MUTANT("copy-checked-but-not-loaded")) {
-    receiving_->load.emplace(disk_, *receiving_->file, codec_);
+    receiving_->load.emplace(disk_, *receiving_->file, codec_, values_);
     return;
   }
   std::optional<LoadedSnapshot> loaded = receiving_->taker.loaded();
@@ -353,6 +382,7 @@ void Snapshots::put_in_force(LoadedSnapshot&& loaded) {
   const std::unique_ptr<Receiving> done = std::move(receiving_);
   store::remove_old_snapshots(disk_, newest_, done->point.index);
   newest_ = std::move(done->file);
+  if (values_ != nullptr) values_->put_in_force(done->taker.checkpoint());
   callbacks_.received(done->point, std::move(loaded.state));
 }
 

@@ -23,6 +23,8 @@
 
 namespace coterie::node {
 
+class ValueStore;  // tiering/value_store.h
+
 // What a snapshot file's header holds for the replica.
 struct SnapshotHeader {
   raft::Membership membership;  // as of the snapshot's index
@@ -38,10 +40,11 @@ struct LoadedSnapshot {
 // Builds the state that a snapshot holds while its bytes come from a disk or a peer.
 class StateTaker final : public store::SnapshotTaker {
  public:
-  // `codec` outlives it. Without one, a compressed snapshot is Fault::invalid.
+  // `codec` outlives it. Without one, a compressed snapshot is Fault::invalid. Without `values`, stored
+  // values are only named, and cannot be read.
   explicit StateTaker(const world::BlockCodec* codec = nullptr,
-                      state::SnapshotLoader::Keep keep = state::SnapshotLoader::Keep::all)
-      : codec_(codec), keep_(keep) {}
+                      state::SnapshotLoader::Keep keep = state::SnapshotLoader::Keep::all,
+                      ValueStore* values = nullptr);
 
   void begin(const store::SnapshotFile& about) override;
   Result<void> take(std::string_view piece) override;
@@ -54,12 +57,16 @@ class StateTaker final : public store::SnapshotTaker {
   bool behind() const { return expander_.has_block(); }
   uint64_t plain_bytes() const { return expander_.plain_bytes(); }
 
+  uint32_t checkpoint() const { return checkpoint_; }  // as ValueStore numbers them
+
   // Once, after finish() has succeeded; none: it has not.
   std::optional<LoadedSnapshot> loaded() { return std::exchange(loaded_, std::nullopt); }
 
  private:
   const world::BlockCodec* codec_;
   state::SnapshotLoader::Keep keep_;
+  std::shared_ptr<state::StoredValues> values_;
+  uint32_t checkpoint_;
   SnapshotExpander expander_{codec_};
   store::SnapshotFile about_;
   std::optional<state::SnapshotLoader> loader_;
@@ -80,9 +87,10 @@ class Snapshots {
     std::function<const store::Keyring*()> keys = {};
   };
 
-  // `bytes_max`: no larger ones are made or taken in. `codec`: as for StateTaker.
+  // `bytes_max`: no larger ones are made or taken in. `codec` and `values`: as for StateTaker.
   Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newest, uint64_t bytes_max,
-            Callbacks callbacks, const world::BlockCodec* codec = nullptr);
+            Callbacks callbacks, const world::BlockCodec* codec = nullptr,
+            ValueStore* values = nullptr);
   ~Snapshots();
 
   // Begins a snapshot of `frozen` at its applied index. It is compressed if that is asked for, there is a codec, and all members can read it. REQUIRES: !making()
@@ -138,6 +146,7 @@ class Snapshots {
   std::optional<store::SnapshotFile> newest_;
   uint64_t bytes_max_;
   const world::BlockCodec* codec_;
+  ValueStore* values_;
   uint64_t made_bytes_ = 0;
   Callbacks callbacks_;
   std::unique_ptr<Making> making_;

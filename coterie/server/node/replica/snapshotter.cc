@@ -6,6 +6,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
 
@@ -40,8 +41,10 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
            .note = [this](world::LogLevel level,
                           const std::string& text) { core_.io.log(level, text); },
            .keys = [this] { return core_.log.keys(); }},
-          core.options.codec) {
-  if (core_.log.keys() != nullptr) reencryption_.emplace(core_.io, core_.log, snapshots_);
+          core.options.codec, &core.tiering->store()) {
+  if (core_.log.keys() == nullptr) return;
+  reencryption_.emplace(core_.io, core_.log, snapshots_);
+  reencryption_->also_wait_for([this] { return core_.tiering->master_keys(); });
 }
 
 void Snapshotter::load_received() {
@@ -128,14 +131,23 @@ bool Snapshotter::make_step(size_t bytes, Instant now) {
 
 void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
+  Tiering& tiering = *core_.tiering;
   // The size of the last one before compression, unless the data have shrunk since.
   const auto& last = snapshots_.newest();
-  const uint64_t data_bytes = last ? std::min(last->plain_bytes, core_.state.nominal_bytes()) : 0;
+  const uint64_t data_bytes = last
+                                  ? std::min(last->plain_bytes + tiering.changed_bytes(core_.state),
+                                             core_.state.nominal_bytes())
+                                  : 0;
   const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
-  disk_budget_.observe(core_.log.space(), core_.state.nominal_bytes(), now.monotonic);
-  const bool makes_room =
-      disk_budget_.wants_snapshot() && core_.state.applied() > core_.raft.snapshot().index;
+  disk_budget_.observe(core_.log.space(), tiering.checkpoint_bytes(core_.state), now.monotonic);
+  const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
+  if (tiering.wants_checkpoint() && !has_news && now.monotonic >= entry_wanted_at_) {
+    entry_wanted_at_ = now.monotonic + seconds(1);
+    callbacks_.wants_entry(now.monotonic);
+  }
+  const bool makes_room = (disk_budget_.wants_snapshot() || tiering.wants_checkpoint()) && has_news;
   if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
+  if (!tiering.is_ready_for_checkpoint(core_.state)) return;
   compaction_.begun();
   disk_budget_.begun();
   snapshot_pace_ = {};
@@ -198,7 +210,9 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
 
 DiskRoom Snapshotter::measure_room() {
   const store::LogSpace space = core_.log.space();
-  disk_budget_.observe(space, core_.state.nominal_bytes(), core_.io.now().monotonic);
+  disk_budget_.spare(core_.tiering->disk_bytes_to_spare());
+  disk_budget_.observe(space, core_.tiering->checkpoint_bytes(core_.state),
+                       core_.io.now().monotonic);
   core_.log.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
                       disk_budget_.log_bytes_max());
   const uint64_t room_bytes = space.room_bytes.value_or(DiskRoom::plenty);
@@ -209,7 +223,7 @@ DiskRoom Snapshotter::measure_room() {
 // REQUIRES for the size of the data: the state is that of the newest snapshot.
 DiskBudget::Sizes Snapshotter::sizes_of_snapshot() const {
   const auto& newest = snapshots_.newest();
-  return {newest ? newest->body_bytes : 0, core_.state.nominal_bytes()};
+  return {newest ? newest->body_bytes : 0, core_.tiering->checkpoint_bytes(core_.state)};
 }
 
 // Those that a new snapshot has just replaced.

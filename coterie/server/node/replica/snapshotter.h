@@ -78,6 +78,7 @@ class Snapshotter {
   ApplyPace::Handle frozen_;                     // while a snapshot holds a frozen state
   Instant advanced_at_{0};                       // when that was last read
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
+  Instant entry_wanted_at_{0};
   bool retired_ = false;
   bool distrusted_ = false;
   bool compresses_snapshots_ = true;

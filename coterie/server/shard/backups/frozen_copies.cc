@@ -5,6 +5,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
@@ -36,6 +37,7 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
     copy.position = {state.applied(), state.applied_term(), 0, state.now_ms()};
     copy.pace = groups_.add_frozen_copy(request.group);
     copy.keys = state.keys();
+    copy.values = state.data().stored_values;
     copy.newest.group = request.group;
   }
   const auto found = copies_.find(key);
@@ -49,6 +51,10 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
     send_copy_message(groups_, from,
                       {frozen, request.cut, request.group, copy.keys, {}, copy.position});
   if (request.kind != read) return;
+  // The value files go with the replica.
+  if ((copy.values != nullptr && copy.values->storage() == nullptr) ||
+      (copy.source && copy.source->is_damaged()))
+    return send_copy_message(groups_, from, {lost, request.cut, request.group});
   if (!copy.source && !copy.rdb)
     return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
   if (request.number == copy.pieces + 1) make_piece(copy);

@@ -130,7 +130,8 @@ void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no
   if (const state::Observer* observer = host_.clients.observer())
     service_.keep_own_words_from(observer->wants_words_from());
   stale |= COTERIE_MUTANT("shard-replica-reads-unconfirmed");
-  const node::Ticket ticket = Group::read(*read.command, read.db, read.args, stale, read.caller);
+  const node::Ticket ticket =
+      Group::read(*read.command, read.db, read.args, stale, read.caller, read.line);
   local_reads_.emplace_hint(local_reads_.end(), ticket, LocalCall{call, read.ticket, !stale});
   if (no_touch) service_.activity().not_touching.insert(ticket);
 }

@@ -172,11 +172,31 @@ void GroupFiles::sync(std::string_view name, Done done) {
 }
 
 void GroupFiles::read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) {
+  world_.disk().read(full_name(name), offset, size_bytes, counted_read(std::move(done)));
+}
+
+world::Disk::ReadDone GroupFiles::counted_read(ReadDone done) {
   ++under_way_;
-  world_.disk().read(full_name(name), offset, size_bytes,
-                     [this, tell = std::move(done)](Result<Payload> bytes) {
-                       if (completed()) tell(std::move(bytes));
-                     });
+  return [this, tell = std::move(done)](Result<Payload> bytes) {
+    if (completed()) tell(std::move(bytes));
+  };
+}
+
+Result<void> GroupFiles::write_now(std::string_view name, uint64_t offset, std::string_view bytes) {
+  return world_.disk().write_now(*files_.insert(full_name(name)).first, offset, bytes);
+}
+
+Result<Payload> GroupFiles::read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) {
+  return world_.disk().read_now(full_name(name), offset, size_bytes);
+}
+
+void GroupFiles::read_apart(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                            ReadDone done) {
+  world_.disk().read_apart(full_name(name), offset, size_bytes, counted_read(std::move(done)));
+}
+
+void GroupFiles::sync_apart(std::string_view name, Done done) {
+  world_.disk().sync_apart(full_name(name), counted(std::move(done)));
 }
 
 void GroupFiles::rename(std::string_view from, std::string_view to, Done done) {

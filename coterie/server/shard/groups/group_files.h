@@ -57,6 +57,11 @@ class GroupFiles final : public world::Disk {
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
+  Result<void> write_now(std::string_view name, uint64_t offset, std::string_view bytes) override;
+  Result<Payload> read_now(std::string_view name, uint64_t offset, uint64_t size_bytes) override;
+  void read_apart(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                  ReadDone done) override;
+  void sync_apart(std::string_view name, Done done) override;
   std::optional<uint64_t> free_bytes() override { return world_.disk().free_bytes(); }
   void compute(const std::function<void()>& work, const std::function<void()>& done) override;
 
@@ -65,6 +70,7 @@ class GroupFiles final : public world::Disk {
   Result<void> check_found(std::string_view name) const;
   // Counts a submission. If it succeeds, the file `made` exists and the file `gone` does not.
   Done counted(Done done, std::string made = {}, std::string gone = {});
+  ReadDone counted_read(ReadDone done);
   bool completed();  // returns whether the replica is still there
   void until_there_is_room(const std::function<void(Done)>& submit, Done done,
                            const std::function<void(Done)>& again = {});  // none: `submit`

@@ -197,7 +197,7 @@ node::Ticket GroupService::give_to_replica(const RemoteRead& read, bool stale) {
   const auto command = state::CommandView::trusted(read.command.view());
   command.args(args_);
   const node::Ticket ticket = group_.read(*state::command_by_number(command.command()),
-                                          command.db(), args_, stale, command.caller());
+                                          command.db(), args_, stale, command.caller(), read.line);
   if (read.no_touch) activity_.not_touching.insert(ticket);
   return ticket;
 }

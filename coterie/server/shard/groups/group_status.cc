@@ -13,13 +13,16 @@ namespace coterie::shard {
 std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
   constexpr uint64_t negligible_bytes = 64u << 10;
   const state::Keyspace& keyspace = state.data().keyspace;
-  const uint64_t all_bytes = keyspace.footprint().at(state.feature_level());
+  const auto in_memory = [&](state::Footprint keys) {
+    return keys.at(state.feature_level()) - state::tiered_bytes(state.data(), keys);
+  };
+  const uint64_t all_bytes = in_memory(keyspace.footprint());
   if (all_bytes <= negligible_bytes) return {};
   std::vector<uint64_t> bytes(state::slots);
   for (uint8_t db = 0; db < state::databases; ++db) {
     if (keyspace.records(db) == 0) continue;
     for (uint16_t slot = 0; slot < state::slots; slot = keyspace.next_used_slot(db, slot))
-      bytes[slot] += keyspace.footprint(db, slot).at(state.feature_level());
+      bytes[slot] += in_memory(keyspace.footprint(db, slot));
   }
   const uint64_t small_bytes = std::max(negligible_bytes, all_bytes / 256);
   std::vector<GroupStatus::LargeSlot> large;
@@ -41,6 +44,8 @@ void add_condition(GroupStatus& status, const state::State& state, WallTime now)
     status.table_bytes = state::counted_table_bytes(data);
     status.credit_bytes = state::credit_bytes(data);
   }
+  status.tiered_bytes = state::tiered_bytes(data);
+  status.counts_tiered_bytes = status.tiered_bytes > 0 && data.settings.maxmemory > 0;
   status.out_of_memory = state::is_out_of_memory(data);
   status.memory_level = static_cast<uint8_t>(state::memory_level(data));
   if (data.has(Feature::channels_in_slots)) {

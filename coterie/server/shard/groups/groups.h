@@ -43,6 +43,7 @@ struct GroupRead {
   // Of a stale one. If no replica at hand keeps them, the read is linearizable.
   const node::ReadBounds* bounds = nullptr;
   std::span<const uint64_t> further_tickets = {};  // for ReadPart::positions
+  uint64_t line = 0;                               // as in node::Reads::submit
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.

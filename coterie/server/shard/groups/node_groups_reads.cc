@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -46,8 +47,9 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   Call call{group, read.command->number, std::move(done), read.ticket};
   call.further_tickets.assign(read.further_tickets.begin(), read.further_tickets.end());
   if (group == state::control_group) {
-    return expect(control_.read(*read.command, read.db, read.args, read.stale, read.caller),
-                  std::move(call));
+    return expect(
+        control_.read(*read.command, read.db, read.args, read.stale, read.caller, read.line),
+        std::move(call));
   }
   if (turns_away(group, *read.command))
     return refuse(std::move(call), answer_of_removed_group(read.command->number));
@@ -58,7 +60,8 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
                     .no_touch = activity != nullptr && activity->not_touching.contains(read.ticket),
                     .stale = stale_bound_in(group, read)};
   if (!read_here(group, read, remote)) {
-    const state::State* control = remote.stale ? control_.local_state() : nullptr;
+    const state::State* control = control_.local_state();
+    if (control != nullptr && control->settings().tiering) remote.line = read.line;
     if (control == nullptr || !control->has(Feature::reads_without_locks)) remote.stale.reset();
     PayloadBuilder command;
     state::encode_command(command, read.command->number, read.db, read.args, read.caller);

@@ -15,6 +15,7 @@
 #include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 
 namespace coterie::shard {
@@ -107,13 +108,14 @@ ClusterFacts Placement::facts() const {
   }
   if (const state::State* own = control_.local_state()) {
     facts.memory_by_need = level_has(own->feature_level(), Feature::memory_by_need);
-    facts.bytes[state::control_group] = own->memory_bytes();
+    facts.bytes[state::control_group] = own->memory_bytes() - state::tiered_bytes(own->data());
     facts.large_slots[state::control_group] = large_slots_of(*own);
   }
   for (size_t i = 1; map() != nullptr && i < map()->groups.size(); ++i) {
     const GroupId group = map()->groups[i].id;
     if (const HeardStatus* heard = statuses_.status_of(group)) {
-      facts.bytes[group] = heard->status.bytes;
+      facts.bytes[group] =
+          heard->status.bytes - std::min(heard->status.bytes, heard->status.tiered_bytes);
       facts.large_slots[group] = heard->status.large_slots;
     }
   }

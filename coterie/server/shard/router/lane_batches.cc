@@ -123,13 +123,21 @@ void Lane::send_reads(size_t number) {
     Request& request = *batch.requests[i];
     const state::CommandView view = request.view();
     view.args(args);
-    request.read_call =
-        routing_.groups.read(batch.group,
-                             {request.command, view.db(), args, view.caller(), request.stale,
-                              catalog_, request.ticket, at_any_replica, request.bounds.get()},
-                             of_round([this, number, i](Reply reply) {
-                               on_read(batches_[number], i, std::move(reply));
-                             }));
+    request.read_call = routing_.groups.read(batch.group,
+                                             {request.command,
+                                              view.db(),
+                                              args,
+                                              view.caller(),
+                                              request.stale,
+                                              catalog_,
+                                              request.ticket,
+                                              at_any_replica,
+                                              request.bounds.get(),
+                                              {},
+                                              batch.requests[0]->ticket},
+                                             of_round([this, number, i](Reply reply) {
+                                               on_read(batches_[number], i, std::move(reply));
+                                             }));
   }
 }
 

@@ -155,7 +155,8 @@ void ReadRun::ask(GroupId group, Part& part) {
                  .catalog = routing_.coordinator.catalog(),
                  .ticket = plan_.tickets[0],
                  .at_any_replica = !has_met_writers,
-                 .bounds = plan_.bounds.get()};
+                 .bounds = plan_.bounds.get(),
+                 .line = plan_.tickets[0]};
   if (!part.request.positions.empty()) call.further_tickets = std::span(plan_.tickets).subspan(1);
   routing_.coordinator.flush(group);
   part.call = routing_.groups.read(group, call,

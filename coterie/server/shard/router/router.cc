@@ -29,7 +29,7 @@ node::Ticket Router::write(node::Asker asker, const state::CommandDefinition& de
 node::Ticket Router::read(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                           Words args, bool stale, state::Caller caller) {
   if (!uses_lanes() || asker.connection == 0)
-    return control_.read(definition, db, args, stale, caller);
+    return control_.read(definition, db, args, stale, caller, asker.connection);
   const node::Ticket ticket = control_.take_ticket();
   lanes_->read(ticket, asker, definition, db, args, stale, caller);
   return ticket;

@@ -40,6 +40,9 @@ spec:
         - serve
         - --config=/etc/coterie/settings/coterie.toml
         - --node=auto
+        {{- if .Values.storage.tiering }}
+        - --tiering=yes
+        {{- end }}
         - --zone
         - $(ZONE)
         - --listen={{ .Values.listenAddress }}:7379

@@ -1,0 +1,14 @@
+// Lets a tool load the backup of a cluster with tiering, whose values may not fit into memory. Beyond the
+// first 8 MiB they go into a file without a name in $TMPDIR, or else /var/tmp, under a key that only this
+// process has. If that file cannot be written or read, the process ends with a message.
+#pragma once
+
+#include <memory>
+
+#include "coterie/server/state/values/stored_values.h"
+
+namespace coterie::backup {
+
+std::shared_ptr<state::StoredValues> scratch_values();
+
+}  // namespace coterie::backup

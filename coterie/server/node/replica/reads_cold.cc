@@ -1,0 +1,78 @@
+// See reads.h. A read that needs values from the disk steps aside until they are fetched, and is then
+// served from the state of that moment. The later reads of its line wait behind it.
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/messages/tiering_status.h"
+#include "coterie/server/node/replica/reads.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/needed_values.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr size_t fetching_reads_max = 256;
+}
+
+bool Reads::steps_aside(Read& read, const state::State& state) {
+  const auto& values = state.data().stored_values;
+  if (!read.wanted || (cold_.empty() && (values == nullptr || values->are_all_cached())) ||
+      COTERIE_MUTANT("tiering-reads-not-prefetched"))
+    return false;
+  if (!cold_lines_.contains(read.line) || COTERIE_MUTANT("tiering-cold-read-overtaken")) {
+    wanted_.clear();
+    state::want_values(state.data(), state::CommandView::trusted(read.command.view()), wanted_,
+                       args_);
+    if (wanted_.are_ready()) return false;
+  }
+  ++cold_lines_[read.line];
+  cold_.emplace_hint(cold_.end(), read.ticket, ColdRead{read});
+  read.wanted = false;
+  return true;
+}
+
+auto Reads::remove_cold(ColdReads::iterator cold) -> ColdReads::iterator {
+  const auto line = cold_lines_.find(cold->second.read.line);
+  if (--line->second == 0) cold_lines_.erase(line);
+  return cold_.erase(cold);
+}
+
+void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
+  std::vector<uint64_t> waiting_lines;
+  uint64_t held_bytes = 0, reply_bytes = 0;
+  for (auto at = cold_.begin(); at != cold_.end();) {
+    if (waiting_lines.size() == fetching_reads_max || held_bytes >= state::WantedValues::bytes_max)
+      return;
+    if (reply_bytes >= reply_bytes_max) {
+      more_to_serve_ = true;
+      return;
+    }
+    auto& [read, values, is_fetching] = at->second;
+    if (!std::exchange(is_fetching, true)) {
+      state::want_values(state.data(), state::CommandView::trusted(read.command.view()), values,
+                         args_);
+      values.fetch();
+    }
+    if (values.are_beyond_repair()) {
+      refuse(read, damaged_value_error);
+    } else if (values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
+      reply_bytes += serve_one(read, state);
+    } else {
+      waiting_lines.push_back(read.line);
+      held_bytes += values.bytes();
+      ++at;
+      continue;
+    }
+    at = remove_cold(at);
+  }
+}
+
+void Reads::refuse_cold(Instant due_by, std::string_view error) {
+  while (!cold_.empty() && cold_.begin()->second.read.deadline <= due_by) {
+    refuse(cold_.begin()->second.read, error);
+    remove_cold(cold_.begin());
+  }
+}
+
+}  // namespace coterie::node

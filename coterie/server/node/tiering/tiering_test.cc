@@ -1,0 +1,234 @@
+// Whole nodes that keep their values on simulated disks.
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/testing/node_test_util.h"
+
+namespace coterie::node {
+namespace {
+
+class TieredCluster : public testing::NodeCluster {
+ public:
+  explicit TieredCluster(uint64_t nodes, uint64_t seed = 1) : NodeCluster(nodes, seed) {
+    options.replica.tiering = {
+        .on = true,
+        .cache_bytes = 0,
+        .file_bytes = 32u << 10,
+        .first_scrub = seconds(1'000),
+        .halt = [this](const state::ValueName& name,
+                       const std::string&) { return ++halts, contents_.at(name); },
+        .on_write = [this](
+                        const state::ValueName& name,
+                        std::string_view content) { contents_[name] = Payload::copy_of(content); }};
+    for (uint64_t id = 1; id <= nodes; ++id) restart(id);
+    EXPECT_TRUE(run_until([&] { return leader() != 0 && status(leader()).in_force; }));
+  }
+
+  static std::string value(int number) {
+    return "<" + std::to_string(number) + ">" + std::string(2'000, 'v');
+  }
+  static std::string reply(int number) {
+    return "$" + std::to_string(value(number).size()) + "\r\n" + value(number) + "\r\n";
+  }
+  TieringStatus status(uint64_t id) {
+    return replica(id) != nullptr ? replica(id)->tiering_status() : TieringStatus();
+  }
+  uint64_t follower() { return leader() % options.named.size() + 1; }
+
+  void restart(uint64_t id) {
+    if (simulation.running(NodeId(id))) simulation.crash(NodeId(id));
+    simulation.start(NodeId(id));
+    EXPECT_TRUE(run_until([&] { return at(id) != nullptr; }));
+  }
+  void fill(int first, int end, int shift = 0) {
+    for (int i = first; i < end; ++i)
+      ASSERT_TRUE(set(leader(), std::to_string(i), value(i + shift)));
+    for (const auto& [id, address] : options.named) {
+      if (at(id.value) != nullptr) save(id.value);
+    }
+  }
+  void save(uint64_t id) {
+    const Index applied = replica(leader())->state().applied();
+    ASSERT_TRUE(run_until([&] { return replica(id)->state().applied() >= applied; }));
+    EXPECT_EQ(await(id, submit(id, [](Group& node) { return *node.save(); })), "+OK\r\n");
+  }
+  Ticket read(uint64_t id, std::string_view key, uint64_t line = 1) {
+    return submit(id, [&](Group& node) {
+      return node.read(*state::find_command("get"), 0, {&key, 1}, false, {}, line);
+    });
+  }
+  std::string await(uint64_t id, Ticket ticket) {
+    return run_until([&] { return at(id)->replies.contains(ticket); }) ? at(id)->replies[ticket]
+                                                                       : "";
+  }
+  std::string get(uint64_t id, int key) { return await(id, read(id, std::to_string(key))); }
+  void damage(uint64_t id, int number) {
+    for (const std::string& name : disk(id).names()) {
+      const size_t found = name.ends_with(".values") ? disk(id).content(name).find(value(number))
+                                                     : std::string::npos;
+      if (found != std::string::npos) disk(id).flip_bit(name, found + 100, 0);
+    }
+  }
+
+  int halts = 0;
+
+ private:
+  Ticket submit(uint64_t id, const std::function<Ticket(Group&)>& request) {
+    Ticket ticket = 0;
+    simulation.poke(NodeId(id), [&] { ticket = request(*at(id)->node()); });
+    EXPECT_TRUE(run_until([&] { return ticket != 0; }));
+    return ticket;
+  }
+
+  std::map<state::ValueName, Payload> contents_;
+};
+
+TEST(Tiering, AColdReadHoldsUpOnlyItsOwnConnection) {
+  TieredCluster cluster(1);
+  cluster.fill(0, 3);
+  cluster.disk(1).stall(".values");
+  const Ticket cold = cluster.read(1, "0"), behind = cluster.read(1, "absent");
+  EXPECT_EQ(cluster.await(1, cluster.read(1, "absent", 2)), "_\r\n");
+  EXPECT_TRUE(cluster.set(1, "1", "new"));
+  EXPECT_FALSE(cluster.at(1)->replies.contains(cold));
+  EXPECT_FALSE(cluster.at(1)->replies.contains(behind));
+  cluster.simulation.resume_disk(NodeId(1));
+  EXPECT_EQ(cluster.await(1, cold), TieredCluster::reply(0));
+  EXPECT_EQ(cluster.await(1, behind), "_\r\n");
+}
+
+TEST(Tiering, ValuesThatAWriteNamesAreFetchedAhead) {
+  TieredCluster cluster(1);
+  cluster.fill(0, 3);
+  EXPECT_EQ(cluster.ask(1, "append", {"0", "!"}), ":2004\r\n");
+  EXPECT_EQ(cluster.ask(1, "eval", {"return redis.call('get', KEYS[1])", "1", "1"}),
+            TieredCluster::reply(1));
+  EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
+  EXPECT_EQ(cluster.ask(1, "eval", {"return redis.call('get', 2)", "0"}), TieredCluster::reply(2));
+  EXPECT_EQ(cluster.status(1).blocking_reads, 1u);
+}
+
+TEST(Tiering, AReturningFollowerFetchesOnlyWhatItLacks) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 100);
+  const uint64_t away = cluster.follower();
+  cluster.simulation.crash(NodeId(away));
+  for (int round = 1; round <= 12; ++round) cluster.fill(0, 10, 1'000 * round);
+  cluster.restart(away);
+  EXPECT_EQ(cluster.get(away, 3), TieredCluster::reply(12'003));
+  EXPECT_EQ(cluster.get(away, 50), TieredCluster::reply(50));
+  EXPECT_EQ(cluster.status(away).fetched_values, 10u);
+  EXPECT_EQ(cluster.status(away).repaired_values, 0u);
+}
+
+TEST(Tiering, ACheckpointWaitsUntilItsValuesAreDurable) {
+  TieredCluster cluster(1);
+  cluster.fill(0, 3);
+  cluster.disk(1).stall(".values");
+  const Index before = cluster.replica(1)->raft().snapshot().index;
+  for (int i = 3; i < 60; ++i)
+    ASSERT_TRUE(cluster.set(1, std::to_string(i), TieredCluster::value(i)));
+  cluster.ask(1, "del", {"0"});
+  EXPECT_EQ(cluster.replica(1)->raft().snapshot().index, before);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.get(1, 0), "_\r\n");
+  for (int i = 1; i < 60; ++i) EXPECT_EQ(cluster.get(1, i), TieredCluster::reply(i));
+}
+
+TEST(Tiering, DeletionsGiveSpaceBackAndPowerCutsLoseNothing) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    TieredCluster cluster(1, seed);
+    cluster.fill(0, 100);
+    for (int i = 0; i < 100; ++i) {
+      if (i % 10 != 0) cluster.ask(1, "del", {std::to_string(i)});
+    }
+    cluster.save(1);
+    const uint64_t before = cluster.status(1).file_bytes;
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.status(1).file_bytes < before / 4 * 3; }));
+    cluster.restart(1);
+    for (int i = 0; i < 100; ++i)
+      ASSERT_EQ(cluster.get(1, i), i % 10 == 0 ? TieredCluster::reply(i) : "_\r\n");
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.status(1).file_bytes < before / 4; }));
+  }
+}
+
+TEST(Tiering, AReadWaitsForTheRepairOfItsValue) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 20);
+  for (const uint64_t id : {1u, 2u}) cluster.damage(id, 7);
+  EXPECT_EQ(cluster.get(1, 7), TieredCluster::reply(7));
+  EXPECT_EQ(cluster.status(1).repaired_values, 1u);
+}
+
+TEST(Tiering, ScrubbingFindsDamageThatNobodyReads) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 40);
+  cluster.damage(2, 7);
+  cluster.options.replica.tiering.first_scrub = seconds(1);
+  cluster.restart(2);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.status(2).repaired_values == 1; }));
+}
+
+TEST(Tiering, AValueThatHasStoppedTheNodeIsRepairedBeforeItIsUsedAgain) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 40);
+  const uint64_t victim = cluster.follower();
+  cluster.damage(victim, 7);
+  cluster.simulation.poke(NodeId(cluster.leader()), [&] {
+    const std::string_view args[] = {"redis.call('set', 99, redis.call('get', 7))", "0"};
+    cluster.at(cluster.leader())->node()->write(*state::find_command("eval"), 0, args);
+  });
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.halts == 1; }));
+  cluster.restart(victim);
+  EXPECT_EQ(cluster.get(victim, 99), TieredCluster::reply(7));
+  EXPECT_EQ(cluster.halts, 1);
+}
+
+TEST(Tiering, AReplicaJoinsAnewIfNoPeerHasItsValue) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 40);
+  const uint64_t victim = cluster.follower();
+  cluster.simulation.crash(NodeId(victim));
+  cluster.damage(victim, 7);
+  cluster.ask(cluster.leader(), "append", {"7", "!"});
+  cluster.fill(0, 0);
+  cluster.restart(victim);
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(victim)); }));
+  cluster.restart(victim);
+  ASSERT_TRUE(cluster.run_until([&] {
+    return cluster.replica(victim) != nullptr && cluster.replica(victim)->raft().may_vote();
+  }));
+  EXPECT_THAT(cluster.get(victim, 7), ::testing::EndsWith("v!\r\n"));
+  EXPECT_EQ(cluster.status(victim).fetched_values, 1u);
+}
+
+TEST(Tiering, ASingleNodeRefusesOnlyWhatNeedsALostValue) {
+  TieredCluster cluster(1);
+  cluster.fill(0, 20);
+  cluster.damage(1, 7);
+  EXPECT_THAT(cluster.get(1, 7), ::testing::HasSubstr("damaged"));
+  EXPECT_THAT(cluster.ask(1, "append", {"7", "!"}).value_or(""), ::testing::HasSubstr("damaged"));
+  EXPECT_EQ(cluster.get(1, 8), TieredCluster::reply(8));
+  EXPECT_TRUE(cluster.set(1, "7", "new"));
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.status(1).damaged_values == 0; }));
+}
+
+TEST(Tiering, ItIsSwitchedOffAndOnNodeByNode) {
+  TieredCluster cluster(3);
+  cluster.fill(0, 40);
+  cluster.options.replica.tiering.on = false;
+  cluster.restart(2);
+  EXPECT_EQ(cluster.get(2, 5), TieredCluster::reply(5));
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.status(2).file_bytes == 0 && !cluster.status(1).in_force; }));
+  cluster.options.replica.tiering.on = true;
+  cluster.restart(2);
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.status(2).stored_values == 40 && cluster.status(1).in_force; }));
+}
+
+}  // namespace
+}  // namespace coterie::node

@@ -1,0 +1,179 @@
+"""Nodes that hold more data than their memory. A ulimit enforces that memory."""
+
+import random
+import secrets
+import signal
+import subprocess
+import unittest
+
+import redis
+
+from harness import BINARY, ClusterTest, wait_until
+
+MIB = 1 << 20
+LIMITED = ["prlimit", f"--data={160 * MIB}"]
+TIERING = ["--tiering", "yes"]
+ALL_COLD = [*TIERING, "--tiering-cache", "0"]
+MANY = 14_000  # values of 16 KB: well above that memory
+
+
+def value(number, size=16_000):
+    return random.Random(number).randbytes(size)
+
+
+def figure(node, name):
+    return node.client().info("tiering").get("tiering_" + name, 0)
+
+
+def fill(node, keys, size=16_000):
+    pipeline = node.client().pipeline(transaction=False)
+    for key in keys:
+        pipeline.set(key, value(key, size))
+        if len(pipeline) == 100:
+            pipeline.execute()
+    pipeline.execute()
+
+
+class Tiering(ClusterTest):
+    def tiered(self, count, flags=TIERING, started_by=(), shards=0):
+        cluster = self.cluster(count, flags, start=False, shards=shards)
+        for node in cluster.nodes:
+            node.started_by = started_by
+        cluster.start()
+        wait_until(lambda: figure(cluster[1], "in_force"), "tiering to be in force")
+        return cluster
+
+    def expect(self, node, keys, size=16_000):
+        client = node.client(decode_responses=False)
+        self.assertEqual([key for key in keys if client.get(key) != value(key, size)], [])
+
+    def coterie(self, *words):
+        done = subprocess.run([*LIMITED, BINARY, *map(str, words)], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_more_than_memory_through_a_kill_a_backup_and_a_new_node(self):
+        old = self.tiered(1, started_by=LIMITED)
+        fill(old[1], range(MANY))
+        old[1].kill()
+        old.start()
+        self.expect(old[1], range(0, MANY, 37))
+        self.coterie("backup", "--url", old[1].url(), "--to", old.directory / "backup")
+        self.assertLess(figure(old[1], "blocking_reads"), MANY / 100)
+        new = self.cluster(1, TIERING, start=False)
+        new[1].started_by, new[1].flags = LIMITED, ["--peer-listen", new[1].peer_address()]
+        self.coterie("restore", "--from", old.directory / "backup", "--data", new[1].data)
+        new.start()[1].client().save()
+        second = new.new_node()
+        second.started_by = LIMITED
+        new.wait_joined(second.start())
+        self.expect(second, range(0, MANY, 41))
+        new.wait_same_state()
+
+    def test_a_stream_longer_than_memory(self):
+        cluster = self.tiered(1, started_by=LIMITED)
+        client = cluster[1].client(decode_responses=False)
+        for first in range(1, MANY, 100):
+            pipeline = client.pipeline(transaction=False)
+            for number in range(first, first + 100):
+                pipeline.xadd("events", {"data": value(number)}, id=number)
+            pipeline.execute()
+        client.xgroup_create("events", "readers", 5000)
+        cluster[1].kill()
+        cluster.start()
+        client = cluster[1].client(decode_responses=False)
+        self.assertEqual([fields[b"data"] for _, fields in client.xrange("events", 70, 90)], [value(n) for n in range(70, 91)])
+        self.assertEqual(client.xreadgroup("readers", "one", {"events": ">"}, 3)[0][1][2], (b"5003-0", {b"data": value(5003)}))
+        self.assertEqual(figure(cluster[1], "blocking_reads"), 0)
+        client.xtrim("events", 100, approximate=False)
+        wait_until(lambda: client.set("a", 1) and client.save() and figure(cluster[1], "file_bytes") < 16 * MIB, "the space to come back")
+
+    def test_more_than_memory_is_sharded(self):
+        cluster = self.tiered(1, started_by=LIMITED)
+        fill(cluster[1], range(MANY))
+        cluster[1].client().execute_command("COTERIE", "SHARD", "ADD", "TOTAL", 2)
+        cluster.wait_settled()
+        fill(cluster[1], range(MANY, MANY + 100))
+        cluster[1].kill()
+        cluster.start()
+        keys = range(0, MANY + 100, 101)
+        self.assertTrue(cluster[1].client(decode_responses=False).mget(keys) == [value(key) for key in keys])
+        self.coterie("backup", "--url", cluster[1].url(), "--to", cluster.directory / "backup")
+        self.coterie("restore", "--from", cluster.directory / "backup", "--data", cluster.directory / "restored")
+
+    def test_maxmemory_counts_cold_values_too(self):
+        node = self.tiered(1, [*ALL_COLD, "--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru"])[1]
+        fill(node, range(2000))
+        wait_until(lambda: node.client().dbsize() < 520, "keys to be evicted")
+        self.assertEqual(figure(node, "reads"), 0)
+        self.expect(node, map(int, node.client().keys()))
+
+    def test_lost_files_of_groups_are_repaired(self):
+        cluster = self.tiered(3, ALL_COLD, shards=2)
+        fill(cluster[1], range(300), 500)
+        cluster.wait_same_state()
+        cluster[2].client().save()
+        cluster[2].terminate()
+        for path in cluster[2].data.glob("*.values"):
+            path.unlink()
+        cluster[2].start()
+        wait_until(lambda: figure(cluster[2], "repaired_values") == 300, "the repair")
+        self.expect(cluster[2], range(300), 500)
+        doctor = subprocess.run([BINARY, "doctor", "--url", cluster[2].url()], capture_output=True, text=True)
+        self.assertIn("has had to repair 300", doctor.stdout)
+
+    def test_a_script_never_gets_a_damaged_value(self):
+        cluster = self.tiered(3, ALL_COLD)
+        victim = cluster.followers()[0]
+        fill(victim, range(50), 5000)
+        victim.client().save()
+        with open(next(victim.data.glob("*.values")), "r+b") as file:
+            file.seek(file.read().index(value(7, 5000)) + 10)
+            file.write(b"damage")
+        cluster.leader().client().eval("redis.call('set', 'copy', redis.call('get', 7))", 0)
+        wait_until(lambda: not victim.alive() or figure(victim, "repaired_values"), "the damage to be noticed")
+        if not victim.alive():  # or else scrubbing was quicker
+            self.assertEqual(victim.wait_exit(), 74)
+            victim.start()
+        cluster.wait_same_state()
+        self.assertEqual(victim.client(decode_responses=False).get("copy"), value(7, 5000))
+
+    def test_value_files_follow_the_master_key(self):
+        cluster = self.tiered(1, ALL_COLD)
+        node, key_file = cluster[1], cluster.directory / "key"
+        fill(node, range(100), 500)
+        node.client().save()
+        keys = []
+        for _ in range(2):
+            keys = [secrets.token_hex(32), *keys]
+            key_file.write_text("\n".join(keys))
+            node.terminate()
+            node.start("--encryption-key-file", key_file)
+            wait_until(lambda: node.client().info()["encryption_up_to_date"], "all files to be under the new key")
+        self.assertFalse(any(value(3, 500) in path.read_bytes() for path in node.data.glob("*.values")))
+        key_file.write_text(keys[0])
+        node.send(signal.SIGKILL)
+        node.wait_exit()
+        cluster.wait_ready([node.start("--encryption-key-file", key_file)])
+        self.expect(node, range(100), 500)
+
+    def test_a_full_disk_refuses_writes_until_keys_are_deleted(self):
+        cluster = self.cluster(1, [*TIERING, "--memory-limit", "128mb"], start=False)
+        node = cluster[1]
+        node.data.mkdir()
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m", "tmpfs", node.data], capture_output=True).returncode != 0:
+            self.skipTest("this machine allows no mounts")
+        self.addCleanup(subprocess.run, ["umount", "-l", node.data], check=False)
+        client = cluster.start()[1].client()
+        for first in range(0, 8000, 500):
+            wait_until(lambda: fill(node, range(first, first + 500)) is None, "room")
+        with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
+            fill(node, range(8000, 20_000))
+        self.expect(node, range(0, 8000, 53))
+        client.delete(*(key for key in range(20_000) if key % 3))
+        for first in range(20_000, 24_000, 500):
+            wait_until(lambda: fill(node, range(first, first + 500)) is None, "the space to come back")
+        self.expect(node, range(0, 8000, 51))
+
+
+if __name__ == "__main__":
+    unittest.main()
