@@ -88,7 +88,7 @@ struct SimFlags {
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
-  bool governor = false;
+  bool governor = false, tiering = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -130,6 +130,8 @@ struct SimFlags {
              "nodes have zones and are drained, and clients read with bounds on staleness");
     flags.on("--leases", leases, "leaders and followers answer reads under read leases");
     flags.on("--governor", governor, "each node is short of memory at times, and defragments");
+    flags.on("--tiering", tiering,
+             "nodes keep values on their disks, with caches of random size, and some are damaged");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
     flags.on("--documents", documents,
              "half of the clients work on JSON documents, and the others send any command");
@@ -186,7 +188,7 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
        "--recipes",        "--feeds",       "--shards",     "--workload",   "--duration",
        "--pause",          "--faults",      "--limits",     "--everything", "--quotas",
        "--documents",      "--members",     "--encryption", "--sites",      "--leases",
-       "--dependent-jobs", "--shard-first", "--governor"},
+       "--dependent-jobs", "--shard-first", "--governor",   "--tiering"},
       "with --scenario");
 }
 
@@ -300,6 +302,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.shard_first = given.shard_first;
   plan.leases = given.leases;
   plan.governor = given.governor;
+  plan.tiering = given.tiering;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -359,6 +362,7 @@ int sim(Arguments arguments) {
   if (given.shard_first) campaign.flags += " --shard-first";
   if (given.leases) campaign.flags += " --leases";
   if (given.governor) campaign.flags += " --governor";
+  if (given.tiering) campaign.flags += " --tiering";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

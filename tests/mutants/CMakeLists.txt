@@ -46,6 +46,7 @@ coterie_test(everything_mutants_test SOURCES everything_mutants_test.cc USES ${a
 coterie_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_test.cc USES ${all_bugs})
 coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} LABELS slow TIMEOUT 900)
 coterie_test(copy_mutants_test SOURCES copy_mutants_test.cc USES ${all_bugs})
+coterie_test(tiering_mutants_test SOURCES tiering_mutants_test.cc USES ${all_bugs} coterie_encryption TIMEOUT 900)
 coterie_test(zones_mutants_test SOURCES zones_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 coterie_test(offer_mutants_test SOURCES offer_mutants_test.cc USES ${all_bugs})
@@ -58,6 +59,7 @@ library_with_bugs(backup_with_bugs backup)
 coterie_test(backup_mutants_test SOURCES backup_mutants_test.cc USES ${all_bugs} backup_with_bugs)
 
 include(shard_bugs.cmake)
+include(tiering_bugs.cmake)
 library_with_bugs(mapreduce_with_bugs map_reduce)
 coterie_test(mapreduce_mutants_test SOURCES mapreduce_mutants_test.cc USES raft_with_bugs mapreduce_with_bugs)
 

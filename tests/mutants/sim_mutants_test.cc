@@ -122,6 +122,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("disk-"); });
   // These need memory to be short: copy_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("copy-"); });
+  // These need tiering: tiering_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("tiering-"); });
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",

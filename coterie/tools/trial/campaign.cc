@@ -55,6 +55,7 @@ std::string in_words(const CampaignOptions& options) {
   if (options.plan.zones) text += ", sites";
   if (options.plan.leases) text += ", read leases";
   if (options.plan.governor) text += ", memory pressure";
+  if (options.plan.tiering) text += ", tiering";
   if (options.plan.pause_mean.ns != 0)
     text += fmt::format(", pause {} us", options.plan.pause_mean.ns / 1'000);
   for (FaultKind kind : options.plan.only) text += fmt::format(", {}", fault_kind_name(kind));

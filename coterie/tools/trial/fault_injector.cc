@@ -97,11 +97,16 @@ bool FaultInjector::may_lose_data(NodeId node) const {
   return voters >= 3 && whole(node) && all_are_whole();
 }
 
-// A write has gone astray, and the node has noticed when it needed the entry again.
+// A write has gone astray, and the node has noticed when it needed the entry again. Or it has lost a
+// stored value: TieredNodes judges whether it may.
 bool FaultInjector::stopped_for_lost_entry(NodeId node) const {
-  if (!astray_.contains(node)) return false;
+  if (!astray_.contains(node) && !plan_.tiering) return false;
   const auto reason = simulation_.stop_reason(node);
-  return reason && reason->find("cannot be read back") != std::string::npos;
+  const auto says = [&](std::string_view words) {
+    return reason && reason->find(words) != std::string::npos;
+  };
+  return (astray_.contains(node) && says("cannot be read back")) ||
+         says("asks its peers for the value") || says("no peer has the values");
 }
 
 void FaultInjector::look() {

@@ -11,6 +11,7 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
+#include "coterie/server/log/value_format.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
@@ -243,7 +244,12 @@ std::optional<std::string> KeyChanges::check_files(NodeId node) const {
   for (const std::string& name : disk.names()) files.emplace_back(name, disk.content(name));
   const store::KeyId current = id_of(nodes_.at(node).current);
   for (const auto& [name, content] : files) {
-    const auto header = header_of(content);
+    auto header = header_of(content);
+    if (const auto number = store::value_file_number(name.substr(name.find('-') + 1))) {
+      if (const auto format = store::ValueFormat::decode_header(
+              content.substr(0, store::value_header_bytes), *number))
+        header = FileHeader{format->key.master(), 0};
+    }
     if (header && header->master != current) {
       return fmt::format("node {} reports all files under the key {}, but that of {} is {}", node,
                          store::key_id_text(current), name, store::key_id_text(header->master));

@@ -115,6 +115,8 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.shard_first) text += "shard-first yes\n";
   if (plan.leases) text += "leases yes\n";
   if (plan.governor) text += "governor yes\n";
+  if (plan.tiering) text += "tiering yes\n";
+  if (plan.value_damage) text += "value-damage yes\n";
   if (plan.readers) text += "readers yes\n";
   if (plan.logins) text += "logins yes\n";
   if (plan.replays) text += "replays yes\n";

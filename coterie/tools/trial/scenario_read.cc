@@ -148,6 +148,8 @@ const std::vector<Setting>& scenario_settings() {
       {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
       {"leases", "yes or no", read_plan_switch<&Plan::leases>},
       {"governor", "yes or no", read_plan_switch<&Plan::governor>},
+      {"tiering", "yes or no", read_plan_switch<&Plan::tiering>},
+      {"value-damage", "yes or no", read_plan_switch<&Plan::value_damage>},
       {"readers", "yes or no", read_plan_switch<&Plan::readers>},
       {"logins", "yes or no", read_plan_switch<&Plan::logins>},
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},

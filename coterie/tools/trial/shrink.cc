@@ -222,6 +222,8 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.zones = false; });
   any |= try_with([](Plan& plan) { plan.leases = false; });
   any |= try_with([](Plan& plan) { plan.governor = false; });
+  any |= try_with([](Plan& plan) { plan.value_damage = false; });
+  any |= try_with([](Plan& plan) { plan.tiering = plan.value_damage = false; });
   any |= try_with([](Plan& plan) { plan.readers = false; });
   any |= try_with([](Plan& plan) { plan.logins = false; });
   any |= try_with([](Plan& plan) { plan.replays = false; });

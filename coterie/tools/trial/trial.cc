@@ -17,6 +17,7 @@
 #include "coterie/tools/trial/cluster/script_runner.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
+#include "coterie/tools/trial/cluster/tiered_nodes.h"
 #include "coterie/tools/trial/cluster/watched_groups.h"
 #include "coterie/tools/trial/connection_check.h"
 #include "coterie/tools/trial/eventual_clients.h"
@@ -51,7 +52,7 @@ class Trial {
       : plan_(plan), options_(options), simulation_(simulation_options(plan)) {
     for (uint64_t i = 1; i <= plan.nodes; ++i) {
       simulation_.add_node(NodeId(i), [this, i](world::World& world) {
-        const node::NodeOptions flags = members_.prepare(node_options(plan_, NodeId(i)));
+        const auto flags = tiered_.prepare(members_.prepare(node_options(plan_, NodeId(i))), world);
         return std::make_unique<ServedNode>(
             plan_.changes_members() ? addresses_.world_for(world, flags) : world,
             with_slow_apply(long_work_.prepare(keys_.prepare(flags)), plan_, simulation_),
@@ -190,6 +191,7 @@ class Trial {
         return promise_broken(fmt::format(
             "node {} takes its log for damaged, and nothing has damaged it", raft->node()));
     }
+    if (auto reason = tiered_.look()) return promise_broken(*std::move(reason));
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
     if (auto reason = clocks_.look(touched_)) return promise_broken(*std::move(reason));
     return holds(watched_.look());
@@ -289,6 +291,7 @@ class Trial {
       if (shards_) shards_->move_to(known);
     });
     keys_.start();
+    tiered_.start();
     if (shards_) shards_->start();
     long_work_.let_entries_be_slow(true);
     const Instant end = simulation_.now() + plan_.duration;
@@ -403,7 +406,7 @@ class Trial {
 
   bool all_come_to_one_state() {
     faults_->heal_all();
-    if (!members_settle()) return false;
+    if (!members_settle() || !await([&] { return tiered_.unsettled(nodes_); })) return false;
     for (auto& runner : runners_) runner->move_to(nodes_);
     if (shards_) shards_->move_to(nodes_);
     if (shards_ && !shards_->settle()) return false;
@@ -501,6 +504,7 @@ class Trial {
     access_.check_data(groups_);
     auto reason = eventual_.check(groups_);
     if (!reason && recipes_) reason = recipes_->check(groups_);
+    if (!reason) reason = tiered_.check(nodes_);
     if (reason) broken(Failure::judged, *reason);
   }
 
@@ -558,6 +562,7 @@ class Trial {
   KeyChanges keys_{simulation_, plan_};
   std::optional<FaultInjector> faults_;
   std::optional<Ambushes> ambushes_;
+  TieredNodes tiered_{simulation_, plan_};
   ClockCheck clocks_{simulation_};
   Seen seen_;
   GroupReplicas groups_{simulation_};

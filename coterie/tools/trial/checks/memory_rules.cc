@@ -18,7 +18,9 @@ namespace {
 constexpr uint64_t mebibyte = 1u << 20;
 
 uint64_t used_bytes(const state::State& state) {
-  const uint64_t own = 1'024 + state.memory_bytes() - state::credit_bytes(state.data());
+  const uint64_t on_disk = state.settings().maxmemory == 0 ? state::tiered_bytes(state.data()) : 0;
+  const uint64_t own =
+      1'024 + state.memory_bytes() - std::max(on_disk, state::credit_bytes(state.data()));
   const auto& room = state.data().room;
   if (room == nullptr) return own;
   return own + static_cast<uint64_t>(room->reserved.bytes) +
@@ -61,7 +63,7 @@ std::optional<std::string> miscounted_memory(const state::State& state) {
       keys.visit_slot(db, slot, 0, [&](const state::Record& record) {
         return of_slot += state::Keyspace::footprint_of(record), true;
       });
-      if (of_slot != keys.footprint(db, slot))
+      if (!(of_slot - keys.footprint(db, slot)).is_zero())
         return fmt::format("the estimate of slot {} is not the sum of its keys", slot);
       of_database += of_slot;
     }
@@ -69,7 +71,8 @@ std::optional<std::string> miscounted_memory(const state::State& state) {
       return fmt::format("the estimate of database {} is not the sum of its slots", db);
     all += of_database;
   }
-  if (all != keys.footprint()) return "the estimate of memory is not the sum of the databases";
+  if (!(all - keys.footprint()).is_zero())
+    return "the estimate of memory is not the sum of the databases";
   return {};
 }
 

@@ -124,6 +124,8 @@ struct Plan {
   std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
   bool leases = false;                                 // all nodes run with `read-leases all`
   bool governor = false;                               // each node is short of memory at times
+  bool tiering = false;                                // cluster/tiered_nodes.h
+  bool value_damage = false;                           // to the value files of damaged_node()
   bool readers = false;         // reads keep arriving at every node: steady_readers.h
   bool logins = false;          // passwords change while clients log in: login_clients.h
   bool replays = false;         // old requests of ONCE and FENCE come again: replay_clients.h
@@ -159,6 +161,7 @@ struct PlanOptions {
   std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
   bool leases = false;
   bool governor = false;
+  bool tiering = false;
   bool everything = false;  // the seed adds further features: plan_everything.h
   bool dependent_jobs = false;
   bool shard_first = false;
@@ -169,5 +172,7 @@ PlanOptions sharded_plan_options(uint32_t shards);
 Plan draw_plan(const PlanOptions& options);
 // The kinds of faults in it: "crash lossy partition".
 std::string fault_kinds_of(const Plan& plan);
+
+inline NodeId damaged_node(const Plan& plan) { return NodeId(1 + plan.seed / 2 % plan.nodes); }
 
 }  // namespace coterie::trial

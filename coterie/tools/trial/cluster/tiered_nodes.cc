@@ -1,0 +1,150 @@
+// See tiered_nodes.h.
+#include "coterie/tools/trial/cluster/tiered_nodes.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/tools/trial/checks/memory_rules.h"
+#include "coterie/tools/trial/cluster/served_node.h"
+
+namespace coterie::trial {
+
+namespace {
+
+std::vector<const node::Replica*> replicas_on(sim::Simulation& simulation, NodeId node) {
+  std::vector<const node::Replica*> replicas;
+  const ServedNode* served = served_at(simulation, node);
+  if (served == nullptr) return replicas;
+  for (const GroupId group : served->groups()) replicas.push_back(served->group(group)->replica());
+  return replicas;
+}
+
+// As a backup would.
+bool survives_copying(const state::State& state) {
+  state::SnapshotSource source(state);
+  state::SnapshotLoader loader;
+  while (const auto piece = source.next(1u << 16)) {
+    if (!loader.feed(piece->view())) return false;
+  }
+  const Result<state::State> copy = loader.finish();
+  return copy && copy->digest() == state.digest() && copy->memory_bytes() == state.memory_bytes() &&
+         copy->data().keyspace.footprint().storable == state.data().keyspace.footprint().storable;
+}
+
+}  // namespace
+
+node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& world) {
+  if (!plan_.tiering) return options;
+  node::TieringOptions& tiering = options.replica.tiering;
+  tiering.on = random_.chance(0.9);
+  tiering.cache_bytes = random_.chance(0.6) ? 0 : uint64_t{1} << random_.between(8, 20);
+  tiering.burst_bytes = random_.chance(0.5) ? 0 : 1u << 20;
+  tiering.file_bytes = 1u << random_.between(10, 17);
+  tiering.first_scrub = tiering.scrub_pause = milliseconds(random_.between(100, 2'000));
+  tiering.repair_patience = seconds(1);
+  tiering.on_write = [this](const state::ValueName& name, std::string_view content) {
+    written_.try_emplace(name, Payload::copy_of(content));
+  };
+  tiering.halt = [this, &world, id = options.node](const state::ValueName& name,
+                                                   const std::string& reason) {
+    ++halts_;
+    world.stop(may_lack_values(id) ? reason
+                                   : "it lacks a value, and nothing has damaged its files");
+    return written_.at(name);
+  };
+  starts_[options.node] = {tiering};
+  return options;
+}
+
+void TieredNodes::start() {
+  if (!plan_.value_damage) return;
+  for (int64_t left = random_.between(1, 12); left > 0; --left)
+    simulation_.after(milliseconds(random_.between(0, plan_.duration.ms())), [this] { damage(); });
+}
+
+void TieredNodes::damage() {
+  sim::SimDisk& disk = simulation_.disk(damaged_node(plan_));
+  std::vector<std::string> names = disk.names();
+  std::erase_if(names, [&](const std::string& name) {
+    return !name.ends_with(".values") || disk.content(name).empty();
+  });
+  if (names.empty() || is_at_rest_) return;
+  has_damaged_ = true;
+  const std::string& name = names[random_.below(names.size())];
+  const uint64_t size = disk.content(name).size();
+  if (random_.chance(0.3)) return disk.mark_unreadable(name, random_.below(size), 1);
+  for (int64_t left = random_.between(1, 30); left > 0; --left)
+    disk.flip_bit(name, random_.below(size), static_cast<unsigned>(random_.below(8)));
+}
+
+bool TieredNodes::may_lack_values(NodeId node) const {
+  // Without its newest snapshot, a node may fall back on one whose values it has freed.
+  return (has_damaged_ && node == damaged_node(plan_)) ||
+         std::ranges::any_of(plan_.faults, [&](const PlannedFault& fault) {
+           return fault.node == node &&
+                  (fault.kind == FaultKind::fail_read || fault.kind == FaultKind::rot_snapshot);
+         });
+}
+
+TieredNodes::Reason TieredNodes::look() {
+  if (!plan_.tiering) return {};
+  for (const NodeId node : simulation_.touched()) {
+    for (const node::Replica* replica : replicas_on(simulation_, node)) {
+      if (replica->tiering_status().damaged_values > 0 && !may_lack_values(node))
+        return fmt::format("node {} lacks stored values, and nothing has damaged its files", node);
+    }
+  }
+  return {};
+}
+
+TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& replica) {
+  const node::TieringStatus status = replica.tiering_status();
+  Start& start = starts_.at(node);
+  const auto lacks_it = [&](const raft::Member& member) {
+    return (member.voter || member.standby) && !starts_[member.node].options.on;
+  };
+  if (status.in_force == std::ranges::any_of(replica.raft().membership().members, lacks_it))
+    return "has the wrong opinion of whether all voters have tiering";
+  if (status.damaged_values > 0) return "does not get its damaged values repaired";
+  if (replica.state().keys_dropped()) return "is still loading a snapshot";
+  if (status.cache_bytes > start.options.cache_bytes)
+    return "keeps more values in memory than its cache allows";
+  const uint64_t slack = start.options.file_bytes + 512 * status.stored_values;
+  if (status.file_bytes > 3 * status.stored_bytes + slack) return "does not free its value files";
+  if (!status.on && status.stored_values > 0 && plan_.feeds == 0 && plan_.shards == 0)
+    return "keeps stored values although tiering is off";
+  if (!has_damaged_ || node != damaged_node(plan_) || status.stored_values == 0) return {};
+  start.scrubs_at_rest = start.scrubs_at_rest.value_or(status.scrub_rounds);
+  if (status.scrub_rounds < *start.scrubs_at_rest + 2) return "does not scrub its value files";
+  return {};
+}
+
+TieredNodes::Reason TieredNodes::unsettled(const std::vector<NodeId>& members) {
+  is_at_rest_ = true;
+  for (const NodeId node : plan_.tiering ? members : std::vector<NodeId>()) {
+    if (replicas_on(simulation_, node).empty()) return fmt::format("node {} has no replica", node);
+    for (const node::Replica* replica : replicas_on(simulation_, node)) {
+      if (const Reason reason = unsettled(node, *replica))
+        return fmt::format("node {} {}", node, *reason);
+    }
+  }
+  return {};
+}
+
+TieredNodes::Reason TieredNodes::check(const std::vector<NodeId>& members) {
+  const uint64_t halts_before = halts_;
+  for (const NodeId node : plan_.tiering ? members : std::vector<NodeId>()) {
+    for (const node::Replica* replica : replicas_on(simulation_, node)) {
+      if (replica->state().keys_dropped()) continue;
+      if (!survives_copying(replica->state()) || halts_ > halts_before)
+        return fmt::format("the stored values of node {} are not what its keys say", node);
+      if (const Reason reason = miscounted_memory(replica->state())) return reason;
+    }
+  }
+  return {};
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,35 @@
+// The planted bugs of tiering that the simulator finds. Unit tests find the others (tiering_bugs.cmake).
+#include <numeric>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/encryption/cryptography.h"
+#include "coterie/tools/trial/key_changes.h"
+#include "tests/mutants/hunt.h"
+
+namespace coterie::trial {
+namespace {
+
+class TieringMutants : public ::testing::TestWithParam<std::string> {};
+
+TEST_P(TieringMutants, IsFound) {
+  use_cryptography(encryption::openssl_cryptography());
+  PlanOptions options;
+  options.tiering = true;
+  options.encryption = GetParam() == "values-in-clear";
+  options.duration = seconds(3);
+  std::vector<uint64_t> seeds(300);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  EXPECT_TRUE(hunt("tiering-" + GetParam(), seeds, options));
+}
+
+INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
+                         ::testing::Values("cache-never-trimmed", "changes-digest",
+                                           "checkpoint-keeps-nothing",
+                                           "checkpoint-without-deadlines", "if-any-node-has-it",
+                                           "never-repairs", "never-scrubs",
+                                           "transfer-without-values", "value-not-checked",
+                                           "values-in-clear"));
+
+}  // namespace
+}  // namespace coterie::trial
