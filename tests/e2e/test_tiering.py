@@ -84,6 +84,9 @@ class Tiering(ClusterTest):
         self.assertEqual([fields[b"data"] for _, fields in client.xrange("events", 70, 90)], [value(n) for n in range(70, 91)])
         self.assertEqual(client.xreadgroup("readers", "one", {"events": ">"}, 3)[0][1][2], (b"5003-0", {b"data": value(5003)}))
         self.assertEqual(figure(cluster[1], "blocking_reads"), 0)
+        client.execute_command("COTERIE", "SHARD", "ADD", "TOTAL", 2)
+        cluster.wait_settled()
+        self.assertEqual(client.xrange("events", 9000, 9000)[0][1], {b"data": value(9000)})
         client.xtrim("events", 100, approximate=False)
         wait_until(lambda: client.set("a", 1) and client.save() and figure(cluster[1], "file_bytes") < 16 * MIB, "the space to come back")
 
@@ -92,6 +95,7 @@ class Tiering(ClusterTest):
         fill(cluster[1], range(MANY))
         cluster[1].client().execute_command("COTERIE", "SHARD", "ADD", "TOTAL", 2)
         cluster.wait_settled()
+        self.assertLess(figure(cluster[1], "blocking_reads"), MANY / 4)
         fill(cluster[1], range(MANY, MANY + 100))
         cluster[1].kill()
         cluster.start()

@@ -12,4 +12,5 @@ tiering_bug(file-removed-before-copies Tiering.DeletionsGiveSpaceBackAndPowerCut
 tiering_bug(halt-forgotten Tiering.AValueThatHasStoppedTheNodeIsRepairedBeforeItIsUsedAgain)
 tiering_bug(reads-not-prefetched Tiering.AColdReadHoldsUpOnlyItsOwnConnection)
 tiering_bug(script-fills-memory StoredState.AScriptThatChangesAllValuesStaysWithinTheLimits)
+tiering_bug(slot-fills-memory StoredState.ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead)
 tiering_bug(space-never-returns Tiering.DeletionsGiveSpaceBackAndPowerCutsLoseNothing)

@@ -11,6 +11,8 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/edits/slot_receiver.h"
+#include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/random_log.h"
@@ -83,6 +85,32 @@ TEST_F(StoredState, RandomLogsGiveTheSameRepliesAndDigests) {
     }
   }
   EXPECT_GT(storage_.reads, 1'000u);
+}
+
+TEST_F(StoredState, ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead) {
+  for (int i = 0; i < 200; ++i) {
+    run({"set", "{a}" + std::to_string(i), large(i)});
+    run({"xadd", "{a}stream", "*", "field", large(i)});
+  }
+  sweep(log_.state);
+  values_->limits.unstored_bytes_max = 100'000;
+  const auto all = std::bitset<slots>().set();
+  SlotSender sender(all);
+  SlotReceiver receiver(all);
+  for (sender.begin_round(log_.state.data().keyspace); !sender.round_ended();) {
+    WantedValues wanted;
+    sender.want_values(20'000, wanted);
+    wanted.fetch();
+    storage_.reads = 0;
+    ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values_.get()));
+    ASSERT_EQ(storage_.reads, 0u);
+    ASSERT_LT(receiver.footprint().unstored, 100'000u);
+  }
+  for (int i = 0; i < 200; ++i) run({"append", "{a}" + std::to_string(i), "more"});
+  run({"xtrim", "{a}stream", "maxlen", "50"});
+  for (sender.begin_round(log_.state.data().keyspace); !sender.round_ended();)
+    ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values_.get()));
+  EXPECT_EQ(receiver.digest(), sender.digest());
 }
 
 TEST_F(StoredState, CommandsAboutKeysReadNothing) {

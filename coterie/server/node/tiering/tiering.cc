@@ -8,6 +8,7 @@
 #include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/slot_import.h"
 
 namespace coterie::node {
 
@@ -80,9 +81,11 @@ Instant Tiering::next_deadline() const {
 
 void Tiering::share_memory(const state::State& state, MemoryPressure pressure, Instant now) {
   const state::Footprint keys = footprint_of_keys(state);
-  const TieredMemory own{bytes_above(state.memory_bytes(), keys.storable) +
+  const state::Footprint arriving = state::import_footprint(state.data());
+  const uint64_t storable = keys.storable + arriving.storable - arriving.unstored;
+  const TieredMemory own{bytes_above(state.memory_bytes(), storable) +
                              values().retired() * state::storable::overhead_bytes,
-                         keys.storable};
+                         storable};
   TieredMemory& all = *options_.memory;
   all.fixed_bytes += own.fixed_bytes - own_.fixed_bytes;
   all.storable_bytes += own.storable_bytes - own_.storable_bytes;

@@ -59,6 +59,11 @@ state::SharedPrefixRules rules_after(const state::SharedPrefixRules& before, Par
   return std::make_shared<const state::PrefixRules>(std::move(rules));
 }
 
+// The target may go by either measure.
+uint64_t bytes_in_memory(state::Footprint keys, const BatchLimits& limits) {
+  return std::min(keys.nominal, keys.heap - (limits.with_tiering ? keys.storable : 0));
+}
+
 struct RehashedAmount {
   uint64_t keys = 0;
   state::Footprint bytes = {};
@@ -106,7 +111,7 @@ BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
     }
     if (!fits() && plan.slots.any()) break;
     plan.slots[*slot] = true;
-    plan.bytes = std::min(bytes.nominal, bytes.heap);  // the target may go by either
+    plan.bytes = bytes_in_memory(bytes, limits);
   }
   return plan;
 }
@@ -154,7 +159,7 @@ BatchPlan plan_rehash(const state::Keyspace& keyspace, const state::PrefixWork& 
   BatchPlan plan{plain_owner,
                  group_with_slot(map, ruled_slot),
                  state::SlotSet().set(ruled_slot),
-                 std::min(total.bytes.nominal, total.bytes.heap),
+                 bytes_in_memory(total.bytes, limits),
                  rules,
                  std::move(rehash),
                  work};

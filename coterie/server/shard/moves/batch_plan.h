@@ -16,13 +16,14 @@ struct BatchLimits {
   uint64_t bytes = 16 << 20;
   // Of one entry in the target's log, and of one turn. A round that takes no more is small.
   size_t piece_work = 256 << 10;
+  bool with_tiering = false;  // what it can store does not count in BatchPlan::bytes
 };
 
 struct BatchPlan {
   GroupId from;
   GroupId to;                           // in a step of a rule it may be the source
   state::SlotSet slots = {};            // in which the keys arrive
-  uint64_t bytes = 0;                   // that the keys take
+  uint64_t bytes = 0;                   // that the keys take in memory
   state::SharedPrefixRules rules = {};  // by which it was planned
   // Only for a step of a rule. Without `work` the step changes no rule, and only spreads them.
   std::optional<state::Rehash> rehash = {};

@@ -152,6 +152,7 @@ void Mover::begin_batch(GroupId from, Sender& sender) {
   BatchLimits limits = options_.limits;
   if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
   limits.bytes = std::min(limits.bytes, spare_bytes_for_batch(groups_, options_.limits));
+  limits.with_tiering = replica->settings().tiering;
   if (rules_.concerns(from)) {
     const auto pauses = [&](const auto& one) { return one.second.retry_at > now(); };
     if (replica->keys_dropped() || std::ranges::any_of(sender.targets, pauses)) return;

@@ -18,6 +18,7 @@ constexpr size_t pieces_under_way_max = 4;
 constexpr unsigned batch_rounds_max = 16;  // the round after these is the last, however large
 // However low the rate, the target hears of an import this often, and so does not take it for abandoned.
 constexpr Duration piece_interval_max = seconds(10);
+constexpr Duration fetched_values_look_interval = milliseconds(2);
 
 std::string reason_in_reply(const Reply& reply) {
   if (!is_error(reply)) return "the target has sent an unexpected reply";
@@ -93,9 +94,23 @@ void SlotBatch::begin_round() {
   names_->begin_round(replica->data());
   ++rounds_;
   stage_ = Stage::sending;
+  has_stored_values_ = replica->data().stored_values != nullptr;
+  fetch_ahead();
+}
+
+// The later rounds send what has just changed, and so is in memory.
+void SlotBatch::fetch_ahead() {
+  state::WantedValues next;
+  if (has_stored_values_ && rounds_ == 1) sender_.want_values(piece_work_, next);
+  next.fetch();
+  wanted_ = std::move(next);
+  awaits_values_ = !wanted_.are_ready();
 }
 
 void SlotBatch::turn() {
+  awaits_values_ = stage_ == Stage::sending && !wanted_.are_ready();
+  if (awaits_values_ && wanted_.are_beyond_repair())
+    return end("a value is damaged, and no peer has it. Overwrite or delete its key");
   if (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from))
     paused_since_ = progress_at_ = now();
   if (stage_ == Stage::catching_up && replica_has_lock())
@@ -127,12 +142,14 @@ Instant SlotBatch::next_deadline() const {
   if (ended() || (stage_ == Stage::catching_up && replica_has_lock()) ||
       (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from)))
     return now();
+  if (awaits_values_) return now() + fetched_values_look_interval;
   return std::min(
       {may_send() ? send_at() : Instant::never(), lock_deadline(), names_->next_deadline()});
 }
 
 bool SlotBatch::may_send() const {
-  return stage_ == Stage::sending && !sender_.round_ended() && calls_.size() < pieces_under_way_max;
+  return stage_ == Stage::sending && !sender_.round_ended() && !awaits_values_ &&
+         calls_.size() < pieces_under_way_max;
 }
 
 // A round that may be the last but one is not slowed, or else much would change meanwhile. What it sends
@@ -146,6 +163,7 @@ Instant SlotBatch::send_at() const {
 void SlotBatch::send_piece() {
   Payload piece = sender_.next(
       rounds_ == 1 ? static_cast<size_t>(source_.pace.piece_bytes(piece_work_)) : piece_work_);
+  fetch_ahead();
   progress_at_ = now();
   if (attempt_ && rounds_ <= batch_rounds_max &&
       sender_.round_work() > small_work_ * pieces_under_way_max) {

@@ -25,6 +25,7 @@
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::shard {
 
@@ -66,6 +67,7 @@ class SlotBatch {
   void begin_import();
   void on_begun(const GroupReply<uint64_t>& reply);
   void begin_round();
+  void fetch_ahead();
   bool may_send() const;
   Instant send_at() const;
   void send_piece();
@@ -94,6 +96,9 @@ class SlotBatch {
   uint64_t last_call_ = 0;
 
   state::SlotSender sender_;
+  state::WantedValues wanted_;  // for the next piece
+  bool has_stored_values_ = false;
+  bool awaits_values_ = false;
   std::unique_ptr<NameTransfer> names_;  // until it has ended
   uint64_t sequence_ = 0;
   uint64_t target_digest_;

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/edits/value_edits.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 
@@ -17,6 +20,10 @@ constexpr size_t edit_bytes_max = size_t{1} << 30;  // what Bytes can hold
 uint64_t bytes_of_first_edit(std::string_view bytes) {
   if (bytes.size() < snapshot::frame_size_bytes) return snapshot::frame_size_bytes;
   return uint64_t{load_le<uint32_t>(bytes.data())} + snapshot::frame_size_bytes;
+}
+
+uint64_t blocks_in(const Value& value) {
+  return value.is(ValueType::stream) ? value.stream().get().entries.blocks().size() : 0;
 }
 
 }  // namespace
@@ -35,7 +42,8 @@ uint64_t digest_of_keys(uint64_t keys, uint64_t sum) {
   return digest.value() >> 1;
 }
 
-bool SlotReceiver::take(std::string_view bytes, int64_t now_ms) {
+bool SlotReceiver::take(std::string_view bytes, int64_t now_ms, StoredValues* values) {
+  values_ = values;
   while (!cut_.empty() && !bytes.empty()) {
     const auto missing = static_cast<size_t>(bytes_of_first_edit(cut_.view()) - cut_.size());
     cut_.append(bytes.substr(0, missing));
@@ -47,6 +55,7 @@ bool SlotReceiver::take(std::string_view bytes, int64_t now_ms) {
   if (!take_whole_edits(bytes, now_ms)) return false;
   if (!bytes.empty()) cut_ = Bytes(bytes);
   keyspace_.take_removed_streams();
+  if (open_ && open_->value.is(ValueType::stream)) store_if_short();
   // Its trees keep their digests, so that closing a large key does not have to read all of it.
   if (open_ && !open_->value.is(ValueType::string)) open_->value.digest();
   return true;
@@ -87,6 +96,7 @@ bool SlotReceiver::open_key(EditKind edit, snapshot::FrameReader& in) {
   std::optional<Value> value = take_out(db, place);
   if (edit == EditKind::open_new) value = Value(static_cast<ValueType>(type));
   if (!value || !value->is(static_cast<ValueType>(type))) return false;
+  value->load();
   open_ = {db, Bytes(place.key), *std::move(value), revision, deadline_ms};
   note_revision(revision);
   return true;
@@ -94,6 +104,7 @@ bool SlotReceiver::open_key(EditKind edit, snapshot::FrameReader& in) {
 
 bool SlotReceiver::close_key(int64_t now_ms) {
   if (open_->value.elements() == 0) return false;
+  store_if_short();
   const Record* stored = nullptr;
   keyspace_.put(open_->db, KeyPlace(open_->key.view()), std::move(open_->value), open_->revision,
                 open_->deadline_ms, &stored);
@@ -101,6 +112,13 @@ bool SlotReceiver::close_key(int64_t now_ms) {
   digest_sum_ += digest_of_key(open_->db, *stored);
   open_.reset();
   return true;
+}
+
+void SlotReceiver::store_if_short() {
+  const uint64_t first_block = std::exchange(open_->blocks_done, blocks_in(open_->value));
+  if (values_ != nullptr && footprint().unstored > values_->limits.unstored_bytes_max / 4 &&
+      !COTERIE_MUTANT("tiering-slot-fills-memory"))
+    ValueSweep(*values_, ValueSweep::Goal::store).move_whole(open_->value, first_block);
 }
 
 std::optional<Value> SlotReceiver::take_out(uint8_t db, const KeyPlace& place) {

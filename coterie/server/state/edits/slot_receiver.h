@@ -16,6 +16,7 @@
 namespace coterie::state {
 
 class SlotSender;
+class StoredValues;
 class ValueEdits;
 
 // Both sides keep the sum of the digests of their keys, so comparing them costs nothing.
@@ -30,7 +31,8 @@ class SlotReceiver {
   }
 
   // False: an edit is malformed, and the receiver is of no further use. The keys count as used at `now_ms`.
-  bool take(std::string_view bytes, int64_t now_ms);
+  // What does not fit into memory goes to `values`, if there are any. REQUIRES: as StoredValues::trim()
+  bool take(std::string_view bytes, int64_t now_ms, StoredValues* values = nullptr);
 
   const Keyspace& keyspace() const { return keyspace_; }  // without a key that is half edited
   Footprint footprint() const;
@@ -66,12 +68,14 @@ class SlotReceiver {
     Value value;
     Revision revision;
     int64_t deadline_ms = no_deadline;
+    uint64_t blocks_done = 0;  // of a stream: store_if_short() has seen them
   };
 
   bool take_whole_edits(std::string_view& bytes, int64_t now_ms);
   bool apply(EditKind edit, snapshot::FrameReader& in, int64_t now_ms);
   bool open_key(EditKind edit, snapshot::FrameReader& in);
   bool close_key(int64_t now_ms);
+  void store_if_short();
   std::optional<Value> take_out(uint8_t db, const KeyPlace& place);
   uint64_t keys() const;
 
@@ -80,7 +84,8 @@ class SlotReceiver {
   uint64_t digest_sum_ = 0;
   Revision highest_revision_;
   std::optional<OpenKey> open_;
-  Bytes cut_;  // the beginning of an edit
+  StoredValues* values_ = nullptr;  // valid during take()
+  Bytes cut_;                       // the beginning of an edit
 };
 
 }  // namespace coterie::state

@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/edits/slot_receiver.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -90,6 +91,17 @@ Payload SlotSender::next(size_t work_max) {
   Payload piece = unsent_.slice(0, work_max);
   unsent_ = unsent_.slice(work_max, unsent_.size() - work_max);
   return piece;
+}
+
+void SlotSender::want_values(size_t work_max, WantedValues& wanted) const {
+  uint64_t bytes = 0, rank = at_.after, block = value_ != nullptr ? value_->blocks_done() : 0;
+  for (size_t i = next_table_; i < tables_.size() && bytes < work_max; ++i, rank = 0) {
+    if (rank >= tables_[i].after.size()) continue;
+    tables_[i].after.visit(rank, [&](const SharedRecord& record) {
+      bytes += want_content(record->value, std::exchange(block, 0), work_max - bytes, wanted);
+      return bytes < work_max;
+    });
+  }
 }
 
 uint64_t SlotSender::digest() const { return digest_of_keys(keys_, digest_sum_); }

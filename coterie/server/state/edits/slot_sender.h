@@ -17,6 +17,8 @@
 
 namespace coterie::state {
 
+class WantedValues;
+
 class SlotSender {
  public:
   explicit SlotSender(const std::bitset<slots>& sent);
@@ -28,6 +30,8 @@ class SlotSender {
   // The next bytes of the round, after about `work_max` of work (edit_writer.h). They are no more than
   // that, may be none, and may end within an edit. REQUIRES: work_max > 0
   Payload next(size_t work_max);
+  // The stored values that it is going to need for that. REQUIRES: this is the first round
+  void want_values(size_t work_max, WantedValues& wanted) const;
   bool round_ended() const { return written_ && unsent_.empty(); }
   uint64_t round_work() const { return round_work_; }
 

@@ -69,6 +69,7 @@ class StreamEdits : public ValueEdits {
     }
     return write_blocks(out) && write_messages(out) && write_groups(out);
   }
+  uint64_t blocks_done() const override { return blocks_.after; }
 
  private:
   bool write_blocks(EditWriter& out) {

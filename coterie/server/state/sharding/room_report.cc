@@ -51,7 +51,7 @@ RoomReport report_room(const StateData& state) {
                     .working = working_bytes(state),
                     .own = own_bytes(state),
                     .credit = credit_bytes(state),
-                    .arriving = import_footprint(state).heap,
+                    .arriving = arriving_bytes(state),
                     .evictable = state.settings.maxmemory > 0 && evictable_keys(state) > 0};
   if (state.quotas == nullptr) return report;
   report.quotas.reserve(state.quotas->all.size());

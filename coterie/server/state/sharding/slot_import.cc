@@ -80,8 +80,8 @@ Reply import_is_locked() { return reply_error("TRYAGAIN the slots are being hand
 Reply refusal_by_node(const StateData& state, uint64_t more_bytes) {
   const RoomShares& shares = state.room->shares;
   const uint64_t limit = shares.node.limit > 0 ? shares.node.limit : state.settings.memory_ceiling;
-  const uint64_t used = own_bytes(state) + import_footprint(state).heap + shares.node.elsewhere +
-                        shares.claimed_elsewhere;
+  const uint64_t used =
+      own_bytes(state) + arriving_bytes(state) + shares.node.elsewhere + shares.claimed_elsewhere;
   if (limit == 0 || more_bytes <= bytes_above(limit + working_bytes(state), used)) return {};
   return reply_error("OOM the target has no room for the slots: its fullest node holds " +
                      std::to_string(used) + " bytes, " + std::to_string(more_bytes) +
@@ -101,7 +101,8 @@ Reply refusal_of_import(const StateData& state, uint64_t more_bytes) {
   const Footprint arriving = import_footprint(state);
   const uint64_t used = counted_bytes(state) +
                         (by_maxmemory ? charged_bytes(state, arriving)
-                                      : credit_bytes(state) + arriving.at(state.feature_level));
+                                      : credit_bytes(state) + arriving.at(state.feature_level) -
+                                            tiered_bytes(state, arriving));
   if (limit == 0 || more_bytes <= limit - std::min(limit, used)) return {};
   return reply_error("OOM the target has no room for the slots: it holds " + std::to_string(used) +
                      " bytes, " + std::to_string(more_bytes) + " more are coming, and " +
@@ -156,7 +157,8 @@ Reply import_records(StateData& state, const ImportRecords& records) {
     return refusal;
   SlotImport& import = import_for_write(state, found.source);
   ++import.sequence;
-  if (!import.receiver.take(records.changes.view(), state.now_ms)) {
+  if (!import.receiver.take(records.changes.view(), state.now_ms,
+                            state.settings.tiering ? state.stored_values.get() : nullptr)) {
     import.failed = true;
     import.receiver = SlotReceiver(slot_set_of(import.slots));
     return reply_error("ERR malformed records in an import of slots");
@@ -208,6 +210,11 @@ Footprint import_footprint(const StateData& state) {
       bytes += source.current == nullptr ? Footprint() : source.current->receiver.footprint();
   }
   return bytes;
+}
+
+uint64_t arriving_bytes(const StateData& state) {
+  const Footprint arriving = import_footprint(state);
+  return arriving.heap - tiered_bytes(state, arriving);
 }
 
 void add_imports_to(Digest& digest, const StateData& state) {
@@ -268,14 +275,16 @@ bool ImportFrames::write_next(snapshot::FrameWriter& frame) {
   return frame.end(), true;
 }
 
-bool read_import_frame(StateData& state, snapshot::FrameReader& in) {
+bool read_import_frame(StateData& state, snapshot::FrameReader& in, StoredValues* values) {
   const auto part = static_cast<ImportFramePart>(in.get<uint8_t>());
   const GroupId from(in.get<uint64_t>());
   if (state.shard == nullptr || !from) return false;
   const SlotImports::Source* known = find_import_source(state, from);
   if (part == ImportFramePart::edits) {
     return known != nullptr && known->current != nullptr &&
-           import_for_write(state, from).receiver.take(in.get_bytes(), state.now_ms);
+           import_for_write(state, from)
+               .receiver.take(in.get_bytes(), state.now_ms,
+                              state.settings.tiering ? values : nullptr);
   }
   if (known != nullptr) return false;
   SlotImports::Source& source = import_source_for_write(state, from);

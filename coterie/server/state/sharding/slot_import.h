@@ -55,6 +55,7 @@ void give_up_slots(StateData& state, const SlotSet& given);
 void adopt_keys(StateData& state, uint64_t import);
 
 Footprint import_footprint(const StateData& state);
+uint64_t arriving_bytes(const StateData& state);  // what they count against the memory ceiling
 void add_imports_to(Digest& digest, const StateData& state);
 
 // Writes the frames of kind slot_import, which must come after that of kind shard.
@@ -69,6 +70,7 @@ class ImportFrames {
   GroupId source_;  // the last that was begun
   std::optional<SlotReceiver::Copier> copier_;
 };
-bool read_import_frame(StateData& state, snapshot::FrameReader& in);  // false: malformed
+// False: it is malformed. `values` may be null.
+bool read_import_frame(StateData& state, snapshot::FrameReader& in, StoredValues* values);
 
 }  // namespace coterie::state

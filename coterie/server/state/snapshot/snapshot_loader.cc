@@ -329,7 +329,8 @@ Result<void> SnapshotLoader::Impl::take_slots(FrameKind kind, FrameReader& in) {
     return tl::unexpected(malformed("malformed prefix rules"));
   }
   const bool arriving = kind == FrameKind::slot_import;
-  if (arriving ? read_import_frame(state, in) : read_shard_state(state, in)) return {};
+  if (arriving ? read_import_frame(state, in, stored.values.get()) : read_shard_state(state, in))
+    return {};
   return tl::unexpected(
       malformed(arriving ? "malformed slots that are arriving" : "malformed slots or locks"));
 }

@@ -19,7 +19,7 @@
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
-#include "coterie/server/state/values/stream.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -137,16 +137,8 @@ void SnapshotSource::want_values(size_t size_bytes, WantedValues& wanted) const 
   if (at.state.stored_values == nullptr) return;
   uint64_t bytes = 0;
   const auto want = [&](const Value& value, uint64_t first_block) {
-    if (value.is_stored()) wanted.add(value.stored());
-    if (!value.is(ValueType::stream)) {
-      bytes += 32 + (value.is(ValueType::string) ? value.string_size() : value.content_bytes() / 4);
-    } else if (const auto& blocks = value.stream().get().entries.blocks();
-               first_block < blocks.size()) {
-      blocks.visit(first_block, [&](const StreamBlock& block) {
-        if (block.packed.is_stored()) wanted.add(block.packed.stored());
-        return (bytes += block.packed.size()) < size_bytes + FrameWriter::tail_bytes_least;
-      });
-    }
+    bytes += want_content(value, first_block, size_bytes - bytes + FrameWriter::tail_bytes_least,
+                          wanted);
     return bytes < size_bytes;
   };
   if (at.in_value) want(at.value, at.element - 1);

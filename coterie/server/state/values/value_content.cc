@@ -5,6 +5,8 @@
 
 #include "coterie/server/hashing/sha256.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 
@@ -56,6 +58,22 @@ ValueName name_of_content(std::string_view content) {
   parse_unsigned(std::string_view(hex).substr(0, 16), name.high, 16);
   parse_unsigned(std::string_view(hex).substr(16, 16), name.low, 16);
   return name;
+}
+
+uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_max,
+                      WantedValues& wanted) {
+  uint64_t bytes = 32;
+  if (value.is_stored()) wanted.add(value.stored());
+  if (!value.is(ValueType::stream))
+    return bytes + (value.is(ValueType::string) ? value.string_size() : value.content_bytes() / 4);
+  const auto& blocks = value.stream().get().entries.blocks();
+  if (first_block >= blocks.size()) return bytes;
+  blocks.visit(first_block, [&](const StreamBlock& block) {
+    if (block.packed.is_stored()) wanted.add(block.packed.stored());
+    bytes += block.packed.size();
+    return bytes < bytes_max;
+  });
+  return bytes;
 }
 
 void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary) {

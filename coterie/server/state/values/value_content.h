@@ -9,11 +9,18 @@
 
 namespace coterie::state {
 
+class WantedValues;
+
 // For a block of a stream, `value` is a string with its packed entries.
 Payload encode_content(const ValueSummary& summary, const Value& value);
 // Any bytes will do. None: they are malformed, or do not fit the summary.
 std::optional<Value> decode_content(const ValueSummary& summary, std::string_view content);
 ValueName name_of_content(std::string_view content);
+
+// For a reader that goes through whole values. Of a stream it wants about `bytes_max`, from that block on.
+// Returns roughly how many bytes the reader gets from it, stored or not.
+uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_max,
+                      WantedValues& wanted);
 
 void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary);
 std::optional<ValueSummary> read_summary(snapshot::FrameReader& in);  // none: it is malformed
