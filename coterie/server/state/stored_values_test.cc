@@ -104,7 +104,7 @@ TEST_F(StoredState, ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead) {
     storage_.reads = 0;
     ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values_.get()));
     ASSERT_EQ(storage_.reads, 0u);
-    ASSERT_LT(receiver.footprint().unstored, 100'000u);
+    ASSERT_LE(receiver.footprint().unstored, 100'000u);
   }
   for (int i = 0; i < 200; ++i) run({"append", "{a}" + std::to_string(i), "more"});
   run({"xtrim", "{a}stream", "maxlen", "50"});

@@ -15,6 +15,8 @@ namespace coterie::state {
 namespace {
 
 constexpr size_t edit_bytes_max = size_t{1} << 30;  // what Bytes can hold
+// An ordinary batch of slots stays in memory, because a snapshot would have to read it back.
+constexpr uint64_t arriving_unstored_bytes_max = 32u << 20;
 
 // With its size. While that is incomplete, the size of the size.
 uint64_t bytes_of_first_edit(std::string_view bytes) {
@@ -116,7 +118,9 @@ bool SlotReceiver::close_key(int64_t now_ms) {
 
 void SlotReceiver::store_if_short() {
   const uint64_t first_block = std::exchange(open_->blocks_done, blocks_in(open_->value));
-  if (values_ != nullptr && footprint().unstored > values_->limits.unstored_bytes_max / 4 &&
+  if (values_ != nullptr &&
+      footprint().unstored >
+          std::min(values_->limits.unstored_bytes_max, arriving_unstored_bytes_max) &&
       !COTERIE_MUTANT("tiering-slot-fills-memory"))
     ValueSweep(*values_, ValueSweep::Goal::store).move_whole(open_->value, first_block);
 }
