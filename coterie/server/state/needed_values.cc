@@ -23,8 +23,7 @@ bool uses_contents(const CommandDefinition& command, std::span<const std::string
     });
   }
   if (command.group == "generic" || command.group == "server")
-    return command.name == "dump" || command.name.starts_with("sort") ||
-           command.name == "object|encoding";
+    return command.has(flag_large_reply) || command.has(trait_looks_keys_up);  // DUMP and SORT
   return std::ranges::any_of(command.keys, [](const KeySpecification& keys) {
     return (keys.flags & (key_ow | key_not_key)) == 0;
   });
