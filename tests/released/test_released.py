@@ -1,6 +1,7 @@
 """Every version opens the data of all released ones, whole, and old entries have the effect that they had: the folders beside this file, made
 by make.py."""
 
+import itertools
 import json
 import os
 import pathlib
@@ -19,10 +20,10 @@ FOLDERS = sorted(path.parent for path in HERE.glob("*/expected.json"))
 
 
 class Released(unittest.TestCase):
-    def each(self):
+    def each(self, flags=()):
         self.assertTrue(FOLDERS)
         for folder in FOLDERS:
-            cluster = harness.Cluster(1)
+            cluster = harness.Cluster(1, flags)
             self.addCleanup(cluster.close)
             with tarfile.open(folder / "data.tar.xz") as archive:
                 archive.extractall(cluster.directory)
@@ -35,7 +36,7 @@ class Released(unittest.TestCase):
             self.assertEqual(make.newer_types.answers(make.newer_types.connect(node.resp_port), make.PREFIXES), recorded["answers"])
 
     def test_the_data_are_all_there(self):
-        for cluster, recorded in self.each():
+        for cluster, recorded in itertools.chain(self.each(), self.each(["--tiering", "yes", "--tiering-cache", "0"])):
             cluster.start()
             self.check_newer_types(cluster[1], recorded)
             client = make.connect(cluster[1].resp_port)

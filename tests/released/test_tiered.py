@@ -1,0 +1,85 @@
+"""Every version opens the value files that earlier ones have written, with and without encryption, and with and without tiering. They are in the
+files tiered.tar.xz in the folders beside this one. `test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+
+import contextlib
+import itertools
+import pathlib
+import sys
+import tarfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "e2e"))
+
+import harness  # noqa: E402
+
+ALL_COLD = ["--tiering", "yes", "--tiering-cache", "0"]
+KINDS = ("plain", "encrypted")
+ITEMS = [f"item {number:03} " * 5 for number in range(100)]
+TEXT = "".join(ITEMS)
+
+
+def key_flags(cluster, kind):
+    (cluster.directory / "key").write_text("5a" * 32)
+    return ["--encryption-key-file", cluster.directory / "key"] if kind == "encrypted" else []
+
+
+def fill(client):
+    harness.wait_until(lambda: client.info("tiering")["tiering_in_force"], "tiering to be in force")
+    client.mset({"string": TEXT, "twin": TEXT, "deleted": TEXT[1:]})
+    client.rpush("list", *ITEMS)
+    client.sadd("set", *ITEMS)
+    client.hset("hash", mapping=dict(zip(ITEMS, ITEMS)))
+    client.zadd("sorted", {item: -number for number, item in enumerate(ITEMS)})
+    client.execute_command("JSON.SET", "document", "$", f'{{"text":"{TEXT}"}}')
+    transaction = client.pipeline()
+    for item in ITEMS * 2:
+        transaction.xadd("stream", {"item": item})
+    transaction.execute()
+    client.save()
+    client.append("twin", "in the log")
+    client.delete("deleted")
+
+
+def make(folder):
+    folder.mkdir(exist_ok=True)
+    with tarfile.open(folder / "tiered.tar.xz", "w:xz") as archive:
+        for kind in KINDS:
+            with contextlib.closing(harness.Cluster(1, ALL_COLD)) as cluster:
+                cluster[1].flags = key_flags(cluster, kind)
+                fill(cluster.start()[1].client())
+                cluster[1].kill()
+                archive.add(cluster[1].data, kind)
+
+
+class Tiered(harness.ClusterTest):
+    def expect_all(self, client):
+        self.assertEqual(client.mget("string", "twin", "deleted"), [TEXT, TEXT + "in the log", None])
+        self.assertEqual(client.lrange("list", 0, -1), ITEMS)
+        self.assertEqual(client.smembers("set"), set(ITEMS))
+        self.assertEqual(client.hgetall("hash"), dict(zip(ITEMS, ITEMS)))
+        self.assertEqual(client.zrevrange("sorted", 0, -1), ITEMS)
+        self.assertEqual(client.execute_command("JSON.GET", "document"), f'{{"text":"{TEXT}"}}')
+        self.assertEqual([fields["item"] for _, fields in client.xrange("stream")], ITEMS * 2)
+
+    def test_the_data_are_all_there(self):
+        archives = sorted(HERE.glob("*/tiered.tar.xz"))
+        self.assertTrue(archives)
+        for path, kind, flags in itertools.product(archives, KINDS, (ALL_COLD, [])):
+            with self.subTest(path.parent.name, kind=kind, flags=flags), tarfile.open(path) as archive:
+                cluster = self.cluster(1, flags, start=False)
+                archive.extractall(cluster.directory)
+                (cluster.directory / kind).rename(cluster[1].data)
+                self.assertTrue(list(cluster[1].data.glob("*.values")))
+                cluster[1].flags = key_flags(cluster, kind)
+                for _ in range(2):
+                    self.expect_all(cluster.start()[1].client())
+                    cluster[1].client().save()
+                    cluster[1].kill()
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--make"]:
+        make(pathlib.Path(sys.argv[2]))
+    else:
+        unittest.main()
