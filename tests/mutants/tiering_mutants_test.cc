@@ -16,7 +16,7 @@ TEST_P(TieringMutants, IsFound) {
   use_cryptography(encryption::openssl_cryptography());
   PlanOptions options;
   options.tiering = true;
-  options.encryption = GetParam() == "values-in-clear";
+  options.encryption = GetParam() == "values-keep-old-key";
   options.duration = seconds(3);
   std::vector<uint64_t> seeds(300);
   std::iota(seeds.begin(), seeds.end(), 1);
@@ -29,7 +29,7 @@ INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
                                            "checkpoint-without-deadlines", "if-any-node-has-it",
                                            "never-repairs", "never-scrubs",
                                            "transfer-without-values", "value-not-checked",
-                                           "values-in-clear"));
+                                           "values-keep-old-key"));
 
 }  // namespace
 }  // namespace coterie::trial

@@ -71,7 +71,9 @@ ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
   uint64_t unused = 0;
   for (auto& [number, file] : store_.files().all()) {
     if (file.live_bytes == 0 || stuck_.contains(number)) continue;
-    if (file.is_damaged || file.format.key.master() != key) return &file;
+    if (file.is_damaged ||
+        (file.format.key.master() != key && !COTERIE_MUTANT("tiering-values-keep-old-key")))
+      return &file;
     unused += records_bytes(file) - file.live_bytes;
     if (emptiest == nullptr ||
         file.live_bytes * records_bytes(*emptiest) < emptiest->live_bytes * records_bytes(file))

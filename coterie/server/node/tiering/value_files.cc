@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -96,8 +94,7 @@ std::optional<state::FilePlace> ValueFiles::append(const state::ValueName& name,
   if (open_ == nullptr) {
     open_ = &files_[++last_number_];
     open_->format = {.number = last_number_, .seed = static_cast<uint32_t>(io_.entropy())};
-    if (const store::Keyring* keys = io_.keys();
-        keys != nullptr && !COTERIE_MUTANT("tiering-values-in-clear"))
+    if (const store::Keyring* keys = io_.keys(); keys != nullptr)
       open_->format.key = keys->make_key(open_->name());
     buffer_.append(open_->format.header());
   }
