@@ -153,6 +153,10 @@ void Mover::begin_batch(GroupId from, Sender& sender) {
   if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
   limits.bytes = std::min(limits.bytes, spare_bytes_for_batch(groups_, options_.limits));
   limits.with_tiering = replica->settings().tiering;
+  // The target would store a larger one, and each of its snapshots would read that back.
+  if (const uint64_t ceiling = replica->settings().memory_ceiling;
+      limits.with_tiering && ceiling > 0)
+    limits.bytes = std::min(limits.bytes, std::max<uint64_t>(ceiling / 64, limits.piece_work));
   if (rules_.concerns(from)) {
     const auto pauses = [&](const auto& one) { return one.second.retry_at > now(); };
     if (replica->keys_dropped() || std::ranges::any_of(sender.targets, pauses)) return;
