@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""clang_tidy.py [--all] [--green COMMIT] BUILD SOURCE...: runs clang-tidy over the sources that it has not passed as they are now.
+"""clang_tidy.py [--all] [--green COMMIT] [--minutes N] BUILD SOURCE...: runs clang-tidy over the sources that it has not passed as they are now.
 
 A source is passed by its code, that of the project's headers that it includes, its compiler flags in BUILD/compile_commands.json, and
 .clang-tidy. Comments do not count, but for those that speak to clang-tidy (NOLINT). What has passed is remembered in
@@ -10,7 +10,8 @@ A machine that remembers nothing starts from --green, a commit that has passed: 
 as they were there.
 
 Most of the time goes into headers. So sources of which only the headers have changed since that commit are joined into batches, and are
-looked at singly only if their batch fails. Exit code 1: something was found, which is printed.
+looked at singly only if their batch fails. After --minutes, batches are left to a later run, but every changed source and header is still
+looked at. Exit code 1: something was found, which is printed.
 """
 
 import argparse
@@ -72,7 +73,7 @@ def key_of(source, root, flags, common):
 
 
 def unchanged_since(commit, sources, root):
-    """Those that are unchanged with their headers, and those that are by themselves. None if git lacks that commit, as in a shallow clone."""
+    """Those that are unchanged with their headers, and the files that are by themselves. None if git lacks that commit, as in a shallow clone."""
     archive = subprocess.run(["git", "archive", commit], cwd=root, capture_output=True)
     if archive.returncode != 0:
         print(f"clang-tidy: the commit {commit} is not here, so nothing counts as passed by it", file=sys.stderr)
@@ -88,7 +89,8 @@ def unchanged_since(commit, sources, root):
             path = folder / source.relative_to(root)
             return path.is_file() and code_hash(path) == code_hash(source)
 
-        return {source for source in sources if key_in(pathlib.Path(folder), source) == key_in(root, source)}, set(filter(has_same_code, sources))
+        files = {path for source in sources for path in all_includes(source, root)}
+        return {source for source in sources if key_in(pathlib.Path(folder), source) == key_in(root, source)}, set(filter(has_same_code, files))
 
 
 def flags_of(command):
@@ -102,6 +104,16 @@ def batches_of(sources, commands):
         target = re.search(r"[^/]*\.dir/", commands[source])
         alike[flags_of(commands[source]), target and target[0]].append(source)
     return [some[first:first + BATCH_SOURCES] for some in alike.values() for first in range(0, len(some), BATCH_SOURCES)]
+
+
+def covering(batches, same_code, root):
+    """Enough of them to contain all changed code."""
+    seen, chosen = set(same_code), []
+    for batch in batches:
+        if new := {path for source in batch for path in all_includes(source, root)} - seen:
+            seen |= new
+            chosen.append(batch)
+    return chosen
 
 
 def text_in_batch(source):
@@ -138,6 +150,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--all", action="store_true", help="look at what has passed before, too")
     parser.add_argument("--green", metavar="COMMIT", help="all sources have passed at this commit")
+    parser.add_argument("--minutes", type=float, default=float("inf"), help="after which only changed code is looked at")
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("sources", type=pathlib.Path, nargs="+")
     given = parser.parse_args()
@@ -154,16 +167,20 @@ def main():
         if (CACHE / key).exists():
             os.utime(CACHE / key)
     left = [source for source, key in keys.items() if given.all or not (CACHE / key).exists()]
-    joinable = set()
+    joinable, same_code = set(), set()
     if left and given.green and not given.all:
         unchanged, same_code = unchanged_since(given.green, left, root)
-        left, joinable = sorted(set(left) - unchanged), (same_code - unchanged) & set(commands)
-    batches = batches_of(joinable, commands) + [[source] for source in left if source not in joinable]
+        left, joinable = sorted(set(left) - unchanged), (same_code - unchanged) & set(commands) & set(left)
+    batches = [[source] for source in left if source not in joinable] + batches_of(joinable, commands)
+    required, deadline = covering(batches, same_code, root), time.monotonic() + given.minutes * 60
     print(f"clang-tidy: {len(left)} of {len(keys)} sources have changed or were never passed", file=sys.stderr)
 
-    failed = 0
+    def look_in_time(batch):
+        return look_at(given.build, batch, commands) if batch in required or time.monotonic() < deadline else {}
+
+    failed = done = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        runs = [pool.submit(look_at, given.build, batch, commands) for batch in batches]
+        runs = [pool.submit(look_in_time, batch) for batch in batches]
         results = (result for run in concurrent.futures.as_completed(runs) for result in run.result().items())
         for done, (source, said) in enumerate(results, 1):
             if said is None:
@@ -173,6 +190,8 @@ def main():
                 print(f"\r{said}", flush=True)
             if sys.stderr.isatty():
                 print(f"\r{done} of {len(left)}", end="" if done < len(left) else "\n", file=sys.stderr, flush=True)
+    if done < len(left):
+        print(f"clang-tidy: NOT RUN, for lack of time, on {len(left) - done} sources whose own code is unchanged")
     return 1 if failed else 0
 
 

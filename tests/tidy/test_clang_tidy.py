@@ -104,6 +104,16 @@ class ClangTidy(unittest.TestCase):
         self.write("b.cc", '#include "base/far.h"\nint b;\n')
         self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc", "b.cc"])
 
+    def test_without_time_all_changed_code_is_looked_at_and_the_rest_is_not_forgotten(self):
+        self.commit()
+        self.write("base/far.h", "int farther;\n")
+        self.assertEqual(self.looked_at("--green", "HEAD", "--minutes", "0"), ["a.cc"])
+        self.write("base/far.h", "int farthest;\n")
+        self.write("b.cc", '#include "base/far.h"\n')
+        self.assertEqual(self.looked_at("--green", "HEAD", "--minutes", "0"), ["b.cc"])
+        self.assertIn("NOT RUN", self.said)
+        self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc"])
+
     def test_a_batch_that_fails_is_looked_at_source_by_source(self):
         self.write("b.cc", "int wrong;\n")
         self.commit()
