@@ -105,6 +105,7 @@ def cold(options: argparse.Namespace) -> None:
         wait_until(lambda: node.client().dbsize() == keys, "the restart", 600)
         figures = {"load_s": killed - began, "restart_s": time.monotonic() - killed, "peak_resident_mib": peak >> 20,
                    "counted_mib": node.client().info("memory")["mem_counted_for_evict"] >> 20}
+        print(figures, flush=True)
         peer = stack.enter_context(kvrocks(options, node.cluster.directory, keys)) if shutil.which("kvrocks") else None
         rounds = []
         for _ in range(options.rounds):
@@ -168,6 +169,8 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=0, help="of the writes for space; 0: as fast as possible")
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
+    if options.gigabytes * 1e9 < 0.9 * (options.limit << 20):
+        parser.error("these data fit into memory: raise --gigabytes, or lower --limit")
     for name, part in zip(PARTS, (cold, hot, checkpoint, space)):
         if name in options.only:
             part(options)
