@@ -172,7 +172,7 @@ TEST_F(StoredState, TheCeilingCountsOnlyWhatMustStayInMemory) {
   limit_memory(100'000);
   int keys = 0;
   while (run({"set", std::to_string(keys), large(keys)}) == "+OK\r\n" && keys < 2'000) ++keys;
-  EXPECT_NEAR(keys, 100'000 / 160, 50);
+  EXPECT_NEAR(keys, 100'000 / 160.0, 50);
   LogDriver::Words all{"mget"};
   for (int i = 0; i < 100; ++i) all.push_back(std::to_string(i));
   EXPECT_THAT(run(all), ::testing::HasSubstr("name fewer keys"));
