@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/work_limits.h"
