@@ -11,7 +11,7 @@ as they were there.
 
 Most of the time goes into headers. So sources of which only the headers have changed since that commit are joined into batches, and are
 looked at singly only if their batch fails. After --minutes, batches are left to a later run, but every changed source and header is still
-looked at. Exit code 1: something was found, which is printed.
+looked at. It prints the findings, and exits with code 1 if there are any.
 """
 
 import argparse
