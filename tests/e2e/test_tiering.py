@@ -107,8 +107,9 @@ class Tiering(ClusterTest):
     def test_maxmemory_counts_cold_values_too(self):
         node = self.tiered(1, [*ALL_COLD, "--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru"])[1]
         fill(node, range(2000))
-        wait_until(lambda: node.client().dbsize() < 520, "keys to be evicted")
+        wait_until(lambda: node.client().info("memory")["mem_counted_for_evict"] <= 8 * MIB, "keys to be evicted")
         self.assertEqual(figure(node, "reads"), 0)
+        self.assertAlmostEqual(node.client().dbsize(), 450, delta=70)
         self.expect(node, map(int, node.client().keys()))
 
     def test_lost_files_of_groups_are_repaired(self):
