@@ -106,6 +106,8 @@ enum class Feature : uint16_t {
   staged_commits = 13,
 
   tiering = 14,
+
+  increments = 15,  // snapshots that hold only the keys that have changed
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

@@ -1,8 +1,11 @@
 """Nodes that hold more data than their memory. A ulimit enforces that memory."""
 
 import random
+import re
 import secrets
+import select
 import signal
+import socket
 import subprocess
 import unittest
 
@@ -32,6 +35,16 @@ def fill(node, keys, size=16_000):
         if len(pipeline) == 100:
             pipeline.execute()
     pipeline.execute()
+
+
+def damage(node, content):
+    with open(next(node.data.glob("*.values")), "r+b") as file:
+        file.seek(file.read().index(content) + 10)
+        file.write(b"damage")
+
+
+def as_dict(words):
+    return dict(zip(words[::2], words[1::2]))
 
 
 class Tiering(ClusterTest):
@@ -112,6 +125,58 @@ class Tiering(ClusterTest):
         self.assertAlmostEqual(node.client().dbsize(), 450, delta=70)
         self.expect(node, map(int, node.client().keys()))
 
+    def without_blocking(self, node, work):
+        node.client().save()  # so that every value is cold
+        reads, blocking = figure(node, "reads"), figure(node, "blocking_reads")
+        result = work()
+        self.assertGreater(figure(node, "reads"), reads)
+        self.assertEqual(figure(node, "blocking_reads"), blocking)
+        return result
+
+    def test_values_that_a_request_does_not_name_are_fetched_in_the_background(self):
+        for shards in 0, 2:
+            cluster = self.tiered(1, ALL_COLD, shards=shards)
+            node, client = cluster[1], cluster[1].client(decode_responses=False)
+            client.execute_command("FEED", "CREATE", "changes", "PREFIX", "1")
+            start = as_dict(client.execute_command("FEED", "INFO", "changes"))[b"position"]
+            fill(node, range(400), 2000)
+            wait_until(lambda: client.xlen("changes") == 111, "the feed to have all changes")
+            client.rpush("{s}", 1, 2)
+            client.mset({"{s}1": "one", "{s}2": "two"})
+            client.save()
+            view = as_dict(client.execute_command("VIEW", "OPEN"))[b"id"]
+            script = "for i = 2, #KEYS do redis.call('append', KEYS[1], redis.call('get', KEYS[i])) end return 1"
+            for words in (["FEED", "READ", "changes", start], ["VIEW", "SCAN", view, 0], ["VIEW", "GET", view, 7, 0], ["OBJECT", "ENCODING", 7],
+                          ["SORT_RO", "{s}", "GET", "{s}*"], ["SORT", "{s}", "GET", "{s}*", "STORE", "{s}out"], ["EVAL", script, 6, *range(2, 8)],
+                          ["EXPIRE", 1, 1000]):
+                with self.subTest(words[:2], shards=shards):
+                    self.assertTrue(self.without_blocking(node, lambda: client.execute_command(*words)))
+            file = cluster.directory / "dump.rdb"
+            export = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.resp_port), "--rdb", file]
+            for _ in range(2):
+                self.without_blocking(node, lambda: subprocess.run(export, capture_output=True, check=True, timeout=60))
+                self.assertEqual([key for key in range(400) if value(key, 2000) not in file.read_bytes()], [])
+
+    def test_a_single_node_gets_past_a_write_to_a_damaged_value(self):
+        cluster = self.tiered(1, ALL_COLD)
+        node = cluster[1]
+        fill(node, range(50), 5000)
+        node.client().save()
+        damage(node, value(7, 5000))
+        with socket.create_connection(("127.0.0.1", node.resp_port)) as connection:
+            connection.sendall(b"APPEND 7 more\r\n")
+            stuck = re.compile(r"entry (\d+) waits for a damaged value")
+            wait_until(lambda: stuck.search(node.log_text()) or select.select([connection], [], [], 0)[0], "the damage to be noticed")
+        if found := stuck.search(node.log_text()):  # or else scrubbing was quicker, and the write was refused
+            node.kill()
+            self.coterie("recover", "--data", node.data, "--skip-entry", found[1], "--accept-loss")
+            cluster.start()
+        with self.assertRaisesRegex(redis.ResponseError, "damaged"):
+            node.client().get(7)
+        fill(node, [7], 4000)
+        self.expect(node, [7], 4000)
+        self.expect(node, range(8, 50), 5000)
+
     def test_lost_files_of_groups_are_repaired(self):
         cluster = self.tiered(3, ALL_COLD, shards=2)
         fill(cluster[1], range(300), 500)
@@ -131,9 +196,7 @@ class Tiering(ClusterTest):
         victim = cluster.followers()[0]
         fill(victim, range(50), 5000)
         victim.client().save()
-        with open(next(victim.data.glob("*.values")), "r+b") as file:
-            file.seek(file.read().index(value(7, 5000)) + 10)
-            file.write(b"damage")
+        damage(victim, value(7, 5000))
         cluster.leader().client().eval("redis.call('set', 'copy', redis.call('get', 7))", 0)
         wait_until(lambda: not victim.alive() or figure(victim, "repaired_values"), "the damage to be noticed")
         if not victim.alive():  # or else scrubbing was quicker

@@ -5,11 +5,20 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
 namespace {
+
+std::string base_of_increments() {
+  StateData data;
+  data.applied = Index(1);
+  data.keyspace.put(0, KeyPlace("key"), std::string_view("value"), Revision(1), no_deadline);
+  Random random(1);
+  return snapshot_of(State(data), random);
+}
 
 void check(std::string_view frames) {
   PayloadBuilder whole;
@@ -20,7 +29,8 @@ void check(std::string_view frames) {
   last.put(crc32c(frames));
   last.end();
   Random random(frames.size());
-  const Result<State> state = load(whole.view(), random);
+  Result<State> state = load(whole.view(), random);
+  if (!state) state = load(std::string(whole.view()) + base_of_increments(), random);
   if (!state) return;
   const Result<State> again = load(snapshot_of(*state, random), random);
   COTERIE_ASSERT(again && again->digest() == state->digest());

@@ -123,7 +123,9 @@ std::vector<std::string> within_reach() {
   // These need memory to be short: copy_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("copy-"); });
   // These need tiering: tiering_mutants_test.cc.
-  std::erase_if(names, [](const std::string& name) { return name.starts_with("tiering-"); });
+  std::erase_if(names, [](const std::string& name) {
+    return name.starts_with("tiering-") || name.starts_with("increment-");
+  });
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",

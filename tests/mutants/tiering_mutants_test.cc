@@ -1,4 +1,4 @@
-// The planted bugs of tiering that the simulator finds. Unit tests find the others (tiering_bugs.cmake).
+// The planted bugs of tiering and of increments that the simulator finds. Unit tests find the others (tiering_bugs.cmake).
 #include <numeric>
 
 #include <gtest/gtest.h>
@@ -20,7 +20,8 @@ TEST_P(TieringMutants, IsFound) {
   options.duration = seconds(3);
   std::vector<uint64_t> seeds(300);
   std::iota(seeds.begin(), seeds.end(), 1);
-  EXPECT_TRUE(hunt("tiering-" + GetParam(), seeds, options));
+  EXPECT_TRUE(hunt(GetParam().starts_with("increment") ? GetParam() : "tiering-" + GetParam(),
+                   seeds, options));
 }
 
 INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
@@ -29,7 +30,9 @@ INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
                                            "checkpoint-without-deadlines", "if-any-node-has-it",
                                            "never-repairs", "never-scrubs",
                                            "transfer-without-values", "value-not-checked",
-                                           "values-keep-old-key"));
+                                           "values-keep-old-key", "increment-hides-only-next-part",
+                                           "increment-keeps-no-values", "increment-loses-its-base",
+                                           "increment-misses-deletion", "increment-misses-edit"));
 
 }  // namespace
 }  // namespace coterie::trial

@@ -129,9 +129,13 @@ std::vector<Payload>& Connection::output() {
   }
   RdbTransfer* transfer = info_.rdb_transfer.get();
   if (transfer != nullptr && transfer->under_way() && !cut_off_ && outbox_.size_bytes() == 0)
-      [[unlikely]]
-    transfer->is_relayed() ? transfer->ask_for_piece(*this, services_.durability())
-                           : outbox_.push_bytes(transfer->next_piece());
+      [[unlikely]] {
+    if (transfer->is_relayed()) transfer->ask_for_piece(*this, services_.durability());
+    if (transfer->has_piece()) {
+      if (transfer->has_pauses()) services_.want_turn();
+      outbox_.push_bytes(transfer->next_piece());
+    }
+  }
   return outbox_.next_pieces();
 }
 

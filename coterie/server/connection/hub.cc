@@ -73,7 +73,7 @@ void Hub::turn(Now now) {
   share_output(*this);
   share_input(*this);
   tenants().release_throttled();
-  end_export_if_memory_is_short(*this);
+  tend_export(*this);
   failovers().turn();
   if (settings().has_cluster_port) update_primaries_if_due(*this, primaries());
   drain().turn();

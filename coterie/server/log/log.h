@@ -87,7 +87,16 @@ struct SnapshotFile {
       header;  // opaque to the log: the wire form of the membership and what else the replica keeps
   uint64_t body_bytes = 0;  // of the opaque body behind it
   DataKey key = {};
-  uint64_t plain_bytes = 0;  // of the body before compression; the log leaves it at zero
+  // Of an increment: the older snapshot with whose body its own goes on.
+  std::shared_ptr<const SnapshotFile> base = nullptr;
+  // The replica sets these three. They include the base.
+  bool compressed = false;
+  uint64_t plain_bytes = 0;    // before compression
+  uint64_t current_bytes = 0;  // of those, the keys that no later file has replaced
+
+  std::vector<const SnapshotFile*> files() const;  // this one, its base, and so on
+  bool has_file(Index of) const;
+  uint64_t total_bytes() const;  // of their bodies
 };
 
 // The segment files that are not under the current master key, those included that are being made

@@ -228,7 +228,7 @@ class Replica {
       finished_ = std::move(writer_);
       if (failures_ > 0 && !file) return;
       ASSERT_TRUE(file);
-      remove_old_snapshots(disk_, snapshot_, file->index);
+      remove_old_snapshots(disk_, snapshot_, *file);
       snapshot_ = *file;
       then(*file);
     });

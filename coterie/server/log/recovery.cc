@@ -2,6 +2,7 @@
 #include "coterie/server/log/recovery.h"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -102,13 +103,34 @@ Result<void> recover_state(const std::vector<world::FileInfo>& files, const File
   return {};
 }
 
-Result<SnapshotFile> load_candidate(const world::FileInfo& file, const FileLoader& load,
-                                    SnapshotTaker* taker, const Keyring* keys) {
-  const auto read = [&](uint64_t offset, uint64_t size_bytes) {
-    return load(file.name, offset, size_bytes);
-  };
-  return load_snapshot(file.size_bytes, read, snapshot_index(file.name), taker, keys);
-}
+// Loads snapshots with all their files. Several may stand on a damaged one, which is read only once.
+struct SnapshotCandidates {
+  Result<SnapshotFile> load_with_base(Index index, bool is_base = false) {
+    const world::FileInfo* file = find(files, snapshot_name(index));
+    if (file == nullptr) return fail(Fault::not_found, "that file is missing");
+    if (damaged.contains(index)) return fail(Fault::corrupt, damaged[index]);
+    const auto read = [&](uint64_t offset, uint64_t size_bytes) {
+      return load(file->name, offset, size_bytes);
+    };
+    auto loaded = load_snapshot(file->size_bytes, read, index, taker, keys, is_base);
+    if (!loaded && loaded.error().fault == Fault::corrupt) damaged[index] = loaded.error().message;
+    if (!loaded || loaded->base == nullptr) return loaded;
+    auto base = load_with_base(loaded->base->index, true);
+    if (!base) {
+      return fail(base.error().fault,
+                  fmt::format("it builds on {}: {}", snapshot_name(loaded->base->index),
+                              base.error().message));
+    }
+    loaded->base = std::make_shared<const SnapshotFile>(*std::move(base));
+    return loaded;
+  }
+
+  const std::vector<world::FileInfo>& files;
+  const FileLoader& load;
+  SnapshotTaker* taker;
+  const Keyring* keys;
+  std::map<Index, std::string> damaged = {};
+};
 
 // From the header of a segment, a snapshot, a backlog or a value file. Empty: it has none, or the header cannot be read.
 std::string wrapped_key_of(const world::FileInfo& file, const FileLoader& load) {
@@ -139,17 +161,19 @@ std::string wrapped_key_of(const world::FileInfo& file, const FileLoader& load) 
 // The newest snapshot that is whole and of use.
 Result<void> recover_snapshot(const std::vector<world::FileInfo>& files, const FileLoader& load,
                               SnapshotTaker* taker, const Keyring* keys, RecoveredDirectory& out) {
+  SnapshotCandidates candidates{files, load, taker, keys};
   // Names order by index.
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
     const std::optional<Index> index = snapshot_index(file->name);
     if (!index) continue;
     if (out.recovery.snapshot) {
+      if (out.recovery.snapshot->has_file(*index)) continue;
       out.older_snapshots.push_back(file->name);
       out.useless.push_back(file->name);
       out.leftovers.push_back(file->name);
       continue;
     }
-    auto loaded = load_candidate(*file, load, taker, keys);
+    auto loaded = candidates.load_with_base(*index);
     if (loaded) {
       out.recovery.snapshot = *std::move(loaded);
       continue;

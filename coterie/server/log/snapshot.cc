@@ -28,6 +28,21 @@ SnapshotFile with_new_key(SnapshotFile about, const Keyring* keys) {
 }
 }  // namespace
 
+std::vector<const SnapshotFile*> SnapshotFile::files() const {
+  std::vector<const SnapshotFile*> all;
+  for (const SnapshotFile* file = this; file != nullptr; file = file->base.get())
+    all.push_back(file);
+  return all;
+}
+
+bool SnapshotFile::has_file(Index of) const {
+  return index == of || (base != nullptr && base->has_file(of));
+}
+
+uint64_t SnapshotFile::total_bytes() const {
+  return body_bytes + (base != nullptr ? base->total_bytes() : 0);
+}
+
 struct SnapshotWriter::Impl : std::enable_shared_from_this<SnapshotWriter::Impl> {
   Impl(world::Disk& disk_arg, const SnapshotFile& about_arg, uint64_t body_bytes_max_arg)
       : disk(disk_arg),
@@ -205,6 +220,10 @@ bool SnapshotWriter::ready() const {
 
 void SnapshotWriter::append(Payload piece) { impl_->append(std::move(piece)); }
 
+void SnapshotWriter::build_on(const SnapshotFile& base) {
+  impl_->about.base = std::make_shared<const SnapshotFile>(base);
+}
+
 void SnapshotWriter::finish(std::function<void(Result<SnapshotFile>)> done) {
   COTERIE_ASSERT(!impl_->finishing);
   impl_->finishing = true;
@@ -219,7 +238,8 @@ void SnapshotWriter::finish(std::function<void(Result<SnapshotFile>)> done) {
   }
   if (impl_->block_bytes > 0) impl_->end_block();
   Payload footer =
-      encode_snapshot_footer(impl_->header_crc, impl_->about.body_bytes, impl_->blocks_crc);
+      encode_snapshot_footer(impl_->header_crc, impl_->about.body_bytes, impl_->blocks_crc,
+                             impl_->about.base != nullptr ? impl_->about.base->index : Index());
   impl_->waiting_bytes += footer.size();
   impl_->waiting.push_back(std::move(footer));
   impl_->submit();
@@ -299,6 +319,9 @@ Result<Payload> extract(const Piece& piece, std::string_view blocks) {
 
 void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_bytes,
                    uint32_t size_bytes_max, std::function<void(Result<Payload>)> done) {
+  if (file.base != nullptr && offset_bytes >= file.body_bytes)
+    return read_snapshot(disk, *file.base, offset_bytes - file.body_bytes, size_bytes_max,
+                         std::move(done));
   Piece piece{file, std::min(offset_bytes, file.body_bytes), 0};
   piece.end = piece.offset + std::min<uint64_t>(size_bytes_max, file.body_bytes - piece.offset);
   if (piece.offset == piece.end) {
@@ -321,9 +344,12 @@ void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_
 }
 
 void remove_old_snapshots(world::Disk& disk, const std::optional<SnapshotFile>& before,
-                          Index newest) {
-  if (!before || before->index == newest) return;
-  disk.remove(snapshot_name(before->index), [](Result<void>) {});
+                          const SnapshotFile& newest) {
+  if (!before) return;
+  for (const SnapshotFile* file : before->files()) {
+    if (!newest.has_file(file->index) || COTERIE_MUTANT("increment-loses-its-base"))
+      disk.remove(snapshot_name(file->index), [](Result<void>) {});
+  }
 }
 
 // A snapshot file read front to back: header, footer, then the blocks, some at a
@@ -398,7 +424,7 @@ Result<SnapshotFile> load_snapshot_header(uint64_t file_bytes, const PieceReader
 
 Result<SnapshotFile> load_snapshot(uint64_t file_bytes, const PieceReader& read,
                                    std::optional<Index> expected, SnapshotTaker* taker,
-                                   const Keyring* keys) {
+                                   const Keyring* keys, bool is_base) {
   COTERIE_TRY(about, load_snapshot_header(file_bytes, read));
   if (about.key) {
     COTERIE_TRY(key, Keyring::unwrap(keys, about.key.wrapped, snapshot_identity(about)));
@@ -409,9 +435,13 @@ Result<SnapshotFile> load_snapshot(uint64_t file_bytes, const PieceReader& read,
   }
   COTERIE_TRY(footer, load_footer(file_bytes, read, about));
   about.body_bytes = footer.body_bytes;
-  if (taker != nullptr) taker->begin(about);
+  if (footer.base && footer.base >= about.index)
+    return fail(Fault::corrupt, "its base is not older");
+  if (footer.base)
+    about.base = std::make_shared<const SnapshotFile>(SnapshotFile{footer.base, {}, {}});
+  if (taker != nullptr && !is_base) taker->begin(about);
   COTERIE_CHECK(load_blocks(read, about, footer.blocks_crc, taker));
-  if (taker != nullptr) COTERIE_CHECK(verdict(taker->finish()));
+  if (taker != nullptr && !footer.base) COTERIE_CHECK(verdict(taker->finish()));
   return about;
 }
 

@@ -38,6 +38,7 @@ class SnapshotWriter {
 
   bool ready() const;
   void append(Payload piece);
+  void build_on(const SnapshotFile& base);  // before finish()
   // Durable, under its name, when done; a file of this index is replaced. After a failure the
   // unfinished file is removed. REQUIRES: once; the writer exists until done.
   void finish(std::function<void(Result<SnapshotFile>)> done);
@@ -53,7 +54,7 @@ class SnapshotWriter {
 };
 
 // Reads a piece of the body, checked block by block: `size_bytes_max` bytes from the offset, or up
-// to the body's end. Fault::corrupt when a block fails its CRC or its tag.
+// to the end of one file. The offsets go on into the base. Fault::corrupt when a block fails its CRC or its tag.
 void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_bytes,
                    uint32_t size_bytes_max, std::function<void(Result<Payload>)> done);
 
@@ -62,16 +63,17 @@ using PieceReader = std::function<Result<Payload>(uint64_t offset_bytes, uint64_
 // `taker` unless that is null. Any bytes will do. Fault::corrupt: it is not whole, or another one
 // than `expected`, if that is given. Fault::refused: it is whole, but the taker has no use for it.
 // Fault::invalid: it is of another format, or its master key is not in `keys`. Other faults are the reader's.
+// Of an increment, the result has only the index of its base. That must follow with `is_base`.
 Result<SnapshotFile> load_snapshot(uint64_t file_bytes, const PieceReader& read,
                                    std::optional<Index> expected, SnapshotTaker* taker,
-                                   const Keyring* keys = nullptr);
+                                   const Keyring* keys = nullptr, bool is_base = false);
 // Only its header, as decode_snapshot_header() gives it.
 Result<SnapshotFile> load_snapshot_header(uint64_t file_bytes, const PieceReader& read);
 // Of bytes in memory.
 Result<SnapshotFile> check_snapshot(std::string_view file, const Keyring* keys = nullptr);
-// `newest` is durable: removes the one before it, if there was one and it is of another index.
+// `newest` is durable: removes the files of the one before it, unless it needs them.
 // (Those that were there at the start, but for the newest, Log::open() removes.)
 void remove_old_snapshots(world::Disk& disk, const std::optional<SnapshotFile>& before,
-                          Index newest);
+                          const SnapshotFile& newest);
 
 }  // namespace coterie::store

@@ -20,6 +20,7 @@ constexpr std::string_view footer_magic = "COTSNEND";
 constexpr std::string_view snapshot_suffix = ".snap";
 constexpr std::string_view unfinished_snapshot_suffix = ".snap.tmp";
 constexpr size_t index_digits = 20;
+constexpr uint64_t names_base = uint64_t{1} << 63;
 
 std::optional<Index> index_before(std::string_view name, std::string_view suffix) {
   if (name.size() != index_digits + suffix.size()) return std::nullopt;
@@ -136,12 +137,14 @@ uint32_t snapshot_block_seed(uint32_t header_crc, uint64_t block) {
   return crc32c({bytes, sizeof bytes});
 }
 
-Payload encode_snapshot_footer(uint32_t header_crc, uint64_t body_bytes, uint32_t blocks_crc) {
+Payload encode_snapshot_footer(uint32_t header_crc, uint64_t body_bytes, uint32_t blocks_crc,
+                               Index base) {
   PayloadBuilder out(snapshot_footer_bytes);
   char* at = out.extend(snapshot_footer_bytes);
   footer_magic.copy(at, footer_magic.size());
   store_le(at + 8, body_bytes);
-  store_le(at + 16, (body_bytes + snapshot_block_bytes - 1) / snapshot_block_bytes);
+  store_le(at + 16, base ? names_base | base.value
+                         : (body_bytes + snapshot_block_bytes - 1) / snapshot_block_bytes);
   store_le(at + 24, blocks_crc);
   store_le(at + 28, crc32c({at, 28}, header_crc));
   return out.take();
@@ -193,6 +196,8 @@ Result<SnapshotFooter> decode_snapshot_footer(std::string_view footer, uint32_t 
   SnapshotFooter decoded;
   decoded.body_bytes = load_le<uint64_t>(footer.data() + 8);
   decoded.blocks_crc = load_le<uint32_t>(footer.data() + 24);
+  if (const auto field = load_le<uint64_t>(footer.data() + 16); field >= names_base)
+    decoded.base = Index(field - names_base);
   return decoded;
 }
 

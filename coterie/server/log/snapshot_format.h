@@ -40,7 +40,8 @@ uint32_t snapshot_header_crc(const SnapshotFile& about);
 // The seed of a block's CRC, which covers the u32 size and the bytes.
 uint32_t snapshot_block_seed(uint32_t header_crc, uint64_t block);
 // `blocks_crc`: CRC32C of the CRCs of all blocks, little-endian, in order.
-Payload encode_snapshot_footer(uint32_t header_crc, uint64_t body_bytes, uint32_t blocks_crc);
+Payload encode_snapshot_footer(uint32_t header_crc, uint64_t body_bytes, uint32_t blocks_crc,
+                               Index base = {});
 
 // What a block has besides its piece of the body.
 constexpr size_t snapshot_block_overhead_bytes(bool encrypted) {
@@ -77,6 +78,7 @@ Result<SnapshotFile> decode_snapshot_header(std::string_view header);
 struct SnapshotFooter {
   uint64_t body_bytes = 0;
   uint32_t blocks_crc = 0;
+  Index base;  // 0: it is no increment
 };
 Result<SnapshotFooter> decode_snapshot_footer(std::string_view footer, uint32_t header_crc);
 

@@ -133,6 +133,13 @@ struct SnapshotInstalled {
   bool installed;
 };
 
+// This replica has the rest of the snapshot that it is receiving. If `bytes` is what has arrived, an empty
+// SnapshotWrite ends the transfer there.
+struct SnapshotSuffices {
+  Index index;
+  uint64_t bytes;
+};
+
 // That node waits for commits up to this index: a leader tells it at once, whatever
 // commit_notice_delay and pacing_interval say.
 struct EagerCommit {
@@ -158,9 +165,10 @@ struct ReceivedMessage {
   Message message;
 };
 
-using Input = std::variant<Tick, Durable, Propose, ReadIndex, PeerDown, PeerUp, PeerReplica,
-                           TransferLeadership, Compact, SnapshotData, SnapshotInstalled,
-                           EagerCommit, ReceivedMessage, Release, PeerBusy, WasBusy>;
+using Input =
+    std::variant<Tick, Durable, Propose, ReadIndex, PeerDown, PeerUp, PeerReplica,
+                 TransferLeadership, Compact, SnapshotData, SnapshotInstalled, EagerCommit,
+                 ReceivedMessage, Release, PeerBusy, WasBusy, SnapshotSuffices>;
 
 // Effects ------------------------------------------------------------------------------------
 

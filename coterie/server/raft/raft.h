@@ -175,6 +175,7 @@ class Raft {
   void on(Release&& input, Turn& turn);
   void on(SnapshotData&& input, Turn& turn);
   void on(SnapshotInstalled&& input, Turn& turn);
+  void on(SnapshotSuffices&& input, Turn& turn);
   void on(EagerCommit&& input, Turn& turn);
   void on(ReceivedMessage&& input, Turn& turn);
   void flush_leader(Turn& turn);

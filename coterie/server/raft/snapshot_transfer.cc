@@ -199,6 +199,17 @@ void Raft::handle(const Message&, SnapshotChunk& chunk, Turn& turn) {
   answer_snapshot(point.index, receiving_->next_bytes, false, false, turn);
 }
 
+void Raft::on(SnapshotSuffices&& input, Turn& turn) {
+  if (role_ != Role::follower || !receiving_ || receiving_->installing ||
+      receiving_->point.index != input.index || receiving_->next_bytes != input.bytes ||
+      already_holds(receiving_->point))
+    return;
+  receiving_->next_bytes = receiving_->total_bytes;
+  receiving_->installing = true;
+  turn.out.snapshot_writes.push_back({receiving_->point, input.bytes, input.bytes, {}});
+  answer_snapshot(input.index, receiving_->total_bytes, false, false, turn);
+}
+
 void Raft::on(SnapshotInstalled&& input, Turn& turn) {
   if (!receiving_ || !receiving_->installing || receiving_->point.index != input.point.index)
     return;

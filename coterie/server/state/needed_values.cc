@@ -5,12 +5,15 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_handlers.h"
+#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/read_part.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -29,6 +32,18 @@ bool uses_contents(const CommandDefinition& command, std::span<const std::string
   });
 }
 
+// As EXPIRE and RENAME are.
+bool is_recorded_with_value(const StateData& state, const CommandDefinition& command, uint8_t db,
+                            std::span<const std::string_view> args) {
+  if (state.feeds == nullptr || !command.has(flag_write) || command.group != "generic" ||
+      (command.keys.front().flags & (key_ow | key_rm)) != 0)
+    return false;
+  return std::ranges::any_of(state.feeds->all, [&](const Feed& feed) {
+    return feed.db == db && (feed.has_prefix_of(args[0]) ||
+                             (command.keys.size() > 1 && feed.has_prefix_of(args[1])));
+  });
+}
+
 // Calls visit(record, argument, keys) for the keys that exist. `keys`: how many there are in their run.
 template <class Visit>
 void visit_named_records(const StateData& state, const CommandDefinition& command, uint8_t db,
@@ -41,24 +56,9 @@ void visit_named_records(const StateData& state, const CommandDefinition& comman
   }
 }
 
-void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
-                 uint64_t count, WantedValues& wanted) {
-  constexpr uint64_t blocks_max = 4'096;
-  const uint64_t first = entries.block_of(range.first), last = entries.block_of(range.last);
-  for (uint64_t i = 0; first + i <= last && i < blocks_max && !wanted.is_full(); ++i) {
-    const StreamBlock& block =
-        *entries.blocks().at(order == StreamOrder::rising ? first + i : last - i);
-    if (block.packed.is_stored()) wanted.add(block.packed.stored());
-    // Of a block at the edge of the range, it is not known how many entries count.
-    if (range.first <= block.base && block.last_added <= range.last)
-      count -= std::min<uint64_t>(count, block.entries);
-    if (count == 0) return;
-  }
-}
-
 // `id_at`: where XREAD and XREADGROUP have the id for this stream.
-void want_blocks(const Stream& stream, std::string_view command,
-                 std::span<const std::string_view> args, size_t id_at, WantedValues& wanted) {
+void want_for_stream(const Stream& stream, std::string_view command,
+                     std::span<const std::string_view> args, size_t id_at, WantedValues& wanted) {
   using enum StreamOrder;
   if (stream.entries.size() == 0 || command == "xlen" || command == "xack") return;
   uint64_t count = UINT64_MAX;
@@ -95,14 +95,63 @@ void want_for_commands(const StateData& state, std::string_view commands, Wanted
   }
 }
 
+void want_for_steps(const StateData& state, std::span<const Step> steps, WantedValues& wanted) {
+  for (const Step& step : steps) {
+    if (const auto* command = std::get_if<CommandStep>(&step))
+      want_for_commands(state, command->command.view(), wanted, false);
+  }
+}
+
+// A transaction across groups fetches a key in all databases.
+void want_fetched(const StateData& state, std::span<const std::string> keys, uint64_t bytes_max,
+                  WantedValues& wanted) {
+  for (const std::string& key : keys) {
+    const KeyPlace place(key);
+    for (uint8_t db = 0; db < databases; ++db) {
+      const Record* record = state.keyspace.find(db, place, state.now_ms);
+      if (record != nullptr && record->value.footprint().nominal <= bytes_max)
+        want_content(record->value, 0, bytes_max, wanted);
+    }
+  }
+}
+
+void want_for_operation(const StateData& state, const Operation& operation, WantedValues& wanted) {
+  if (const auto* lock = std::get_if<Lock>(&operation); lock != nullptr && !lock->shared)
+    want_fetched(state, lock->keys, lock->fetch_bytes, wanted);
+  if (const auto* commit = std::get_if<Commit>(&operation))
+    want_for_steps(state, commit->own.steps, wanted);
+  if (const auto* finish = std::get_if<Finish>(&operation))
+    want_for_steps(state, finish->part.steps, wanted);
+}
+
+void want_for_verdicts(const StateData& state, const Settle& settle, WantedValues& wanted) {
+  for (const Verdict& verdict : settle.verdicts) {
+    const GroupTransaction* staged = state.shard->locks.find(verdict.id);
+    if (verdict.commits && staged != nullptr && staged->is_staged())
+      want_for_steps(state, part_of(decode_staged_part(staged->parts), verdict).steps, wanted);
+  }
+}
+
 void want_for_internal(const StateData& state, uint16_t command,
                        std::span<const std::string_view> args, WantedValues& wanted) {
   if (args.size() == 2 &&
       (command == number::exec || command == number::routed || command == number::staging))
     return want_for_commands(state, args[1], wanted, command != number::exec);
-  if (command != number::read_part || args.size() != 1) return;
-  if (const auto part = from_wire<ReadPart>(Payload::copy_of(args[0])))
-    want_for_commands(state, part->commands.view(), wanted, true);
+  if (args.size() != 1 || state.shard == nullptr) return;
+  const auto bytes = [&] { return Payload::copy_of(args[0]); };
+  if (command == number::read_part) {
+    const ReadPart part = from_wire<ReadPart>(bytes()).value_or(ReadPart());
+    want_for_commands(state, part.commands.view(), wanted, true);
+    want_fetched(state, part.keys, part.fetch_bytes, wanted);
+    want_fetched(state, part.whole_keys, part.whole_bytes, wanted);
+  } else if (command == number::shard_operation) {
+    if (const auto operation = decode_request<Operation>(bytes()))
+      want_for_operation(state, *operation, wanted);
+  } else if (command == number::rehearse || command == number::trial) {
+    const Rehearse request = decode_request<Rehearse>(bytes()).value_or(Rehearse());
+    want_fetched(state, request.keys, request.fetch_bytes, wanted);
+    want_for_steps(state, request.steps, wanted);
+  }
 }
 
 }  // namespace
@@ -112,6 +161,11 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
   const CommandDefinition* command = command_by_number(request.command());
   if (command == nullptr) return;
   request.args(args);
+  if (command->number == number::staging && args.size() == 1 && state.shard != nullptr) {
+    const auto operation = staging_operation_of(request);
+    if (const auto* settle = operation ? std::get_if<Settle>(&*operation) : nullptr)
+      want_for_verdicts(state, *settle, wanted);
+  }
   want_values(state, *command, request.db(), args, wanted);
 }
 
@@ -126,14 +180,28 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
     if (inner == nullptr) return;
     args = args.subspan(arguments_before_nested + inner->name_words);
   }
-  if (inner->keys.empty() || !arity_fits(*inner, args.size() + inner->name_words) ||
-      !uses_contents(*inner, args))
+  if (!arity_fits(*inner, args.size() + inner->name_words)) return;
+  if (inner->wants_values != nullptr) return inner->wants_values(state, db, args, wanted);
+  if (inner->keys.empty() ||
+      !(uses_contents(*inner, args) || is_recorded_with_value(state, *inner, db, args)))
     return;
   visit_named_records(state, *inner, db, args, [&](const Record& record, size_t at, size_t keys) {
     if (record.value.is_stored()) wanted.add(record.value.stored());
     if (record.value.is(ValueType::stream))
-      want_blocks(record.value.stream().get(), inner->name, args, at + keys, wanted);
+      want_for_stream(record.value.stream().get(), inner->name, args, at + keys, wanted);
   });
+}
+
+void want_ends_of_feeds(const StateData& state, WantedValues& wanted) {
+  if (state.feeds == nullptr) return;
+  for (const Feed& feed : state.feeds->all) {
+    const Stream* stream = stream_of(state, feed);
+    if (stream == nullptr || stream->entries.blocks().empty()) continue;
+    const BlockBytes& last =
+        stream->entries.blocks().at(stream->entries.blocks().size() - 1)->packed;
+    // A lost one must not hold up the entry that drops the feed.
+    if (last.is_stored() && !last.stored().is_missing) wanted.add(last.stored());
+  }
 }
 
 uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,

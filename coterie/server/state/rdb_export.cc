@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/rdb/rdb_file.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -71,6 +73,14 @@ std::string RdbKeys::next(size_t bytes) {
   return out_.take();
 }
 
+void RdbKeys::want_values(size_t bytes, WantedValues& wanted) const {
+  const uint64_t most = 2 * bytes;  // a value can take less room in the file
+  const uint64_t own =
+      value_ ? want_content(value_->value(), value_->next_rank(), most, wanted) : 0;
+  if (stage_ == Stage::keys && own < most)
+    want_records(keyspace_, db_, slot_, rank_, most - own, wanted);
+}
+
 bool RdbKeys::walk(size_t bytes) {
   for (work_ = 0; work_ < bytes;) {
     if (value_) {
@@ -90,6 +100,10 @@ bool RdbKeys::walk(size_t bytes) {
         take(record);
         return !value_ && work_ < bytes;
       });
+      // The search for the version reads only streams, and learns only now that it needs these blocks.
+      if (stage_ == Stage::version && value_ &&
+          value_->value().footprint().storable > value_->value().footprint().unstored)
+        break;
     }
   }
   return true;

@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -21,6 +22,7 @@ class RdbKeys {
   // Both do about as much work as writing `bytes` takes.
   void seek_version(size_t bytes);  // REQUIRES: !version()
   std::string next(size_t bytes);   // empty only at the end. REQUIRES: version()
+  void want_values(size_t bytes, WantedValues& wanted) const;  // for the next of these calls
   std::optional<uint16_t> version() const;
   bool complete() const { return stage_ == Stage::complete; }
 
@@ -76,6 +78,7 @@ class RdbExport {
   // The next piece, which is empty only while the version is being found. REQUIRES: !complete()
   std::string next(size_t bytes);
   bool complete() const { return keys_.complete(); }
+  const RdbKeys& keys() const { return keys_; }
 
  private:
   RdbKeys keys_;

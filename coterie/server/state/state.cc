@@ -141,6 +141,10 @@ Keyspace& State::store_values_in(const std::shared_ptr<StoredValues>& values) {
   return impl_->keyspace;
 }
 
+ChangedKeys State::take_changes(bool goes_on) {
+  return impl_->keyspace.take_changes(goes_on ? impl_->applied : Index());
+}
+
 void State::keep_view_copies_of(const State& older) {
   impl_->view_copies = older.impl_->view_copies;
   if (impl_->view_copies == nullptr) return;

@@ -32,6 +32,7 @@
 namespace coterie::state {
 
 class Activity;
+class ChangedKeys;
 class Keyspace;
 class Observer;
 class StoredValues;
@@ -94,6 +95,8 @@ class State {
   Observer* observer() const;
   // From now on its values may be stored there. The keyspace is only for a ValueSweep.
   Keyspace& store_values_in(const std::shared_ptr<StoredValues>& values);
+  // For a snapshot of this state: returns what has changed since the last one, and may begin anew.
+  ChangedKeys take_changes(bool goes_on);
   // For a state from a snapshot that replaces `older`: takes over its copies of the open views.
   void keep_view_copies_of(const State& older);
   // Drops this node's copies of the views that keep old values alive.

@@ -97,7 +97,7 @@ void Client::flush() {
 
 void Client::finish() {
   if (ending_ && !pipeline_.waiting() && !outbox_.withholds() &&
-      (info_.rdb_transfer == nullptr || !info_.rdb_transfer->is_relayed()))
+      (info_.rdb_transfer == nullptr || !info_.rdb_transfer->has_pauses()))
     closed_ = true;
 }
 

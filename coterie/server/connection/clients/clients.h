@@ -40,6 +40,8 @@ class Clients {
   InputBudget& input() { return input_; }
   const InputBudget& input() const { return input_; }
 
+  ClientId reads_stored_values = 0;  // for an RDB file. 0: none does
+
  private:
   ClientId next_id_ = 0;
   ClientId id_step_ = 1;

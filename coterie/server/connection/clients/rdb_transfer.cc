@@ -11,8 +11,14 @@
 
 namespace coterie::server {
 
+namespace {
+constexpr size_t rdb_piece_bytes = 128u << 10;
+}
+
 void RdbTransfer::begin(const state::StateData& state, uint64_t seed) {
   file_.emplace(state, wants_keys);
+  table_ = state.stored_values;
+  if (wants_keys && table_ != nullptr) values_ = std::make_shared<state::ReadAhead>();
   draw_mark(seed);
 }
 
@@ -27,9 +33,14 @@ void RdbTransfer::draw_mark(uint64_t seed) {
   mark_.resize(40);
 }
 
+bool RdbTransfer::fetch_values() {
+  has_values_ = values_->is_ready(file_->keys(), rdb_piece_bytes);
+  return table_->storage() != nullptr && !values_->is_damaged();
+}
+
 Payload RdbTransfer::next_piece() {
-  constexpr size_t piece_bytes = 128u << 10;
-  std::string piece = file_->next(piece_bytes);
+  std::string piece = file_->next(rdb_piece_bytes);
+  if (std::exchange(has_values_, false)) values_->go_on();
   return framed(std::move(piece), file_->complete());
 }
 

@@ -3,6 +3,7 @@
 // last one, so the file is never in memory.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -26,8 +27,16 @@ struct RdbTransfer {
   void begin_relay(uint64_t seed);
   bool under_way() const { return file_.has_value() || is_relayed_; }
   bool is_relayed() const { return is_relayed_; }
-  void abandon() { file_.reset(), is_relayed_ = false; }
-  // Never empty, so that the socket asks again. REQUIRES: under_way() && !is_relayed()
+  // Its pieces take time to come, so the connection must not close when its output is empty.
+  bool has_pauses() const { return is_relayed_ || values_ != nullptr; }
+  void abandon() { file_.reset(), values_.reset(), is_relayed_ = false; }
+  bool has_piece() const {
+    return file_ && (values_ == nullptr || (has_values_ && table_->storage() != nullptr));
+  }
+  // Fetches the stored values of the next piece. False: they cannot be had. REQUIRES: under_way(), and
+  // neither is_relayed() nor has_piece()
+  bool fetch_values();
+  // Never empty, so that the socket asks again. REQUIRES: has_piece()
   Payload next_piece();
   // Asks the node for the next piece, unless it has been asked. REQUIRES: is_relayed()
   void ask_for_piece(Client& client, node::Durability& node);
@@ -39,6 +48,9 @@ struct RdbTransfer {
 
   bool is_relayed_ = false, has_asked_ = false;
   std::optional<state::RdbExport> file_;
+  std::shared_ptr<state::ReadAhead> values_;  // null: the state has no stored values
+  std::shared_ptr<state::StoredValues> table_;
+  bool has_values_ = false;
   std::string mark_;
   bool announced_ = false;
 };

@@ -40,11 +40,11 @@ void end_export(Client& client) {
   client.touch();
 }
 
-// The listener gives up only on connections that are closing, and one with a relayed file is not.
+// The listener gives up only on connections that are closing, and one whose file has pauses is not.
 void end_export_if_stalled(Services& services) {
   constexpr Duration stall_max = seconds(15);
   Client* client = receiver_of_keys(services);
-  if (client != nullptr && client->info().rdb_transfer->is_relayed() &&
+  if (client != nullptr && client->info().rdb_transfer->has_pauses() &&
       !client->pipeline().waiting() &&
       services.now().monotonic - client->info().last_active > stall_max)
     end_export(*client);
@@ -72,12 +72,30 @@ Reply begin_export(Services& services, Client& client) {
   const uint64_t seed = services.process().random_bits().value_or(state->applied().value);
   transfer.wants_keys && state->data().shard != nullptr ? transfer.begin_relay(seed)
                                                         : transfer.begin(state->data(), seed);
+  if (transfer.has_pauses() && !transfer.is_relayed()) {
+    services.clients().reads_stored_values = client.info().id;
+    services.want_turn();
+  }
   return {};
+}
+
+void fetch_for_export(Services& services) {
+  ClientId& id = services.clients().reads_stored_values;
+  Client* client = services.clients().find(id);
+  if (client == nullptr || !client->info().rdb_transfer->under_way()) {
+    id = 0;
+    if (client != nullptr) client->close_when_sent();
+  } else if (RdbTransfer& transfer = *client->info().rdb_transfer; !transfer.has_piece()) {
+    if (!transfer.fetch_values()) return end_export(*client);
+    client->info().last_active = services.now().monotonic;
+  }
+  if (client != nullptr) client->touch();
 }
 
 }  // namespace
 
-void end_export_if_memory_is_short(Services& services) {
+void tend_export(Services& services) {
+  if (services.clients().reads_stored_values != 0) fetch_for_export(services);
   Client* client = has_memory_for_export(services) ? nullptr : receiver_of_keys(services);
   if (client != nullptr) end_export(*client);
 }

@@ -12,7 +12,7 @@ Outcome run_replconf(LocalCall& call);
 Outcome run_sync(LocalCall& call);
 Outcome refuse_replication(LocalCall& call);
 // In each turn. Under critical pressure it closes the client that is being sent the keys, since a file
-// has no place for an error.
-void end_export_if_memory_is_short(Services& services);
+// has no place for an error. So it does if a stored value is lost.
+void tend_export(Services& services);
 
 }  // namespace coterie::server

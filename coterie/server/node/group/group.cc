@@ -40,7 +40,7 @@ Result<void> Group::open() {
   COTERIE_CHECK(values.open());
   StateTaker taker(options_.replica.codec, state::SnapshotLoader::Keep::all, &values);
   COTERIE_TRY(recovery, log_.open(&taker, loading_of_log(options_.replica)));
-  if (recovery.snapshot) recovery.snapshot->plain_bytes = taker.plain_bytes();
+  if (recovery.snapshot) taker.describe(*recovery.snapshot);
   history_.emplace(io_);
   members_.emplace(io_, options_.node, options_.named,
                    in_proportion(farewell_time, election_timeout()), options_.joins);

@@ -27,21 +27,13 @@ Reply reply_with_piece(const BackupPiece& piece, std::span<const std::string_vie
   return reply.take();
 }
 
-bool BackupCopy::is_ready(size_t bytes) {
-  if (!values_ && source_) {
-    source_->want_values(bytes, values_.emplace());
-    values_->fetch();
-  }
-  return !values_ || values_->are_ready();
-}
-
 Payload BackupCopy::next(size_t bytes) {
   if (!is_ready(bytes)) return {};
   std::optional<Payload> data;
   if (source_) {
     data = source_->next(bytes);
     data ? source_->release_sent_keys() : source_.reset();
-    const auto used = std::exchange(values_, std::nullopt);  // some may be for the next piece too
+    values_.go_on();
     is_ready(bytes);
   }
   // The digest counts more for each element than a snapshot holds. It must not fall behind, because the

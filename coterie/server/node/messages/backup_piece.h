@@ -78,8 +78,8 @@ class BackupCopy {
       : source_(state), partial_(digest_for_backup(state)) {}
 
   // Fetches the stored values of the next piece. False: they are not there yet.
-  bool is_ready(size_t bytes);
-  bool is_damaged() const { return values_ && values_->are_beyond_repair(); }
+  bool is_ready(size_t bytes) { return !source_ || values_.is_ready(*source_, bytes); }
+  bool is_damaged() const { return values_.is_damaged(); }
   Payload next(size_t bytes);  // may be empty, while values are fetched or the digest catches up
   bool is_read() const { return !source_ && !partial_; }
   uint64_t digest() const { return digest_; }  // once it is read
@@ -87,7 +87,7 @@ class BackupCopy {
  private:
   std::optional<state::SnapshotSource> source_;
   std::optional<state::PartialDigest> partial_;
-  std::optional<state::WantedValues> values_;
+  state::ReadAhead values_;
   uint64_t digest_ = 0;
 };
 

@@ -49,7 +49,7 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
       return;
     }
     auto& [read, values, is_fetching] = at->second;
-    if (!std::exchange(is_fetching, true)) {
+    if (!std::exchange(is_fetching, true) || values.take_second_look()) {
       state::want_values(state.data(), state::CommandView::trusted(read.command.view()), values,
                          args_);
       values.fetch();

@@ -89,8 +89,8 @@ void Reencryption::remove_the_rest() {
     names.push_back(store::snapshot_name(index));
     names.push_back(store::unfinished_snapshot_name(index));
   }
-  if (const auto& newest = snapshots_.newest())
-    std::erase(names, store::snapshot_name(newest->index));
+  for (const auto& [index, master] : snapshots_.keys_in_use())
+    std::erase(names, store::snapshot_name(index));
   names.emplace_back(store::state_file_new);
   removal_ = std::make_shared<Removal>(Removal{.pending = names.size()});
   for (const std::string& name : names) {

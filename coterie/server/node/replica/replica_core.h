@@ -13,6 +13,7 @@
 #include "coterie/server/node/replica/applying.h"
 #include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/group_io.h"
+#include "coterie/server/node/replica/increment_policy.h"
 #include "coterie/server/node/replica/snapshots.h"
 #include "coterie/server/node/tiering/tiering_options.h"
 #include "coterie/server/raft/raft.h"
@@ -49,6 +50,7 @@ struct ReplicaOptions {
   // A snapshot is due when the log has this size, and has grown by this share of the last one's.
   uint64_t snapshot_log_bytes = 64u << 20;
   uint64_t snapshot_log_percent = 50;
+  IncrementPolicy increments = {};
   // Of the log kept behind a snapshot, for followers a little behind
   uint64_t keep_log_bytes = 8u << 20;
   uint64_t snapshot_bytes_max = store::snapshot_body_bytes_max;

@@ -58,12 +58,19 @@ std::string_view SnapshotExpander::add(std::string_view piece) {
 bool SnapshotExpander::has_block() const {
   const size_t left = waiting_.size() - taken_;
   if (form_ != Form::compressed || left < BlockSizes::bytes) return false;
+  if (std::string_view(waiting_).substr(taken_) ==
+      compressed_snapshot_preamble.substr(0, BlockSizes::bytes))
+    return false;
   const BlockSizes sizes(&waiting_[taken_]);
   return !sizes.possible() || sizes.stored <= left - BlockSizes::bytes;
 }
 
 Result<std::string_view> SnapshotExpander::next_block() {
   if (codec_ == nullptr) return fail(Fault::invalid, "the snapshot is compressed");
+  if (std::string_view(waiting_).substr(taken_).starts_with(compressed_snapshot_preamble)) {
+    taken_ += compressed_snapshot_preamble.size();
+    return std::string_view();
+  }
   const BlockSizes sizes(&waiting_[taken_]);
   if (!sizes.possible())
     return fail(Fault::corrupt, "snapshot with a compressed block of an impossible size");

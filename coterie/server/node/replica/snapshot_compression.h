@@ -1,6 +1,6 @@
 // The compressed form of a snapshot's body (docs/formats/snapshot.md): a preamble, then blocks that
 // each stand alone. The file's checksums and its encryption are applied to this form, and a leader
-// sends it as it is.
+// sends it as it is. The base of an increment has the same form, and repeats the preamble.
 #pragma once
 
 #include <cstddef>
@@ -37,6 +37,7 @@ class SnapshotExpander {
   Result<std::string_view> next_block();
   // Whether bytes wait that are not a whole block.
   bool has_rest() const { return form_ != Form::plain && taken_ < waiting_.size(); }
+  bool is_compressed() const { return form_ == Form::compressed; }
   uint64_t plain_bytes() const { return plain_bytes_; }
 
  private:

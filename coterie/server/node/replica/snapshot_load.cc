@@ -20,7 +20,7 @@ SnapshotLoad::SnapshotLoad(world::Disk& disk, store::SnapshotFile file,
 }
 
 void SnapshotLoad::read_next() {
-  next_ = taken_bytes_ < file_.body_bytes ? std::make_shared<Piece>() : nullptr;
+  next_ = taken_bytes_ < file_.total_bytes() ? std::make_shared<Piece>() : nullptr;
   if (next_ == nullptr) return;
   store::read_snapshot(disk_, file_, taken_bytes_, load_step_bytes,
                        [next = next_](Result<Payload> read) { next->emplace(std::move(read)); });

@@ -19,6 +19,7 @@ class SnapshotLoad {
   bool has_work() const;  // false: it waits for the disk
   // Returns the state once it is complete. REQUIRES: no earlier step has completed it, or has failed
   Result<std::optional<LoadedSnapshot>> step();
+  const StateTaker& taker() const { return taker_; }
 
  private:
   using Piece = std::optional<Result<Payload>>;  // none: it is being read

@@ -42,7 +42,8 @@ struct Snapshots::Making {
   std::optional<state::SnapshotSource> source;  // none: it is finishing
   store::SnapshotWriter writer;
   bool compressed = false;
-  uint64_t plain_bytes = 0;
+  state::ReadAhead values;
+  uint64_t plain_bytes = 0, current_bytes = 0;  // as in SnapshotFile
   size_t compressing_bytes = 0;
 };
 
@@ -121,6 +122,7 @@ Result<void> StateTaker::expand(size_t bytes_max) {
 Result<void> StateTaker::finish() {
   if (expander_.has_rest()) return fail(Fault::corrupt, "snapshot that ends too early");
   COTERIE_TRY(point, snapshot_point(about_));
+  key_bytes_ = loader_->key_bytes();
   COTERIE_TRY(state, loader_->finish());
   if (state.applied() != point.index || state.applied_term() != point.term) {
     return fail(Fault::corrupt, "it holds the state at another entry");
@@ -130,28 +132,51 @@ Result<void> StateTaker::finish() {
   return {};
 }
 
+void StateTaker::describe(store::SnapshotFile& file) const {
+  file.compressed = expander_.is_compressed();
+  file.plain_bytes = expander_.plain_bytes();
+  file.current_bytes = key_bytes_;
+}
+
 Snapshots::Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newest,
                      uint64_t bytes_max, Callbacks callbacks, const world::BlockCodec* codec,
-                     ValueStore* values)
+                     ValueStore* values, IncrementPolicy increments)
     : disk_(disk),
       newest_(std::move(newest)),
       bytes_max_(bytes_max),
       codec_(codec),
       values_(values),
+      increments_(increments),
       callbacks_(std::move(callbacks)) {}
 
 Snapshots::~Snapshots() { *alive_ = false; }
 
-void Snapshots::make(state::State frozen, const raft::Membership& membership, bool compress) {
+void Snapshots::make(state::State frozen, const raft::Membership& membership, bool compress,
+                     state::ChangedKeys changes) {
   COTERIE_ASSERT(!making());
   const bool compressed =
       compress && codec_ != nullptr && frozen.has(Feature::compressed_snapshots);
+  if (!frozen.has(Feature::increments)) changes = {};
   const raft::SnapshotPoint point{frozen.applied(), frozen.applied_term(), membership,
                                   frozen.now_ms()};
   making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys(),
                                      values_ != nullptr ? values_->begin_checkpoint() : 0);
   making_->compressed = compressed;
   if (compressed) making_->writer.append(Payload::copy_of(compressed_snapshot_preamble));
+  consider_increment(std::move(changes));
+}
+
+void Snapshots::consider_increment(state::ChangedKeys changes) {
+  if (!newest_ || changes.since() != newest_->index || newest_->index >= making_at()) return;
+  const auto current_bytes = static_cast<uint64_t>(static_cast<double>(newest_->current_bytes) *
+                                                   changes.unchanged_share());
+  if (!increments_.allows(*newest_, making_->compressed, making_->writer.master_key()) ||
+      !increments_.pays(*newest_, current_bytes))
+    return;
+  making_->source->keep_to(std::move(changes));
+  making_->writer.build_on(*newest_);
+  making_->plain_bytes = newest_->plain_bytes;
+  making_->current_bytes = current_bytes;
 }
 
 Index Snapshots::making_at() const { return making_ ? making_->point.index : Index(); }
@@ -160,7 +185,10 @@ uint64_t Snapshots::written_bytes() const { return making_ ? making_->writer.bod
 
 std::map<Index, store::KeyId> Snapshots::keys_in_use() const {
   std::map<Index, store::KeyId> masters;
-  if (newest_) masters[newest_->index] = newest_->key.master();
+  if (newest_) {
+    for (const store::SnapshotFile* file : newest_->files())
+      masters[file->index] = file->key.master();
+  }
   if (making_) masters[making_->point.index] = making_->writer.master_key();
   if (receiving_) masters[receiving_->point.index] = receiving_->writer.master_key();
   return masters;
@@ -174,15 +202,25 @@ bool Snapshots::work(size_t bytes_max) {
     // A completion of the disk leads to the next turn.
     if (!making_->writer.ready() || making_->compressing_bytes >= compressing_bytes_max)
       return false;
-    auto piece = making_->source->next(std::min(piece_bytes, bytes_max - done_bytes));
+    state::SnapshotSource& source = *making_->source;
+    if (!making_->values.is_ready(source, piece_bytes)) {
+      if (!making_->values.is_damaged()) return false;
+      making_->writer.give_up({Fault::corrupt, "a value of an arriving slot is damaged"});
+      break;
+    }
+    const uint64_t work_before = source.work_bytes();
+    auto piece = source.next(std::min(piece_bytes, bytes_max - done_bytes));
     if (!piece) break;
-    making_->source->release_sent_keys();
-    done_bytes += piece->size();
-    made_bytes_ += piece->size();
+    making_->values.go_on();
+    source.release_sent_keys();
+    done_bytes += source.work_bytes() - work_before;
+    made_bytes_ += source.work_bytes() - work_before;
+    if (piece->empty()) continue;
     making_->plain_bytes += piece->size();
     making_->compressed ? compress(*std::move(piece)) : making_->writer.append(*std::move(piece));
   }
   if (done_bytes >= bytes_max) return true;
+  making_->current_bytes += making_->source->key_bytes();
   making_->source.reset();
   if (making_->compressing_bytes == 0) finish_making();
   return false;
@@ -224,7 +262,11 @@ void Snapshots::finish_making() {
 }
 
 void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint& point) {
-  if (file) file->plain_bytes = making_->plain_bytes;
+  if (file) {
+    file->compressed = making_->compressed;
+    file->plain_bytes = making_->plain_bytes;
+    file->current_bytes = making_->current_bytes;
+  }
   const uint32_t checkpoint = std::exchange(making_, nullptr)->checkpoint;
   if (!file) {
     callbacks_.note(world::LogLevel::warning, "snapshot at " + std::to_string(point.index.value) +
@@ -234,9 +276,9 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
   if (newest_ && newest_->index >= file->index && !COTERIE_MUTANT("older-snapshot-wins")) {
     // The log behind the older one is gone: it must not take the place of the leader's.
     COTERIE_COVERAGE_MARK("snapshot: a newer one was received while it was made");
-    return store::remove_old_snapshots(disk_, *file, newest_->index);
+    return store::remove_old_snapshots(disk_, *file, *newest_);
   }
-  store::remove_old_snapshots(disk_, newest_, file->index);
+  store::remove_old_snapshots(disk_, newest_, *file);
   newest_ = *std::move(file);
   if (values_ != nullptr) values_->put_in_force(checkpoint);
   callbacks_.made(point, {});
@@ -247,12 +289,13 @@ void Snapshots::read(const raft::SnapshotRead& wanted) {
   if (!newest_ || newest_->index != wanted.index) return callbacks_.data(std::move(answer));
   store::read_snapshot(
       disk_, *newest_, wanted.offset_bytes, wanted.size_bytes_max,
-      [this, alive = alive_, answer, total = newest_->body_bytes](Result<Payload> data) mutable {
+      [this, alive = alive_, answer, total = newest_->total_bytes()](Result<Payload> data) mutable {
         if (!*alive) return;
         if (data) {
           answer.total_bytes = total;
           answer.data = *std::move(data);
         } else {
+          unreadable_ = answer.index;
           callbacks_.note(world::LogLevel::warning,
                           "snapshot cannot be read: " + data.error().message);
         }
@@ -294,6 +337,20 @@ std::optional<raft::SnapshotChunk> Snapshots::cut_part(raft::SnapshotChunk& chun
   return part;
 }
 
+// One that is being made may remove the base.
+bool Snapshots::has_base_for_received() const {
+  const Index awaited = receiving_->taker.awaited_base();
+  return awaited && newest_ && !making_ && receiving_->loading == Loading::from_file &&
+         (awaited <= newest_->index || COTERIE_MUTANT("increment-on-too-old-base")) &&
+         newest_->index < receiving_->point.index &&
+         increments_.allows(*newest_, receiving_->compressed, receiving_->writer.master_key());
+}
+
+std::optional<raft::SnapshotSuffices> Snapshots::suffices() const {
+  if (!receiving_ || receiving_->finishing || !has_base_for_received()) return {};
+  return raft::SnapshotSuffices{receiving_->point.index, receiving_->received_bytes};
+}
+
 void Snapshots::write(raft::SnapshotWrite&& chunk, Loading loading) {
   if (chunk.offset_bytes == 0) {
     // An unfinished file that stayed until the next start would outlive its master key.
@@ -331,6 +388,11 @@ void Snapshots::abandon_up_to(Index index) {
 // passed all checks, and the values that it names are here.
 void Snapshots::finish_receiving() {
   receiving_->sealed = true;
+  if (has_base_for_received()) {
+    receiving_->writer.build_on(*newest_);
+  } else if (receiving_->taker.awaited_base()) {
+    receiving_->check(fail(Fault::corrupt, "it is an increment without its base"));
+  }
   if (!receiving_->writer.failed()) receiving_->check(receiving_->taker.finish());
   const auto finish = [this, alive = alive_](const Result<void>& values) {
     if (!*alive) return;
@@ -351,7 +413,6 @@ void Snapshots::received(Result<store::SnapshotFile> file) {
                     "a received snapshot is not usable: " + file.error().message);
     return callbacks_.received(done->point, {});
   }
-  file->plain_bytes = receiving_->taker.plain_bytes();
   receiving_->file = *std::move(file);
   if (receiving_->loading == Loading::from_file && !COTERIE_MUTANT("copy-checked-but-not-loaded")) {
     receiving_->load.emplace(disk_, *receiving_->file, codec_, values_);
@@ -380,7 +441,8 @@ Result<void> Snapshots::load() {
 // The old snapshot stays until the new one has loaded, so that a start can fall back on it.
 void Snapshots::put_in_force(LoadedSnapshot&& loaded) {
   const std::unique_ptr<Receiving> done = std::move(receiving_);
-  store::remove_old_snapshots(disk_, newest_, done->point.index);
+  (done->load ? done->load->taker() : done->taker).describe(*done->file);
+  store::remove_old_snapshots(disk_, newest_, *done->file);
   newest_ = std::move(done->file);
   if (values_ != nullptr) values_->put_in_force(done->taker.checkpoint());
   callbacks_.received(done->point, std::move(loaded.state));

@@ -15,8 +15,10 @@
 
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/replica/increment_policy.h"
 #include "coterie/server/node/replica/snapshot_compression.h"
 #include "coterie/server/raft/raft.h"
+#include "coterie/server/state/keyspace/changed_keys.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/world/world.h"
@@ -56,6 +58,8 @@ class StateTaker final : public store::SnapshotTaker {
   Result<void> expand(size_t bytes_max);
   bool behind() const { return expander_.has_block(); }
   uint64_t plain_bytes() const { return expander_.plain_bytes(); }
+  Index awaited_base() const { return expander_.has_rest() ? Index() : loader_->awaited_base(); }
+  void describe(store::SnapshotFile& file) const;  // after finish(): sets what the log leaves out
 
   uint32_t checkpoint() const { return checkpoint_; }  // as ValueStore numbers them
 
@@ -71,6 +75,7 @@ class StateTaker final : public store::SnapshotTaker {
   store::SnapshotFile about_;
   std::optional<state::SnapshotLoader> loader_;
   std::optional<LoadedSnapshot> loaded_;
+  uint64_t key_bytes_ = 0;
 };
 
 class Snapshots {
@@ -90,11 +95,13 @@ class Snapshots {
   // `bytes_max`: no larger ones are made or taken in. `codec` and `values`: as for StateTaker.
   Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newest, uint64_t bytes_max,
             Callbacks callbacks, const world::BlockCodec* codec = nullptr,
-            ValueStore* values = nullptr);
+            ValueStore* values = nullptr, IncrementPolicy increments = {});
   ~Snapshots();
 
-  // Begins a snapshot of `frozen` at its applied index. It is compressed if that is asked for, there is a codec, and all members can read it. REQUIRES: !making()
-  void make(state::State frozen, const raft::Membership& membership, bool compress = false);
+  // Begins a snapshot of `frozen` at its applied index. It is compressed if that is asked for, there is a codec, and all members can read it.
+  // It may become an increment if `changes` are those since the newest. REQUIRES: !making()
+  void make(state::State frozen, const raft::Membership& membership, bool compress = false,
+            state::ChangedKeys changes = {});
   bool making() const { return making_ != nullptr; }
   Index making_at() const;                             // 0: none is being made
   uint64_t made_bytes() const { return made_bytes_; }  // of all snapshots, finished or not
@@ -113,6 +120,8 @@ class Snapshots {
   // A compressed chunk can take so long to load that the leader would see no progress. So it is given
   // to Raft in parts, each of which Raft answers. Cuts the next part off `chunk`; none: give it all.
   std::optional<raft::SnapshotChunk> cut_part(raft::SnapshotChunk& chunk) const;
+  // Not none: the increments that have arrived reach back to this replica's own snapshot.
+  std::optional<raft::SnapshotSuffices> suffices() const;
   // `loading` counts for the first chunk.
   enum class Loading : uint8_t { on_the_way, from_file };
   void write(raft::SnapshotWrite&& chunk, Loading loading = Loading::on_the_way);
@@ -127,6 +136,8 @@ class Snapshots {
   void abandon_up_to(Index index);
 
   const std::optional<store::SnapshotFile>& newest() const { return newest_; }
+  // A follower has needed it, and it could not be read.
+  bool is_newest_damaged() const { return newest_ && newest_->has_file(unreadable_); }
   // The master keys of the newest snapshot and of those that are being written, by index.
   std::map<Index, store::KeyId> keys_in_use() const;
 
@@ -134,6 +145,8 @@ class Snapshots {
   struct Making;
   struct Receiving;
 
+  void consider_increment(state::ChangedKeys changes);
+  bool has_base_for_received() const;
   void compress(Payload piece);
   void finish_making();
   void made(Result<store::SnapshotFile> file, const raft::SnapshotPoint& point);
@@ -144,9 +157,11 @@ class Snapshots {
 
   world::Disk& disk_;
   std::optional<store::SnapshotFile> newest_;
+  Index unreadable_;
   uint64_t bytes_max_;
   const world::BlockCodec* codec_;
   ValueStore* values_;
+  IncrementPolicy increments_;
   uint64_t made_bytes_ = 0;
   Callbacks callbacks_;
   std::unique_ptr<Making> making_;

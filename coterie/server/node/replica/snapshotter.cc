@@ -13,6 +13,7 @@ namespace coterie::node {
 namespace {
 // After a snapshot could not be taken in the next is, so much later.
 constexpr Duration receive_retry = seconds(1);
+constexpr Duration damaged_snapshot_retry = seconds(2);
 // A leader has four on their way, and sends again what is not answered for a while.
 constexpr size_t chunks_held_max = 8;
 // A large file is freed in slices, so that syncs need not wait for it.
@@ -21,6 +22,11 @@ constexpr uint64_t freed_bytes_a_second = 256u << 20;
 constexpr uint64_t negligible_data_bytes = 4u << 20;
 // Under critical pressure, a snapshot that its disk has held up for so long is given up.
 constexpr Duration stalled_snapshot_patience = seconds(10);
+
+std::string base_in_words(const std::optional<store::SnapshotFile>& file) {
+  if (!file || file->base == nullptr) return {};
+  return ", as an increment on that at " + std::to_string(file->base->index.value);
+}
 }  // namespace
 
 Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest,
@@ -41,10 +47,22 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
            .note = [this](world::LogLevel level,
                           const std::string& text) { core_.io.log(level, text); },
            .keys = [this] { return core_.log.keys(); }},
-          core.options.codec, &core.tiering->store()) {
+          core.options.codec, &core.tiering->store(), core.options.increments) {
+  take_changes();
   if (core_.log.keys() == nullptr) return;
   reencryption_.emplace(core_.io, core_.log, snapshots_);
   reencryption_->also_wait_for([this] { return core_.tiering->master_keys(); });
+}
+
+// REQUIRES: the state is that of the newest snapshot, or of one that begins now
+state::ChangedKeys Snapshotter::take_changes() {
+  return core_.state.take_changes(core_.state.memory_bytes() >=
+                                  core_.options.increments.data_bytes_least);
+}
+
+bool Snapshotter::may_keep_old_files() const {
+  return !disk_budget_.is_tight() && !snapshots_.is_newest_damaged() &&
+         !core_.raft.hard_state().damaged && core_.tiering->store().damaged().empty();
 }
 
 void Snapshotter::load_received() {
@@ -62,6 +80,8 @@ void Snapshotter::load_received() {
 
 void Snapshotter::give_chunk_to_raft() {
   if (!chunk_waits()) return;
+  if (const auto enough = snapshots_.suffices(); enough && may_keep_old_files())
+    core_.step(*enough);
   raft::Message& message = chunks_.front();
   if (auto part = snapshots_.cut_part(std::get<raft::SnapshotChunk>(message.body))) {
     raft::Message first = message;
@@ -78,7 +98,10 @@ void Snapshotter::carry_out(raft::Effects& effects) {
   for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
   for (raft::SnapshotWrite& chunk : effects.snapshot_writes) {
     using enum Snapshots::Loading;
-    const uint64_t spare_bytes = core_.pressure == MemoryPressure::none ? negligible_data_bytes : 0;
+    const uint64_t spare_bytes =
+        core_.pressure == MemoryPressure::none
+            ? std::min(negligible_data_bytes, core_.options.increments.data_bytes_least)
+            : 0;
     snapshots_.write(std::move(chunk),
                      core_.state.memory_bytes() > spare_bytes ? from_file : on_the_way);
   }
@@ -141,11 +164,14 @@ void Snapshotter::snapshot_if_due(Now now) {
   const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
   disk_budget_.observe(core_.log.space(), tiering.checkpoint_bytes(core_.state), now.monotonic);
   const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
-  if (tiering.wants_checkpoint() && !has_news && now.monotonic >= entry_wanted_at_) {
+  const bool replaces_files =
+      tiering.wants_checkpoint() ||
+      (snapshots_.is_newest_damaged() && now.monotonic >= advanced_at_ + damaged_snapshot_retry);
+  if (replaces_files && !has_news && now.monotonic >= entry_wanted_at_) {
     entry_wanted_at_ = now.monotonic + seconds(1);
     callbacks_.wants_entry(now.monotonic);
   }
-  const bool makes_room = (disk_budget_.wants_snapshot() || tiering.wants_checkpoint()) && has_news;
+  const bool makes_room = (disk_budget_.wants_snapshot() || replaces_files) && has_news;
   if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
   if (!tiering.is_ready_for_checkpoint(core_.state)) return;
   compaction_.begun();
@@ -154,10 +180,12 @@ void Snapshotter::snapshot_if_due(Now now) {
   frozen_ = core_.apply_pace.add_copy();
   advanced_at_ = now.monotonic;
   saves_.begun(core_.state.revision(), now);
+  state::ChangedKeys changes = take_changes();
+  if (!may_keep_old_files()) changes = {};
   snapshots_.make(core_.state,
                   COTERIE_MUTANT("snapshot-with-newest-members") ? core_.raft.membership()
                                                                  : core_.applied_membership,
-                  compresses_snapshots_);
+                  compresses_snapshots_, std::move(changes));
 }
 
 void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written) {
@@ -171,7 +199,8 @@ void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Resul
   const bool is_tight = disk_budget_.is_tight();
   disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());
   const Index keep_from = core_.log.places().reach_back(point.index, core_.options.keep_log_bytes);
-  core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made");
+  core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made" +
+                                          base_in_words(snapshots_.newest()));
   core_.step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
   const Index needed = backup_readers_.first_kept(is_tight ? point.index : keep_from);
   log_needed_from_ = needed > catch_up_.first_needed() ? needed : Index();
@@ -197,13 +226,14 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
   state->keep_view_copies_of(core_.state);
   saves_.installed(state->revision(), core_.io.now());
   core_.state = *std::move(state);
+  take_changes();
   core_.applied_membership = point.membership;
   compaction_.installed(point.index);
   disk_budget_.installed(sizes_of_snapshot(), old_files_gone_at());
   core_.log.reset(point.index.next());
   callbacks_.installed();
-  core_.io.log(world::LogLevel::info,
-               "snapshot at " + std::to_string(point.index.value) + " installed");
+  core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) +
+                                          " installed" + base_in_words(snapshots_.newest()));
   core_.step(raft::SnapshotInstalled{point, true});
   core_.io.want_turn();
 }
@@ -223,7 +253,7 @@ DiskRoom Snapshotter::measure_room() {
 // REQUIRES for the size of the data: the state is that of the newest snapshot.
 DiskBudget::Sizes Snapshotter::sizes_of_snapshot() const {
   const auto& newest = snapshots_.newest();
-  return {newest ? newest->body_bytes : 0, core_.tiering->checkpoint_bytes(core_.state)};
+  return {newest ? newest->total_bytes() : 0, core_.tiering->checkpoint_bytes(core_.state)};
 }
 
 // Those that a new snapshot has just replaced.

@@ -54,6 +54,8 @@ class Snapshotter {
  private:
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void snapshot_if_due(Now now);
+  state::ChangedKeys take_changes();
+  bool may_keep_old_files() const;
   bool make_step(size_t bytes, Instant now);
   void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
   void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);

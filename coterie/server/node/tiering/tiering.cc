@@ -221,6 +221,8 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
   // An earlier entry may have replaced a lost value since the first one was looked at.
   std::optional<std::deque<state::WantedValues>> outdated;
   if (!ahead_.empty() && ahead_.front().are_beyond_repair()) outdated.emplace().swap(ahead_);
+  if (!ahead_.empty() && ahead_.front().take_second_look())
+    fetch_for(entries.front(), state, ahead_.front());
   uint64_t bytes = 0;
   for (const state::WantedValues& wanted : ahead_) bytes += wanted.bytes();
   while (ahead_.empty() || !ahead_.front().are_ready()) {
@@ -231,16 +233,22 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
     }
     const Entry& entry = entries[ahead_.size()];
     state::WantedValues& wanted = ahead_.emplace_back();
-    if (entry.kind != EntryKind::commands) continue;
-    (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
-      block.each([&](uint64_t, const state::CommandView& command) {
-        state::want_values(state.data(), command, wanted, args_);
-      });
-    });
-    wanted.fetch();
+    fetch_for(entry, state, wanted);
     bytes += wanted.bytes();
   }
   return true;
+}
+
+void Tiering::fetch_for(const Entry& entry, const state::State& state,
+                        state::WantedValues& wanted) {
+  if (entry.kind != EntryKind::commands) return;
+  (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
+    block.each([&](uint64_t, const state::CommandView& command) {
+      state::want_values(state.data(), command, wanted, args_);
+    });
+  });
+  state::want_ends_of_feeds(state.data(), wanted);
+  wanted.fetch();
 }
 
 void Tiering::applied() {

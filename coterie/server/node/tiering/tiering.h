@@ -60,6 +60,7 @@ class Tiering {
   void begin_sweep_if_due(const state::State& state, Instant now);
   bool sweep(state::Keyspace& keyspace, Instant now);
   void consider_checkpoint(bool disk_is_tight, Instant now);
+  void fetch_for(const Entry& entry, const state::State& state, state::WantedValues& wanted);
   bool must_wait(const state::State& state, bool has_peers) const;
   state::StoredValues& values() const { return *store_.values(); }
 

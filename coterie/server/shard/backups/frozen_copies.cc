@@ -53,7 +53,7 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
   if (request.kind != read) return;
   // The value files go with the replica.
   if ((copy.values != nullptr && copy.values->storage() == nullptr) ||
-      (copy.source && copy.source->is_damaged()))
+      (copy.source && copy.source->is_damaged()) || copy.rdb_values.is_damaged())
     return send_copy_message(groups_, from, {lost, request.cut, request.group});
   if (!copy.source && !copy.rdb)
     return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
@@ -68,12 +68,18 @@ void FrozenCopies::make_piece(Copy& copy) const {
     copy.newest.data = copy.source->next(piece_bytes_);
     copy.newest.digest = copy.source->digest();
     copy.newest.last = copy.source->is_read();
+  } else if (copy.values != nullptr && !copy.rdb_values.is_ready(*copy.rdb, piece_bytes_)) {
+    copy.newest.data = {};
+    copy.newest.last = false;
+    return;
   } else if (!copy.rdb->version()) {
+    copy.rdb_values.go_on();
     copy.rdb->seek_version(piece_bytes_);
     copy.newest.digest = copy.rdb->version().value_or(0);
     copy.newest.last = copy.rdb->version().has_value();
     return;
   } else {
+    copy.rdb_values.go_on();
     if (copy.unsent.empty()) copy.unsent = Payload::copy_of(copy.rdb->next(piece_bytes_));
     const size_t bytes = std::min<size_t>(copy.unsent.size(), 2 * piece_bytes_);
     copy.newest.data = copy.unsent.slice(0, bytes);

@@ -59,6 +59,7 @@ class FrozenCopies {
   struct Copy {
     std::optional<node::BackupCopy> source;  // none of these two: it was dropped for its memory
     std::optional<state::RdbKeys> rdb;
+    state::ReadAhead rdb_values;
     std::shared_ptr<state::StoredValues> values;
     Payload unsent;  // of `rdb`, which writes a string at once, however large
     node::LogPosition position;

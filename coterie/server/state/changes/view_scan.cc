@@ -12,6 +12,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/record_fields.h"
 #include "coterie/server/state/json/text.h"
+#include "coterie/server/state/values/stream.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -143,7 +145,51 @@ class ViewPage {
   uint64_t count_ = 0, work_ = 0;
 };
 
+// REQUIRES: `visit` returns false for the last record, if not before
+template <class Visit>
+void visit_from_rank(const ViewRead& read, uint64_t first, const Visit& visit) {
+  auto [slot, rank] = read.keys.slot_of_rank(read.lease.db, first);
+  bool goes_on = true;
+  while (goes_on) {
+    read.keys.visit_slot(read.lease.db, slot, std::exchange(rank, 0),
+                         [&](const Record& record) { return goes_on = visit(record); });
+    slot = read.keys.next_used_slot(read.lease.db, slot);
+  }
+}
+
+uint64_t want_rest(const Value& value, const PlaceInValue& from, WantedValues& wanted) {
+  const bool is_in_stream =
+      value.is(ValueType::stream) && from.size() == 2 && value.stream().get().entries.size() > 0;
+  return want_content(value,
+                      is_in_stream ? value.stream().get().entries.block_of({from[0], from[1]}) : 0,
+                      view_reply_bytes / 4 * 5, wanted);
+}
+
 }  // namespace
+
+void want_for_scan(const ViewRead& read, ViewPart part, uint64_t records_max,
+                   WantedValues& wanted) {
+  const uint8_t db = read.lease.db;
+  const uint64_t records = read.keys.records(db), end = records * (part.index + 1) / part.count;
+  std::optional<ViewCursor> at = parse_view_cursor(read.cursor);
+  if (read.cursor == "0") at->rank = records * part.index / part.count;
+  if (!at || at->rank >= end) return;
+  uint64_t left = std::min(end - at->rank, view_keys_looked_at_max), bytes = 0;
+  const auto visit = [&](const Record& record) {
+    if (!record.expired(read.time_ms) && read.lease.covers(record.key())) {
+      bytes += want_rest(record.value, std::exchange(at->place, {}), wanted);
+      if (--records_max == 0 || bytes >= view_reply_bytes) left = 1;
+    }
+    return --left > 0;
+  };
+  visit_from_rank(read, at->rank, visit);
+}
+
+void want_for_get(const ViewRead& read, std::string_view key, WantedValues& wanted) {
+  const std::optional<ViewCursor> at = parse_view_cursor(read.cursor);
+  const Record* record = read.keys.find(read.lease.db, KeyPlace(key), read.time_ms);
+  if (at && record != nullptr) want_rest(record->value, at->place, wanted);
+}
 
 void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyBuilder& reply) {
   const uint8_t db = read.lease.db;
@@ -160,18 +206,12 @@ void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyB
   ViewPage page(read, reply);
   if (at->rank == end) return page.finish({});
   if (!at->place.empty() && !page.may_continue(read.keys.at_rank(db, at->rank), at->place)) return;
-  bool goes_on = true;
   const auto visit = [&](const Record& record) {
     if (page.shows(record)) at->place = page.add(record, at->place);
     if (at->place.empty()) ++at->rank;
-    return goes_on =
-               at->place.empty() && at->rank < end && page.count() < records_max && !page.is_full();
+    return at->place.empty() && at->rank < end && page.count() < records_max && !page.is_full();
   };
-  auto [slot, rank] = read.keys.slot_of_rank(db, at->rank);
-  while (goes_on) {
-    read.keys.visit_slot(db, slot, std::exchange(rank, 0), visit);
-    slot = read.keys.next_used_slot(db, slot);
-  }
+  visit_from_rank(read, at->rank, visit);
   page.finish(at->rank == end ? ViewCursor() : *at);
 }
 

@@ -10,6 +10,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -35,5 +36,8 @@ struct ViewPart {
 // Both write [cursor, records], or an error. REQUIRES: records_max > 0
 void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyBuilder& reply);
 void get_from_view(const ViewRead& read, std::string_view key, ReplyBuilder& reply);
+// The stored values that they are going to read.
+void want_for_scan(const ViewRead& read, ViewPart part, uint64_t records_max, WantedValues& wanted);
+void want_for_get(const ViewRead& read, std::string_view key, WantedValues& wanted);
 
 }  // namespace coterie::state

@@ -4,7 +4,9 @@
 #include <algorithm>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -93,6 +95,12 @@ void refcount(Execution& x) {
 
 constexpr KeySpecification key_of_object[] = {{.flags = key_ro, .begin = 2}};
 
+void want_encoded_value(const StateData& state, uint8_t db, std::span<const std::string_view> args,
+                        WantedValues& wanted) {
+  const Record* record = state.keyspace.find(db, KeyPlace(args[0]), state.now_ms);
+  if (record != nullptr && record->value.is_stored()) wanted.add(record->value.stored());
+}
+
 constexpr CommandDefinition subcommands[] = {
     {.number = 231,
      .name = "object|encoding",
@@ -104,7 +112,8 @@ constexpr CommandDefinition subcommands[] = {
      .tips = tip_nondeterministic_output,
      .summary = "The encoding that Redis would choose for the value.",
      .arguments = "<key>",
-     .run = encoding},
+     .run = encoding,
+     .wants_values = want_encoded_value},
     {.number = 232,
      .name = "object|refcount",
      .arity = 3,

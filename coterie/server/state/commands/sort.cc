@@ -11,10 +11,12 @@
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/work_limits.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -77,6 +79,20 @@ struct Texts {
   }
 };
 
+// False: the pattern names no key.
+bool expand_pattern(std::string_view pattern, std::string_view element, std::string& key,
+                    std::string_view& field) {
+  const size_t star = pattern.find('*');
+  if (star == pattern.npos) return false;
+  std::string_view suffix = pattern.substr(star + 1);
+  if (const size_t arrow = suffix.find("->"); arrow != suffix.npos && arrow + 2 < suffix.size()) {
+    field = suffix.substr(arrow + 2);
+    suffix = suffix.substr(0, arrow);
+  }
+  key.assign(pattern, 0, star).append(element).append(suffix);
+  return true;
+}
+
 // What patterns name: "#" the element, "user:*" a string, "user:*->age" a field of a hash.
 class Lookups {
  public:
@@ -103,14 +119,9 @@ class Lookups {
 
  private:
   Found value_at(std::string_view pattern, std::string_view element) {
-    const size_t star = pattern.find('*');
-    if (star == pattern.npos) return std::nullopt;
-    std::string_view suffix = pattern.substr(star + 1), field;
-    if (const size_t arrow = suffix.find("->"); arrow != suffix.npos && arrow + 2 < suffix.size()) {
-      field = suffix.substr(arrow + 2);
-      suffix = suffix.substr(0, arrow);
-    }
-    const Record* record = x_.find(key_.assign(pattern, 0, star).append(element).append(suffix));
+    std::string_view field;
+    if (!expand_pattern(pattern, element, key_, field)) return std::nullopt;
+    const Record* record = x_.find(key_);
     met_paged_string_ =
         field.empty() && record != nullptr && record->value.is(ValueType::paged_string);
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
@@ -245,6 +256,38 @@ void sort(Execution& x) {
   for (const Found& found : *results) found ? x.reply().bulk(*found) : x.reply().null();
 }
 
+// It ignores LIMIT, since the order is not known yet.
+void want_sorted_values(const StateData& state, uint8_t db, Words args, WantedValues& wanted) {
+  constexpr uint64_t name_bytes_max = 1u << 20;
+  const auto want = [&](std::string_view key) {
+    const Record* record = state.keyspace.find(db, KeyPlace(key), state.now_ms);
+    if (record != nullptr && record->value.is_stored()) wanted.add(record->value.stored());
+    return record;
+  };
+  const Record* source = want(args[0]);
+  auto options = parse_sort_options(args.subspan(1), true);
+  if (source == nullptr || !options) return;
+  const Value& value = source->value;
+  if (value.is_stored() && !value.stored().is_cached()) return wanted.ask_for_second_look();
+  if (options->by) options->get.insert(options->get.begin(), *options->by);
+  std::string key;
+  uint64_t bytes = 0;
+  for (const std::string_view pattern : options->get) {
+    const auto look_up = [&](const auto& element) {
+      std::string_view field;
+      bytes += WorkLimits::sort_lookup_bytes + pattern.size() + element.view().size();
+      if (bytes <= name_bytes_max && expand_pattern(pattern, element.view(), key, field)) want(key);
+    };
+    if (bytes > name_bytes_max) return;
+    const uint64_t count =
+        std::min(value.elements(), name_bytes_max / WorkLimits::sort_lookup_bytes);
+    if (value.is(ValueType::list)) value.list().visit(0, count, look_up);
+    if (value.is(ValueType::set)) value.set().visit(0, count, look_up);
+    if (!value.is(ValueType::sorted_set)) continue;
+    for (const ScoredMember& one : value.sorted_set().range(0, count)) look_up(one.member);
+  }
+}
+
 std::optional<size_t> find_destination(Words words) {
   std::optional<size_t> place;
   for (size_t i = 2; i + 1 < words.size(); i += 1 + values_of_option(words[i])) {
@@ -276,7 +319,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .summary = "Returns or stores the elements of a list, set or sorted set in order.",
      .arguments = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] "
                   "[STORE destination]",
-     .run = sort},
+     .run = sort,
+     .wants_values = want_sorted_values},
     {.number = 222,
      .name = "sort_ro",
      .arity = -2,
@@ -290,7 +334,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .script_cost = {CostUnit::value_per_word, 20, true},
      .summary = "The elements of a list, set or sorted set in order.",
      .arguments = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
-     .run = sort},
+     .run = sort,
+     .wants_values = want_sorted_values},
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "coterie/server/state/edits/value_edits.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/values/stream.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -167,6 +168,13 @@ SlotReceiver::Copier::Copier(const SlotReceiver& original)
 }
 
 SlotReceiver::Copier::~Copier() = default;
+
+void SlotReceiver::Copier::want_values(size_t work_max, WantedValues& wanted) const {
+  if (!keys_->round_ended()) return keys_->want_values(work_max, wanted);
+  if (original_.open_)
+    want_content(original_.open_->value, open_value_ != nullptr ? open_value_->blocks_done() : 0,
+                 work_max, wanted);
+}
 
 std::optional<Payload> SlotReceiver::Copier::next(size_t work_max) {
   if (!keys_->round_ended()) return keys_->next(work_max);

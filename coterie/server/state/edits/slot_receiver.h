@@ -23,6 +23,8 @@ class ValueEdits;
 uint64_t digest_of_key(uint8_t db, const Record& record);
 uint64_t digest_of_keys(uint64_t keys, uint64_t sum);  // below 2^63
 
+class WantedValues;
+
 class SlotReceiver {
  public:
   explicit SlotReceiver(const std::bitset<slots>& expected, const SharedPrefixRules& rules = {})
@@ -52,6 +54,7 @@ class SlotReceiver {
     ~Copier();
     // As SlotSender::next(). None: there are no more.
     std::optional<Payload> next(size_t work_max);
+    void want_values(size_t work_max, WantedValues& wanted) const;
 
    private:
     const SlotReceiver& original_;

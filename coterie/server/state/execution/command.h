@@ -19,6 +19,8 @@
 namespace coterie::state {
 
 class Execution;     // execution.h
+class WantedValues;  // values/stored_values.h
+struct StateData;
 struct RequestKeys;  // request_keys.h
 
 enum class CommandClass : uint8_t {
@@ -120,6 +122,9 @@ struct CommandDefinition {
   // Of a blocking command that waits only with an option (XREAD): whether `args` have it. Without
   // it a request is an ordinary read or write.
   bool (*asks_to_wait)(std::span<const std::string_view> args) = nullptr;
+  // Set where `keys` do not tell which stored values it reads (needed_values.h).
+  void (*wants_values)(const StateData& state, uint8_t db, std::span<const std::string_view> args,
+                       WantedValues& wanted) = nullptr;
   std::span<const CommandDefinition> subcommands = {};  // in the order of HELP
   std::string_view alone = {};  // for HELP: what it does without a subcommand
   // Of the words of a request those that are its name: the others are its arguments.

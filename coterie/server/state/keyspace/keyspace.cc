@@ -48,7 +48,8 @@ Keyspace::Keyspace(const Keyspace& other)
       footprint_(other.footprint_),
       removed_streams_(other.removed_streams_),
       meter_(other.meter_),
-      rules_(other.rules_) {
+      rules_(other.rules_),
+      changes_(other.changes_) {
   for (Database& database : databases_) {
     if (database.directory != nullptr) ++database.directory->references;
   }
@@ -58,7 +59,8 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
       footprint_(std::exchange(other.footprint_, {})),
       removed_streams_(std::move(other.removed_streams_)),
       meter_(std::move(other.meter_)),
-      rules_(std::move(other.rules_)) {
+      rules_(std::move(other.rules_)),
+      changes_(std::move(other.changes_)) {
   for (Database& database : other.databases_) database = Database{};
 }
 Keyspace& Keyspace::operator=(const Keyspace& other) {
@@ -71,6 +73,7 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(removed_streams_, other.removed_streams_);
   std::swap(meter_, other.meter_);
   std::swap(rules_, other.rules_);
+  std::swap(changes_, other.changes_);
   return *this;
 }
 Keyspace::~Keyspace() {
@@ -139,7 +142,9 @@ SharedRecord* Keyspace::find_stored_for_write(uint8_t db, const KeyPlace& place)
   if (slot_table(db, slot) == nullptr) return nullptr;
   SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
   SharedRecord* record = table.find_for_write(probe_of(place), place_in_table(place));
-  if (watcher_ != nullptr && record != nullptr) [[unlikely]]
+  if (record == nullptr) return nullptr;
+  if (!COTERIE_MUTANT("increment-misses-edit")) note_change(place, record->get());
+  if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, record->get());
   return record;
 }
@@ -182,6 +187,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   const auto [shared, is_new] = table.find_or_insert(probe_of(place), place_in_table(place));
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, shared->get());
+  note_change(place, shared->get());
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
   Footprint bytes_before;
   bool same_size = false;
@@ -254,6 +260,7 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   if (record == nullptr) return false;
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, record);
+  if (!COTERIE_MUTANT("increment-misses-deletion")) note_change(place, record);
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
   const uint16_t slot = slot_of(place);
@@ -288,12 +295,14 @@ void Keyspace::swap(uint8_t db, uint8_t other) {
     if (records(emptied) > 0) removed_streams_.push_back({emptied, std::nullopt});
   }
   std::swap(databases_[db], databases_[other]);
+  changes_ = nullptr;
   if (meter_ != nullptr) meter_for_write().swap(db, other);
 }
 
 void Keyspace::flush(uint8_t db) {
   if (watcher_ != nullptr && records(db) > 0) watcher_->flushing(db);
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
+  if (records(db) > 0 && !COTERIE_MUTANT("increment-misses-flush")) changes_ = nullptr;
   release(databases_[db].directory);
   footprint_ -= databases_[db].footprint;
   databases_[db] = Database{};
@@ -325,6 +334,7 @@ void Keyspace::release_slot(uint8_t db, uint16_t slot) {
 
 auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footprint bytes)
     -> SlotTable {
+  changes_ = nullptr;
   Page& page = page_for_write(db, slot);
   SlotTable& own = page.tables[slot % page_slots];
   page.records += table.size() - own.size();
@@ -497,6 +507,12 @@ uint64_t Keyspace::expiring(uint8_t db, int64_t now_ms) const {
   return database.deadlines.size() - database.deadlines.passed(now_ms);
 }
 
+uint64_t Keyspace::records() const {
+  uint64_t sum = 0;
+  for (const Database& database : databases_) sum += database.records;
+  return sum;
+}
+
 uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {
   const SlotTable* table = slot_table(db, slot);
   return table == nullptr ? 0 : table->size();
@@ -549,45 +565,6 @@ Footprint Keyspace::footprint_of(const Record& record) {
   if (last_ms != record.value.hash().first_deadline_ms()) sum.heap += of_deadline.heap;
   if (has_deadline) sum.heap += of_deadline.heap;
   return sum;
-}
-
-uint64_t Keyspace::page_digest(const Page& page) {
-  if (page.digest_known) return page.digest;
-  uint64_t sum = 0;
-  for (unsigned i = 0; i < page_slots; ++i) {
-    if (page.tables[i].empty()) continue;
-    Digest digest;
-    digest.add(i);
-    digest.add(page.tables[i].digest());
-    sum += digest.value();
-  }
-  auto& cached = const_cast<Page&>(page);
-  cached.digest = sum;
-  cached.digest_known = true;
-  return sum;
-}
-
-uint64_t Keyspace::digest() const {
-  Digest digest;
-  for (const Database& database : databases_) {
-    digest.add(database.records);
-    if (database.records == 0) continue;
-    for (const Page* page : database.directory->entries)
-      digest.add(page == nullptr ? 0 : page_digest(*page));
-  }
-  if (meter_ != nullptr) meter_->add_to(digest);
-  return digest.value();
-}
-
-uint64_t Keyspace::slot_digest(uint16_t slot) const {
-  Digest digest;
-  for (unsigned db = 0; db < databases; ++db) {
-    const SlotTable* table = slot_table(static_cast<uint8_t>(db), slot);
-    if (table == nullptr) continue;
-    digest.add(db);
-    digest.add(table->digest());
-  }
-  return digest.value();
 }
 
 }  // namespace coterie::state

@@ -31,6 +31,7 @@
 #include "coterie/server/state/containers/cow_tree.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/keyspace/changed_keys.h"
 #include "coterie/server/state/keyspace/deadline_index.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
@@ -160,6 +161,9 @@ class Keyspace {
   void take_keys(const Keyspace& arrived);  // one by one, into slots that may have others
   // The watcher belongs to this object: no copy or assignment passes it on. nullptr: none.
   void watch_by(KeyspaceWatcher* watcher) { watcher_ = watcher; }
+  // Returns what has changed since the last call, and begins anew unless `since` is 0. Nothing is known
+  // after whole slots or databases have come or gone.
+  ChangedKeys take_changes(Index since);
 
   // The streams that were erased or overwritten, in whichever way, since they were last taken:
   // consumers that wait for them must be told. No part of the state: none outlasts an entry.
@@ -236,6 +240,7 @@ class Keyspace {
   uint64_t records(uint8_t db) const {
     return databases_[db].records;
   }  // the expired not yet removed included
+  uint64_t records() const;
 
   uint64_t digest() const;
   uint64_t slot_digest(uint16_t slot) const;
@@ -286,6 +291,12 @@ class Keyspace {
   template <class Content>
   int64_t put_content(uint8_t db, const KeyPlace& place, Content&& content, Revision revision,
                       int64_t deadline_ms, const Record** stored);
+  // Due before each change of a key. `old`: nullptr if it is new.
+  void note_change(const KeyPlace& key, const Record* old) {
+    const uint64_t place = RecordTraits::place_of_hash(key.hash);
+    if (changes_ != nullptr && !changes_->places().covers(place))
+      changes_->add(place, old != nullptr ? footprint_of(*old) : Footprint());
+  }
   static void release(Directory* directory);
   PrefixMeter& meter_for_write();
   void resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth);
@@ -305,6 +316,7 @@ class Keyspace {
   std::vector<RemovedStream> removed_streams_;
   std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
   SharedPrefixRules rules_;
+  std::shared_ptr<ChangedKeys> changes_;
   KeyspaceWatcher* watcher_ = nullptr;
 };
 

@@ -10,6 +10,7 @@ void Keyspace::change_form(uint8_t db, const KeyPlace& place, Value value) {
   SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
   SharedRecord& shared = *table.find_for_write(RecordTraits::Probe{place.key},
                                                RecordTraits::place_of_hash(place.hash));
+  note_change(place, shared.get());
   const Footprint before = footprint_of(*shared);
   const auto address = DeadlineIndex::address_of(shared.get());
   const Record& record = shared.assign(place.key, std::move(value), shared->deadline_ms());

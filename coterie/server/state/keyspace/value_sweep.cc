@@ -5,6 +5,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/values/stream.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -105,6 +106,19 @@ bool ValueSweep::move_blocks(Value& stream) {
     has_changed = true;
   } while (work_left_ > 0);
   return has_changed;
+}
+
+void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank,
+                  uint64_t bytes_max, WantedValues& wanted) {
+  uint64_t bytes = 0;
+  const auto want = [&](const Record& record) {
+    bytes += want_content(record.value, 0, bytes_max - bytes, wanted);
+    return bytes < bytes_max;
+  };
+  for (; db < databases && bytes < bytes_max; ++db, slot = 0) {
+    for (; slot < slots && bytes < bytes_max; slot = keys.next_used_slot(db, slot), rank = 0)
+      keys.visit_slot(db, slot, rank, want);
+  }
 }
 
 void make_room_between_commands(StoredValues& values, Keyspace* changing) {

@@ -45,6 +45,10 @@ class ValueSweep {
   bool has_failed_ = false;
 };
 
+// For a reader of all keys that stands at this record, and is about to write so many bytes.
+void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank,
+                  uint64_t bytes_max, WantedValues& wanted);
+
 // Keeps a long entry or script within the limits of the table. `changing`: nullptr before a read.
 void make_room_between_commands(StoredValues& values, Keyspace* changing);
 

@@ -33,6 +33,8 @@ class Dump {
   Dump(Value value, int64_t now_ms, uint16_t feature_level = feature_level_known);
 
   bool advance(uint64_t elements);  // by as many, or by a block of a stream. True: it is complete
+  const Value& value() const { return value_; }
+  uint64_t next_rank() const { return next_; }
   size_t size() const { return out_.size(); }
   // For files, instead of take(): the bytes since the last call, and the version that they need.
   std::string take_part() { return out_.take(); }

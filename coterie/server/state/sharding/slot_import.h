@@ -64,6 +64,9 @@ class ImportFrames {
   explicit ImportFrames(const StateData& frozen);
   // Writes at most one frame. False: there are no more.
   bool write_next(snapshot::FrameWriter& frame);
+  void want_values(WantedValues& wanted) const {  // those of the next frame
+    if (copier_) copier_->want_values(snapshot::FrameWriter::tail_bytes_least, wanted);
+  }
 
  private:
   std::shared_ptr<const SlotImports> imports_;

@@ -24,7 +24,12 @@ class SnapshotSource {
   ~SnapshotSource();
   SnapshotSource(SnapshotSource&&) noexcept;
   SnapshotSource& operator=(SnapshotSource&&) noexcept;
-  std::optional<Payload> next(size_t size_bytes);                   // none: the end
+  // Makes it an increment (increments.h). REQUIRES: before next(); changes.since()
+  void keep_to(ChangedKeys changes);
+  std::optional<Payload> next(size_t size_bytes);  // none: the end. An increment's may be empty
+  uint64_t work_bytes()
+      const;  // all pieces so far, and an allowance for the keys that were left out
+  uint64_t key_bytes() const;                                       // the frames of keys among them
   void want_values(size_t size_bytes, WantedValues& wanted) const;  // those of the next piece
   // Lets go of the hash slots that are complete, so that writes to them cost no memory any more.
   void release_sent_keys();
@@ -45,7 +50,13 @@ class SnapshotLoader {
                           uint32_t checkpoint = 0);
   ~SnapshotLoader();
   Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
-  Result<State> finish();                     // Fault::corrupt when incomplete
+  // Not 0: an increment has just ended. Any snapshot from this index on that is older can follow.
+  Index awaited_base() const;
+  // The frames of the keys that were loaded. 0: values were stored meanwhile, which outdates them.
+  uint64_t key_bytes() const;
+  // Fault::corrupt when incomplete. With `header_only`, an increment needs no base.
+  Result<State> finish();
+
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;

@@ -7,7 +7,6 @@
 #include "coterie/base/crc32c.h"
 #include "coterie/base/features.h"
 #include "coterie/server/state/acl/users.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
@@ -17,22 +16,22 @@
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/format/batch.h"
-#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/format/snapshot_format.h"
-#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
-#include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/server/state/snapshot/stored_frames.h"
+#include "coterie/server/state/snapshot/loader_impl.h"
 
 namespace coterie::state {
 
 using snapshot::FrameKind;
-using snapshot::FrameReader;
 
 namespace {
-Error malformed(const char* what) { return {Fault::corrupt, std::string("snapshot with ") + what}; }
+bool is_always_read(FrameKind kind) {
+  using enum FrameKind;
+  return kind == header || kind == end || kind == increment || kind == changed_ranges ||
+         kind == stored_record || kind == stored_blocks;
+}
 
 uint8_t last_type_at(uint16_t feature_level) {
   if (level_has(feature_level, Feature::json)) return static_cast<uint8_t>(ValueType::json);
@@ -41,60 +40,6 @@ uint8_t last_type_at(uint16_t feature_level) {
              : value_types;
 }
 }  // namespace
-
-struct SnapshotLoader::Impl {
-  Keep keep = Keep::all;
-  StateData state;
-  StoredFrames stored;
-  std::string waiting;  // of a frame that is not complete
-  uint64_t bytes_before = 0;
-  uint32_t crc = 0;
-  bool begun = false;
-  bool ended = false;
-  std::optional<Error> failed;
-
-  // The record whose elements are coming.
-  uint8_t db = 0;
-  LoadedRecord record;
-  uint64_t elements_missing = 0;
-  bool timed_hash = false;
-  // The session whose replies are coming.
-  SessionId session_id;
-  Session session;
-  // The client whose replies are coming.
-  OnceClient client;
-  uint64_t replies_missing = 0;
-  uint64_t last_session = 0, last_waiter = 0, once_uses = 0;
-  std::optional<Offer> offer;  // for the next waiter
-
-  Result<void> frames(std::string_view& bytes);
-  Result<void> frame(std::string_view whole);
-  Result<void> take(FrameKind kind, FrameReader& in);
-  Result<void> take_header(FrameReader& in);
-  Result<void> take_settings(FrameReader& in);
-  Result<void> take_swaps(FrameReader& in);
-  Result<void> take_users(FrameReader& in);
-  Result<void> take_limits(FrameKind kind, FrameReader& in);
-  Result<void> take_code(FrameKind kind, FrameReader& in);
-  Result<void> take_slots(FrameKind kind, FrameReader& in);
-  Result<void> take_record(FrameReader& in);
-  Result<void> take_elements(FrameReader& in);
-  Result<void> take_stored(FrameKind kind, FrameReader& in);
-  Result<void> complete_record();
-  Result<void> take_session(FrameReader& in);
-  Result<void> take_kept_replies(FrameReader& in);
-  Result<void> take_late_reply(FrameReader& in);
-  Result<void> take_offer(FrameReader& in);
-  Result<void> take_waiter(FrameReader& in);
-  Result<void> take_once_client(FrameReader& in);
-  Result<void> take_once_reply(FrameReader& in);
-  Result<void> take_once_retired(FrameReader& in);
-  Result<void> take_fence(FrameKind kind, FrameReader& in);
-  Result<void> take_creations(FrameReader& in);
-  Result<void> take_subscribers(FrameReader& in);
-  Result<void> complete_session();
-  Result<void> complete_client();
-};
 
 SnapshotLoader::SnapshotLoader(Keep keep, std::shared_ptr<StoredValues> values, uint32_t checkpoint)
     : impl_(std::make_unique<Impl>()) {
@@ -147,9 +92,15 @@ Result<void> SnapshotLoader::Impl::frames(std::string_view& bytes) {
     }
     if (ended) return tl::unexpected(malformed("bytes after its end"));
     if (size_bytes > bytes.size()) break;
-    if (static_cast<FrameKind>(bytes[snapshot::frame_size_bytes]) == FrameKind::end) sum_taken();
+    const bool is_end = static_cast<FrameKind>(bytes[snapshot::frame_size_bytes]) == FrameKind::end;
+    if (is_end) sum_taken();
     COTERIE_CHECK(frame(bytes.substr(0, size_bytes)));
     bytes.remove_prefix(size_bytes);
+    if (!is_end) continue;
+    parts.end_part();
+    begun = ended = !parts.awaited();
+    summed = bytes.data();
+    bytes_before = crc = 0;
   }
   sum_taken();
   return {};
@@ -167,8 +118,10 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
-  const bool names_values = kind == FrameKind::stored_record || kind == FrameKind::stored_blocks;
-  if (keep == Keep::all || names_values || kind == FrameKind::header || kind == FrameKind::end) {
+  if (parts.awaited()) {
+    begun = parts.read_older_header(in, state.applied);
+    if (!begun) return tl::unexpected(malformed("an increment on the wrong base"));
+  } else if (parts.counts(kind, in, whole.size()) && (keep == Keep::all || is_always_read(kind))) {
     COTERIE_CHECK(take(kind, in));
     if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
   }
@@ -176,17 +129,8 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   return {};
 }
 
-namespace {
-Result<void> malformed_unless(bool is_read, const char* what) {
-  if (is_read) return {};
-  return tl::unexpected(malformed(what));
-}
-}  // namespace
-
 Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
   switch (kind) {
-    case FrameKind::header:
-      return take_header(in);
     case FrameKind::settings:
       return take_settings(in);
     case FrameKind::swaps:
@@ -246,11 +190,26 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_slots(kind, in);
     case FrameKind::current_import:
       return malformed_unless(read_import(state, in), "an impossible import");
-    case FrameKind::end:
-      ended = in.get<uint64_t>() == bytes_before && in.get<uint32_t>() == crc;
-      return malformed_unless(ended, "a wrong checksum");
+    default:
+      return take_structure(kind, in);
   }
-  return tl::unexpected(malformed("a frame of a kind this version does not know"));
+}
+
+Result<void> SnapshotLoader::Impl::take_structure(FrameKind kind, FrameReader& in) {
+  switch (kind) {
+    case FrameKind::header:
+      return take_header(in);
+    case FrameKind::increment:
+      return malformed_unless(state.has(Feature::increments) && parts.read_increment(in),
+                              "a malformed increment");
+    case FrameKind::changed_ranges:
+      return malformed_unless(parts.read_ranges(in), "malformed ranges of keys");
+    case FrameKind::end:
+      return malformed_unless(in.get<uint64_t>() == bytes_before && in.get<uint32_t>() == crc,
+                              "a wrong checksum");
+    default:
+      return tl::unexpected(malformed("a frame of a kind this version does not know"));
+  }
 }
 
 Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
@@ -390,148 +349,6 @@ Result<void> SnapshotLoader::Impl::complete_record() {
   return {};
 }
 
-Result<void> SnapshotLoader::Impl::take_session(FrameReader& in) {
-  session = Session{};
-  session_id = SessionId(in.get<uint64_t>());
-  session.node = NodeId(in.get<uint64_t>());
-  session.replica.high = in.get<uint64_t>();
-  session.replica.low = in.get<uint64_t>();
-  session.nonce = in.get<uint64_t>();
-  session.last_applied = in.get<uint64_t>();
-  session.acknowledged = in.get<uint64_t>();
-  session.heard_ms = in.get<int64_t>();
-  if (!session_id || session.acknowledged > session.last_applied || session.heard_ms < 0 ||
-      state.sessions.all().size() >= Limits::sessions_max) {
-    return tl::unexpected(malformed("a malformed session"));
-  }
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_kept_replies(FrameReader& in) {
-  if (!session_id) return tl::unexpected(malformed("a reply of no session"));
-  while (in.ok() && !in.at_end()) {
-    Reply reply = Payload::copy_of(in.get_bytes());
-    session.kept_bytes += reply.size();
-    session.kept.push_back(std::move(reply));
-  }
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_late_reply(FrameReader& in) {
-  LateReply late;
-  late.number = in.get<uint64_t>();
-  late.given_after = in.get<uint64_t>();
-  late.reply = Payload::copy_of(in.get_bytes());
-  session.kept_bytes += late.reply.size();
-  session.late_bytes += late.reply.size();
-  const bool fits = session_id && late.number <= session.last_applied &&
-                    late.given_after <= session.last_applied && !late.reply.empty();
-  if (!fits || !session.late.insert(std::move(late)).second)
-    return tl::unexpected(malformed("a malformed late reply"));
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::complete_session() {
-  if (session.kept.size() != session.last_applied - session.acknowledged) {
-    return tl::unexpected(malformed("a session cut short"));
-  }
-  if (!state.sessions.restore(std::exchange(session_id, SessionId{}),
-                              std::exchange(session, Session{}))) {
-    return tl::unexpected(malformed("sessions out of order"));
-  }
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
-  if (!state.has(Feature::offers))
-    return tl::unexpected(malformed("an offer below its feature level"));
-  const auto until_ms = in.get<int64_t>();
-  const std::string_view key = in.get_bytes();
-  offer = Offer{Bytes(key), Bytes(in.get_bytes()), until_ms};
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
-  Waiter waiter;
-  waiter.offer = std::exchange(offer, std::nullopt);
-  waiter.id = in.get<uint64_t>();
-  waiter.session = SessionId(in.get<uint64_t>());
-  waiter.number = in.get<uint64_t>();
-  waiter.deadline_ms = in.get<int64_t>();
-  const auto keys = in.get<uint32_t>();
-  for (uint32_t i = 0; i < keys && in.ok(); ++i) waiter.keys.emplace_back(in.get_bytes());
-  waiter.command = Payload::copy_of(in.get_bytes());
-  if (!in.ok()) return {};
-  const Session* of = state.sessions.find(waiter.session);
-  const auto command = CommandView::check(waiter.command.view());
-  const CommandDefinition* definition = command ? command_by_number(command->command()) : nullptr;
-  const bool waits_in_group =
-      definition != nullptr && definition->has(flag_blocking) && state.shard != nullptr;
-  if (of == nullptr || waiter.number > of->last_applied || definition == nullptr ||
-      (definition->kind != CommandClass::blocking && !waits_in_group) ||
-      (waiter.offer && definition->kind != CommandClass::blocking) ||
-      command->size_bytes() != waiter.command.size() ||
-      !arity_fits(*definition, size_t{command->argc()} + 1)) {
-    return tl::unexpected(malformed("a malformed waiting request"));
-  }
-  const bool answered = of->reply(waiter.number).has_value();
-  const bool repeated =
-      !std::is_sorted(waiter.keys.begin(), waiter.keys.end(),
-                      [](const Bytes& a, const Bytes& b) { return a.view() <= b.view(); });
-  waiter.db = GroupExecutor::database_of_waiter(*command);
-  waiter.needs_streams = (definition->flags & flag_needs_streams) != 0;
-  if (answered || repeated || !state.waiters.restore(std::move(waiter))) {
-    return tl::unexpected(malformed("a waiting request out of order"));
-  }
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_once_client(FrameReader& in) {
-  client = OnceClient{};
-  client.name = Bytes(in.get_bytes());
-  client.expired_below = in.get<uint64_t>();
-  client.used_ms = in.get<int64_t>();
-  client.use = in.get<uint64_t>();
-  replies_missing = in.get<uint64_t>();
-  if (replies_missing > Limits::once_replies_max)
-    return tl::unexpected(malformed("a malformed ONCE client"));
-  return replies_missing == 0 ? complete_client() : Result<void>{};
-}
-
-Result<void> SnapshotLoader::Impl::take_once_reply(FrameReader& in) {
-  if (replies_missing == 0) return tl::unexpected(malformed("a reply of no ONCE client"));
-  const auto number = in.get<uint64_t>();
-  Reply reply = Payload::copy_of(in.get_bytes());
-  if (number > INT64_MAX || !client.kept.insert({number, std::move(reply)}).second) {
-    return tl::unexpected(malformed("a malformed ONCE reply"));
-  }
-  return --replies_missing == 0 ? complete_client() : Result<void>{};
-}
-
-Result<void> SnapshotLoader::Impl::complete_client() {
-  if (!state.once.restore(std::exchange(client, OnceClient{}))) {
-    return tl::unexpected(malformed("contradicting ONCE clients"));
-  }
-  return {};
-}
-
-Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
-  if (state.has(Feature::fingerprints) && state.once.restore_retired(in)) return {};
-  return tl::unexpected(malformed("malformed retired ONCE clients"));
-}
-
-Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
-  bool good = false;
-  if (kind == FrameKind::fence) {
-    good = state.fences.read_named(in);
-  } else if (state.has(Feature::fingerprints)) {
-    good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
-                                           : state.fences.read_family(in);
-  }
-  if (!good) return tl::unexpected(malformed("a malformed FENCE resource"));
-  return {};
-}
-
 Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
   CreationBucket bucket;
   bucket.number = in.get<uint32_t>();
@@ -554,10 +371,21 @@ Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
   return {};
 }
 
+Index SnapshotLoader::awaited_base() const {
+  return impl_->failed || !impl_->waiting.empty() ? Index() : impl_->parts.awaited();
+}
+
+uint64_t SnapshotLoader::key_bytes() const {
+  return impl_->stored.has_stored ? 0 : impl_->parts.key_bytes();
+}
+
 Result<State> SnapshotLoader::finish() {
   if (impl_->failed) return tl::unexpected(*impl_->failed);
-  if (!impl_->ended || !impl_->waiting.empty())
+  const bool has_keys = impl_->keep == Keep::all;
+  if ((!impl_->ended || !impl_->waiting.empty()) && (has_keys || !awaited_base()))
     return fail(Fault::corrupt, "snapshot that ends too early");
+  if (has_keys && !impl_->parts.add_up_to(impl_->state.keyspace))
+    return fail(Fault::corrupt, "snapshot whose parts do not add up to its keys");
   if (impl_->state.sessions.last_id().value > impl_->last_session ||
       impl_->state.waiters.last_id() > impl_->last_waiter) {
     return fail(Fault::corrupt, "snapshot whose counters are below what they count");

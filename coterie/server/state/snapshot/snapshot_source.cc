@@ -15,8 +15,10 @@
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/snapshot/increments.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
 #include "coterie/server/state/values/value_content.h"
@@ -29,6 +31,7 @@ using snapshot::FrameWriter;
 struct SnapshotSource::Impl {
   enum class Stage : uint8_t {
     header,
+    changes,
     records,
     sessions,
     waiters,
@@ -56,6 +59,10 @@ struct SnapshotSource::Impl {
   void put_header(FrameWriter& frame);
   void put_records(PayloadBuilder& out, size_t size_bytes);
   void put_record(FrameWriter& frame, const Record& record);
+  bool pass_over(const Record& record);  // false: only a part of it
+  bool is_full(const PayloadBuilder& out, size_t size_bytes) const {
+    return out.size() + passed_bytes >= size_bytes;
+  }
   void put_elements(FrameWriter& frame, const Value& of);
   void put_sessions(FrameWriter& frame);
   void put_session_replies(FrameWriter& frame, const Session& session);
@@ -99,6 +106,9 @@ struct SnapshotSource::Impl {
   uint64_t bytes_before = 0;
   uint32_t crc = 0;
   uint32_t checkpoint = 0;
+  std::optional<IncrementWriter> increment;
+  uint64_t passed_bytes = 0;  // the work of leaving keys out, for this piece
+  uint64_t work_bytes = 0, keys_begin = 0, keys_end = 0;
   uint32_t released = 0;  // slots, of all databases in a row
 };
 
@@ -109,6 +119,10 @@ SnapshotSource::SnapshotSource(State frozen, uint32_t checkpoint)
 SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
 SnapshotSource& SnapshotSource::operator=(SnapshotSource&&) noexcept = default;
+
+void SnapshotSource::keep_to(ChangedKeys changes) { impl_->increment.emplace(std::move(changes)); }
+uint64_t SnapshotSource::work_bytes() const { return impl_->work_bytes; }
+uint64_t SnapshotSource::key_bytes() const { return impl_->keys_end - impl_->keys_begin; }
 
 std::optional<Payload> SnapshotSource::next(size_t size_bytes) {
   if (impl_->stage == Impl::Stage::done) return std::nullopt;
@@ -129,26 +143,18 @@ std::optional<Payload> SnapshotSource::next(size_t size_bytes) {
     impl_->crc = crc32c(out.view(), impl_->crc);
     impl_->bytes_before += out.size();
   }
+  impl_->work_bytes += out.size() + std::exchange(impl_->passed_bytes, 0);
   return out.take();
 }
 
 void SnapshotSource::want_values(size_t size_bytes, WantedValues& wanted) const {
   const Impl& at = *impl_;
   if (at.state.stored_values == nullptr) return;
-  uint64_t bytes = 0;
-  const auto want = [&](const Value& value, uint64_t first_block) {
-    bytes += want_content(value, first_block, size_bytes - bytes + FrameWriter::tail_bytes_least,
-                          wanted);
-    return bytes < size_bytes;
-  };
-  if (at.in_value) want(at.value, at.element - 1);
-  const Keyspace& keys = at.state.keyspace;
-  uint16_t slot = at.slot;
-  uint64_t rank = at.rank;
-  for (uint8_t db = at.db; db < databases && bytes < size_bytes; ++db, slot = 0) {
-    for (; slot < slots && bytes < size_bytes; slot = keys.next_used_slot(db, slot), rank = 0)
-      keys.visit_slot(db, slot, rank, [&](const Record& record) { return want(record.value, 0); });
-  }
+  at.imports.want_values(wanted);
+  if (at.checkpoint != 0) return;
+  const uint64_t most = size_bytes + FrameWriter::tail_bytes_least;
+  const uint64_t bytes = at.in_value ? want_content(at.value, at.element - 1, most, wanted) : 0;
+  if (bytes < most) want_records(at.state.keyspace, at.db, at.slot, at.rank, most - bytes, wanted);
 }
 
 void SnapshotSource::release_sent_keys() {
@@ -164,7 +170,7 @@ void SnapshotSource::release_sent_keys() {
 
 void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
   FrameWriter frame(out);
-  while (out.size() < size_bytes) {
+  while (!is_full(out, size_bytes)) {
     if (!tail.empty()) {
       stream_tail(out, size_bytes);
     } else if (in_value) {
@@ -174,8 +180,13 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
         case Stage::header:
           put_header(frame);
           break;
+        case Stage::changes:
+          if (!increment || !increment->write_next(state.keyspace, frame)) go_on(Stage::records);
+          keys_begin = keys_end = bytes_before + out.size();
+          break;
         case Stage::records:
           put_records(out, size_bytes);
+          keys_end = bytes_before + out.size();
           break;
         case Stage::sessions:
           put_sessions(frame);
@@ -203,6 +214,7 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
           break;
         case Stage::imports:
           if (!imports.write_next(frame)) go_on(Stage::end);
+          if (state.stored_values != nullptr) return;  // want_values() looks one frame ahead
           break;
         case Stage::end:
         case Stage::done:
@@ -262,7 +274,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
     if (frame.put_bytes_or_tail(users.view())) keep_tail(users);
     frame.end(tail.size());
   }
-  go_on(Stage::records);
+  go_on(Stage::changes);
 }
 
 void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
@@ -270,9 +282,14 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
   if (state.keyspace.records(db) > 0) {
     FrameWriter frame(out);
     for (; slot < slots; slot = state.keyspace.next_used_slot(db, slot), rank = 0) {
+      const Keyspace::SlotTable* table = state.keyspace.slot_table(db, slot);
       state.keyspace.visit_slot(db, slot, rank, [&](const Record& record) {
-        if (out.size() >= size_bytes || in_value || !tail.empty()) return false;
-        put_record(frame, record);
+        if (is_full(out, size_bytes) || in_value || !tail.empty()) return false;
+        if (!increment || increment->has(table->place_at(rank))) {
+          put_record(frame, record);
+        } else if (!pass_over(record)) {
+          return false;
+        }
         ++rank;
         return true;
       });
@@ -282,6 +299,15 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
   ++db;
   slot = 0;
   rank = 0;
+}
+
+// The older snapshot names its stored values, so this checkpoint must keep them.
+bool SnapshotSource::Impl::pass_over(const Record& record) {
+  constexpr uint64_t work_of_key = 8, work_of_name = 32;
+  passed_bytes += work_of_key;
+  if (state.stored_values == nullptr || COTERIE_MUTANT("increment-keeps-no-values")) return true;
+  passed_bytes += work_of_name * keep_stored(record.value, part, checkpoint);
+  return part == 0;
 }
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {

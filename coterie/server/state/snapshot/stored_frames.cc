@@ -14,8 +14,12 @@ namespace coterie::state {
 
 namespace {
 
-void write_name(snapshot::FrameWriter& frame, StoredValue& value, uint32_t checkpoint) {
+void keep_for(StoredValue& value, uint32_t checkpoint) {
   value.checkpoint = std::max(value.checkpoint, checkpoint);
+}
+
+void write_name(snapshot::FrameWriter& frame, StoredValue& value, uint32_t checkpoint) {
+  keep_for(value, checkpoint);
   write_summary(frame, value.summary());
 }
 
@@ -63,6 +67,20 @@ uint64_t write_stored_blocks(snapshot::FrameWriter& frame, const Value& value, u
   return written;
 }
 
+uint64_t keep_stored(const Value& value, uint64_t& block, uint32_t checkpoint) {
+  constexpr uint64_t blocks_at_once = 64;
+  if (value.is_stored()) keep_for(value.stored(), checkpoint);
+  if (!value.is(ValueType::stream)) return 1;
+  const auto& blocks = value.stream().get().entries.blocks();
+  uint64_t seen = 0;
+  blocks.visit(block, [&](const StreamBlock& one) {
+    if (one.packed.is_stored()) keep_for(one.packed.stored(), checkpoint);
+    return ++seen < blocks_at_once;
+  });
+  block = block + seen < blocks.size() ? block + seen : 0;
+  return seen;
+}
+
 bool StoredFrames::read_record(snapshot::FrameReader& in, uint8_t& db, LoadedRecord& record) const {
   db = in.get<uint8_t>();
   record.revision = Revision(in.get<uint64_t>());
@@ -100,9 +118,11 @@ void StoredFrames::store_if_short(const StateData& state, Value& value, bool is_
   if (!is_stream && !is_complete) return;
   const uint64_t blocks = is_stream ? value.stream().get().entries.blocks().size() : 0;
   const uint64_t first_block = std::exchange(blocks_done, is_complete ? 0 : blocks);
-  if (state.keyspace.footprint().unstored + value.footprint().unstored >
+  if (state.keyspace.footprint().unstored + value.footprint().unstored <=
       values->limits.unstored_bytes_max)
-    ValueSweep(*values, ValueSweep::Goal::store).move_whole(value, first_block);
+    return;
+  has_stored = true;
+  ValueSweep(*values, ValueSweep::Goal::store).move_whole(value, first_block);
 }
 
 }  // namespace coterie::state

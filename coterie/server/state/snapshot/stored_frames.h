@@ -18,6 +18,10 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
 uint64_t write_stored_blocks(snapshot::FrameWriter& frame, const Value& value, uint64_t element,
                              uint32_t checkpoint);
 
+// Keeps the value without naming it. Of a stream it keeps some blocks from `block` on, which becomes 0
+// after the last. Returns how many it has looked at.
+uint64_t keep_stored(const Value& value, uint64_t& block, uint32_t checkpoint);
+
 struct LoadedRecord {
   Bytes key;
   Value value;
@@ -36,6 +40,7 @@ struct StoredFrames {
   std::shared_ptr<StoredValues> values = nullptr;
   uint32_t checkpoint = 0;
   uint64_t blocks_done = 0;  // of the stream that is being read
+  bool has_stored = false;
 };
 
 }  // namespace coterie::state

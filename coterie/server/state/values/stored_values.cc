@@ -201,12 +201,15 @@ void WantedValues::clear() {
   values_.clear();
   ready_ = 0;
   bytes_ = 0;
+  wants_second_look_ = had_second_look_ = false;
 }
 
 void WantedValues::swap(WantedValues& other) {
   values_.swap(other.values_);
   std::swap(ready_, other.ready_);
   std::swap(bytes_, other.bytes_);
+  std::swap(wants_second_look_, other.wants_second_look_);
+  std::swap(had_second_look_, other.had_second_look_);
 }
 
 }  // namespace coterie::state

@@ -112,6 +112,11 @@ class WantedValues {
   ~WantedValues() { clear(); }
 
   void add(StoredValue& value);  // without fetching it yet
+  // For a request whose further values follow from these. Once they are ready, take_second_look() is true once.
+  void ask_for_second_look() { wants_second_look_ = true; }
+  bool take_second_look() {
+    return wants_second_look_ && are_ready() && !std::exchange(had_second_look_, true);
+  }
   void fetch();
   bool are_ready();
   bool are_beyond_repair() const;  // at least one of them
@@ -125,6 +130,28 @@ class WantedValues {
   std::vector<StoredRef> values_;
   size_t ready_ = 0;  // at the front
   uint64_t bytes_ = 0;
+  bool wants_second_look_ = false, had_second_look_ = false;
+};
+
+// Fetches the values of each piece for a reader that has want_values(bytes, WantedValues&).
+class ReadAhead {
+ public:
+  template <class Reader>
+  bool is_ready(const Reader& reader, size_t bytes) {
+    if (!std::exchange(has_asked_, true)) {
+      WantedValues next;  // the last piece's stay until here, since this one may need them too
+      reader.want_values(bytes, next);
+      next.fetch();
+      values_ = std::move(next);
+    }
+    return values_.are_ready();
+  }
+  void go_on() { has_asked_ = false; }  // after each piece
+  bool is_damaged() const { return values_.are_beyond_repair(); }
+
+ private:
+  WantedValues values_;
+  bool has_asked_ = false;
 };
 
 }  // namespace coterie::state

@@ -76,6 +76,21 @@ uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_m
   return bytes;
 }
 
+void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
+                 uint64_t count, WantedValues& wanted) {
+  constexpr uint64_t blocks_max = 4'096;
+  const uint64_t first = entries.block_of(range.first), last = entries.block_of(range.last);
+  for (uint64_t i = 0; first + i <= last && i < blocks_max && !wanted.is_full(); ++i) {
+    const StreamBlock& block =
+        *entries.blocks().at(order == StreamOrder::rising ? first + i : last - i);
+    if (block.packed.is_stored()) wanted.add(block.packed.stored());
+    // Of a block at the edge of the range, it is not known how many entries count.
+    if (range.first <= block.base && block.last_added <= range.last)
+      count -= std::min<uint64_t>(count, block.entries);
+    if (count == 0) return;
+  }
+}
+
 void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary) {
   frame.put(summary.name.high);
   frame.put(summary.name.low);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "coterie/base/payload.h"
+#include "coterie/server/state/values/stream_entries.h"
 #include "coterie/server/state/values/value.h"
 
 namespace coterie::state {
@@ -21,6 +22,9 @@ ValueName name_of_content(std::string_view content);
 // Returns roughly how many bytes the reader gets from it, stored or not.
 uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_max,
                       WantedValues& wanted);
+// For a reader of `count` entries of a stream.
+void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
+                 uint64_t count, WantedValues& wanted);
 
 void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary);
 std::optional<ValueSummary> read_summary(snapshot::FrameReader& in);  // none: it is malformed

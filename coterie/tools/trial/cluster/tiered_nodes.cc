@@ -45,6 +45,9 @@ node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& 
   tiering.file_bytes = 1u << random_.between(10, 17);
   tiering.first_scrub = tiering.scrub_pause = milliseconds(random_.between(100, 2'000));
   tiering.repair_patience = seconds(1);
+  options.replica.increments = {.data_bytes_least = 0,
+                                .files_max = 2 + random_.below(30),
+                                .current_percent_least = random_.chance(0.8) ? 0u : 10u};
   tiering.on_write = [this](const state::ValueName& name, std::string_view content) {
     written_.try_emplace(name, Payload::copy_of(content));
   };

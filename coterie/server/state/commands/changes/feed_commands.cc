@@ -11,6 +11,8 @@
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -169,10 +171,10 @@ Result<StreamId> parse_position(std::string_view text) {
   return refuse("ERR that is not a position: use one from FEED INFO, FEED READ or VIEW OPEN");
 }
 
-Result<FeedRead> parse_feed_read(const Execution& x) {
+Result<FeedRead> parse_feed_read(std::span<const std::string_view> args, int64_t now_ms) {
   FeedRead request;
-  COTERIE_CHECK(assign(request.from, parse_position(x.arg(1))));
-  for (Arguments in(x.args().subspan(2)); !in.at_end();) {
+  COTERIE_CHECK(assign(request.from, parse_position(args[1])));
+  for (Arguments in(args.subspan(2)); !in.at_end();) {
     if (in.option("UNTIL", 1)) {
       COTERIE_CHECK(assign(request.until, parse_position(in.take())));
     } else if (in.option("COUNT", 1)) {
@@ -183,12 +185,24 @@ Result<FeedRead> parse_feed_read(const Execution& x) {
       COTERIE_TRY(ms, streams::parse_number(in.take()));
       if (ms < 0) return refuse(errors::timeout_negative);
       if (ms > INT64_MAX / 2) return refuse(errors::timeout_out_of_range);
-      request.deadline_ms = ms == 0 ? no_deadline : x.now_ms() + ms;
+      request.deadline_ms = ms == 0 ? no_deadline : now_ms + ms;
     } else {
       return refuse(errors::syntax);
     }
   }
   return request;
+}
+
+void want_feed_entries(const StateData& state, uint8_t db, std::span<const std::string_view> args,
+                       WantedValues& wanted) {
+  const auto request = parse_feed_read(args, state.now_ms);
+  const Feed* feed = find_feed(state, db, args[0]);
+  const Stream* stream = feed != nullptr ? stream_of(state, *feed) : nullptr;
+  if (!request || stream == nullptr || stream->entries.size() == 0) return;
+  StreamRange range{request->from, request->until.value_or(stream->last_id)};
+  want_blocks(stream->entries, {}, StreamOrder::rising, 1, wanted);  // to check the positions
+  if (request->until) want_blocks(stream->entries, range, StreamOrder::falling, 1, wanted);
+  want_blocks(stream->entries, range, StreamOrder::rising, request->count + 1, wanted);
 }
 
 bool feed_read_waits(std::span<const std::string_view> args) {
@@ -200,7 +214,7 @@ bool feed_read_waits(std::span<const std::string_view> args) {
 
 Result<void> feed_read(Execution& x) {
   constexpr uint64_t reply_bytes = 4u << 20;
-  COTERIE_TRY(request, parse_feed_read(x));
+  COTERIE_TRY(request, parse_feed_read(x.args(), x.now_ms()));
   COTERIE_TRY(found, require_feed(x));
   const Stream& stream = *found.stream;
   // An empty range needs no entries, so it can be read again however old it is.
@@ -271,7 +285,8 @@ constexpr CommandDefinition feed_subcommands[] = {
      .summary = "The changes after a position, and the position after them; can wait.",
      .arguments = "feed position [COUNT count] [UNTIL position] [BLOCK milliseconds]",
      .run = handler<feed_read>,
-     .asks_to_wait = feed_read_waits},
+     .asks_to_wait = feed_read_waits,
+     .wants_values = want_feed_entries},
     {.number = 1754,
      .name = "feed|info",
      .arity = 3,

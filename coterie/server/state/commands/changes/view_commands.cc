@@ -13,8 +13,10 @@
 #include "coterie/server/state/commands/changes/feed_commands.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -222,10 +224,15 @@ Result<ViewRead> begin_read(Execution& x, std::string_view cursor) {
   return read;
 }
 
-Result<void> view_scan(Execution& x) {
+struct ScanOptions {
+  ViewPart part;
+  uint64_t count = 0;
+};
+
+Result<ScanOptions> parse_scan_options(std::span<const std::string_view> args) {
   ViewPart part;
   int64_t count = 1'000;
-  for (Arguments in(x.args().subspan(2)); !in.at_end();) {
+  for (Arguments in(args.subspan(2)); !in.at_end();) {
     if (in.option("PART", 2)) {
       part.index = static_cast<uint64_t>(parse_integer(in.take()).value_or(-1));
       part.count = static_cast<uint64_t>(parse_integer(in.take()).value_or(0));
@@ -242,8 +249,13 @@ Result<void> view_scan(Execution& x) {
       return refuse(errors::syntax);
     }
   }
+  return ScanOptions{part, static_cast<uint64_t>(count)};
+}
+
+Result<void> view_scan(Execution& x) {
+  COTERIE_TRY(options, parse_scan_options(x.args()));
   COTERIE_TRY(read, begin_read(x, x.arg(1)));
-  scan_view(read, part, static_cast<uint64_t>(count), x.reply());
+  scan_view(read, options.part, options.count, x.reply());
   return {};
 }
 
@@ -251,6 +263,27 @@ Result<void> view_get(Execution& x) {
   COTERIE_TRY(read, begin_read(x, x.arg(2)));
   get_from_view(read, x.arg(1), x.reply());
   return {};
+}
+
+std::optional<ViewRead> foresee_read(const StateData& state, std::string_view id,
+                                     std::string_view cursor) {
+  const ViewLease* lease = find_view(state, id);
+  const Keyspace* keys = state.view_copies != nullptr ? state.view_copies->find(id) : nullptr;
+  if (lease == nullptr || keys == nullptr) return std::nullopt;
+  if (cursor.starts_with(cursor_of_share)) cursor.remove_prefix(1);
+  return ViewRead{*lease, *keys, lease->time_ms, nullptr, cursor};
+}
+
+void want_scanned_values(const StateData& state, uint8_t /*db*/,
+                         std::span<const std::string_view> args, WantedValues& wanted) {
+  const auto options = parse_scan_options(args);
+  if (const auto read = foresee_read(state, args[0], args[1]); read && options)
+    want_for_scan(*read, options->part, options->count, wanted);
+}
+
+void want_value_of_view(const StateData& state, uint8_t /*db*/,
+                        std::span<const std::string_view> args, WantedValues& wanted) {
+  if (const auto read = foresee_read(state, args[0], args[2])) want_for_get(*read, args[1], wanted);
 }
 
 // A view changes no data, so a user who may only read can have one.
@@ -281,7 +314,8 @@ constexpr CommandDefinition view_subcommands[] = {
      .categories = acl_keyspace,
      .summary = "The next keys of a view, or of one of its parts, with their values.",
      .arguments = "id cursor [PART index count] [COUNT count]",
-     .run = handler<view_scan>},
+     .run = handler<view_scan>,
+     .wants_values = want_scanned_values},
     {.number = 1773,
      .name = "view|get",
      .arity = 5,
@@ -293,7 +327,8 @@ constexpr CommandDefinition view_subcommands[] = {
      .categories = acl_keyspace,
      .summary = "One key of a view, with its value.",
      .arguments = "id key cursor",
-     .run = handler<view_get>},
+     .run = handler<view_get>,
+     .wants_values = want_value_of_view},
     {.number = 1774,
      .name = "view|renew",
      .arity = -3,

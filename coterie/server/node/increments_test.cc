@@ -1,0 +1,144 @@
+// Whole nodes whose snapshots are increments.
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/tools/sim/run_length_codec.h"
+
+namespace coterie::node {
+namespace {
+
+// It has 400 KB of keys, all in a whole snapshot.
+class IncrementCluster : public testing::NodeCluster {
+ public:
+  explicit IncrementCluster(uint64_t nodes, bool compresses = false, uint64_t seed = 1)
+      : NodeCluster(nodes, seed) {
+    options.replica.increments.data_bytes_least = 0;
+    options.replica.snapshot_log_bytes = 1u << 30;
+    if (compresses) options.replica.codec = &sim::run_length_codec();
+    for (uint64_t id = 1; id <= nodes; ++id) restart(id);
+    EXPECT_TRUE(run_until([&] { return whole() && replica(1)->state().has(Feature::increments); }));
+    for (int i = 0; i < 200; ++i) write(i);
+    for (uint64_t id = 1; id <= nodes; ++id) save(id);
+  }
+
+  void restart(uint64_t id) {
+    if (simulation.running(NodeId(id))) simulation.crash(NodeId(id));
+    simulation.start(NodeId(id));
+    EXPECT_TRUE(run_until([&] { return at(id) != nullptr; }));
+  }
+  void write(int key) {
+    std::string value;
+    while (value.size() < 2'000) value += std::to_string(++numbers_);
+    ASSERT_TRUE(set(leader(), std::to_string(key), value));
+  }
+  void begin_saving(uint64_t id) {
+    simulation.poke(NodeId(id), [this, id] { (void)at(id)->node()->save(); });
+  }
+  void save(uint64_t id) {
+    ASSERT_TRUE(run_until([&] { return agree(); }));
+    const Index applied = replica(id)->state().applied();
+    begin_saving(id);
+    ASSERT_TRUE(run_until([&] { return replica(id)->raft().snapshot().index >= applied; }));
+    simulation.run_for(milliseconds(100));
+  }
+  // Enough writes of a few keys that the log before them is dropped.
+  void go_on(int deleted) {
+    for (int i = 0; i < 80; ++i) write(i % 2);
+    ask(leader(), "del", {std::to_string(deleted)});
+    save(leader());
+  }
+  std::vector<std::string> files(uint64_t id) {
+    std::vector<std::string> names = disk(id).names();
+    std::erase_if(names, [](const std::string& name) { return !name.ends_with(".snap"); });
+    return names;
+  }
+  size_t newest_bytes(uint64_t id) { return disk(id).content(files(id).back()).size(); }
+  uint64_t follower() { return leader() % options.named.size() + 1; }
+  bool becomes_whole() {
+    return run_until([&] { return whole(); });
+  }
+
+ private:
+  uint64_t numbers_ = 0;
+};
+
+TEST(NodeIncrements, TheFilesAreReplacedWhenTheyAreManyOrOutdated) {
+  IncrementCluster cluster(1);
+  for (size_t files = 2; files <= 16; ++files) {
+    cluster.write(0);
+    cluster.save(1);
+    ASSERT_EQ(cluster.files(1).size(), files);
+    ASSERT_LT(cluster.newest_bytes(1), 5'000u);
+    if (files == 5) cluster.restart(1);
+    ASSERT_TRUE(cluster.becomes_whole());
+  }
+  cluster.write(0);
+  cluster.save(1);
+  EXPECT_EQ(cluster.files(1).size(), 1u);
+  for (const int first : {0, 30}) {
+    for (int i = 0; i < 30; ++i) cluster.write(first + i);
+    cluster.save(1);
+    EXPECT_EQ(cluster.files(1).size(), first == 0 ? 2u : 1u);
+  }
+}
+
+TEST(NodeIncrements, PowerCutsLoseNothingAndDeletedKeysStayAway) {
+  IncrementCluster cluster(1);
+  for (int i = 0; i < 60; ++i) {
+    ASSERT_EQ(cluster.ask(1, "del", {std::to_string(i)}), ":1\r\n");
+    cluster.begin_saving(1);
+    cluster.simulation.run_for(microseconds(int64_t{10} * i * i));
+    cluster.restart(1);
+    ASSERT_EQ(cluster.ask(1, "dbsize", {}), ":" + std::to_string(199 - i) + "\r\n");
+  }
+}
+
+TEST(NodeIncrements, AReturningFollowerReceivesOnlyWhatHasChanged) {
+  for (const bool compresses : {false, true}) {
+    IncrementCluster cluster(3, compresses);
+    const uint64_t away = cluster.follower();
+    cluster.go_on(100);
+    cluster.write(500);
+    cluster.save(away);
+    cluster.simulation.crash(NodeId(away));
+    for (const int deleted : {101, 500, 102}) cluster.go_on(deleted);
+    for (int starts = 0; starts < 2; ++starts) {
+      cluster.restart(away);
+      ASSERT_TRUE(cluster.becomes_whole());
+      EXPECT_EQ(cluster.files(away).size(), 3u);
+      EXPECT_LT(cluster.newest_bytes(away), 25'000u);
+    }
+  }
+}
+
+TEST(NodeIncrements, AFollowerWithADamagedBaseReceivesEverything) {
+  for (const bool compresses : {false, true}) {
+    IncrementCluster cluster(3, compresses);
+    const uint64_t victim = cluster.follower();
+    cluster.go_on(100);
+    cluster.save(victim);
+    cluster.disk(victim).flip_bit(cluster.files(victim).front(), 1'000, 0);
+    for (int starts = 0; starts < 2; ++starts) {
+      cluster.restart(victim);
+      ASSERT_TRUE(cluster.becomes_whole());
+      EXPECT_GT(cluster.newest_bytes(victim), 300'000u);
+    }
+  }
+}
+
+TEST(NodeIncrements, ALeaderThatCannotReadItsBaseMakesAWholeSnapshot) {
+  IncrementCluster cluster(3);
+  const uint64_t leader = cluster.leader(), empty = cluster.follower();
+  cluster.go_on(100);
+  cluster.disk(leader).flip_bit(cluster.files(leader).front(), 1'000, 0);
+  cluster.simulation.wipe(NodeId(empty));
+  cluster.restart(empty);
+  EXPECT_TRUE(cluster.becomes_whole());
+  EXPECT_EQ(cluster.files(leader).size(), 1u);
+}
+
+}  // namespace
+}  // namespace coterie::node

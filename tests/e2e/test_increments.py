@@ -1,0 +1,86 @@
+"""Snapshots that hold only the keys that have changed, with real nodes and without tiering."""
+
+import random
+import secrets
+import signal
+import subprocess
+import unittest
+
+from harness import BINARY, ClusterTest, wait_until
+
+KEYS = 60_000
+
+
+def value(key, version=0):
+    return random.Random(key + version * KEYS).randbytes(50).hex()
+
+
+def write(node, keys, version=0):
+    node.client().mset({key: value(key, version) for key in keys})
+
+
+def snapshots(node):
+    return sorted(node.data.glob("*.snap"))
+
+
+class Increments(ClusterTest):
+    def saved(self, count):
+        cluster = self.cluster(count, start=False)
+        self.key_file = cluster.directory / "key"
+        self.key_file.write_text(secrets.token_hex(32))
+        cluster.flags = [*cluster.flags, "--encryption-key-file", str(self.key_file)]
+        leader = cluster.start().leader()
+        write(leader, range(KEYS))
+        leader.client().save()
+        return cluster, leader
+
+    def test_a_save_writes_the_changes_until_the_key_is_replaced(self):
+        cluster, node = self.saved(1)
+        write(node, range(0, KEYS, 100), 1)
+        node.client().delete(1)
+        node.client().save()
+        base, increment = snapshots(node)
+        self.assertLess(increment.stat().st_size, 0.03 * base.stat().st_size)
+        key = secrets.token_hex(32)
+        self.key_file.write_text(f"{key}\n{self.key_file.read_text()}")
+        node.send(signal.SIGHUP)
+        wait_until(lambda: not base.exists() and node.client().info()["encryption_up_to_date"], "all files to be under the new key")
+        self.key_file.write_text(key)
+        node.kill()
+        self.assertEqual(cluster.start()[1].client().mget(0, 1, 2), [value(0, 1), None, value(2)])
+
+    def test_recover_names_a_missing_base_and_keeps_one_that_is_there(self):
+        cluster, node = self.saved(1)
+        node.client().delete(1)
+        node.client().save()
+        node.kill()
+        base = snapshots(node)[0]
+        aside = base.rename(cluster.directory / "aside")
+        recover = [BINARY, "recover", "--data", node.data, "--encryption-key-file", self.key_file]
+        told = subprocess.run(recover, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+        self.assertIn(f"it builds on {base.name}: that file is missing", told)
+        aside.rename(base)
+        subprocess.run([*recover, "--accept-loss"], capture_output=True, check=True)
+        self.assertEqual(cluster.start()[1].client().dbsize(), KEYS - 1)
+
+    def test_a_returning_follower_receives_only_the_changes(self):
+        cluster, leader = self.saved(3)
+        away = cluster.followers()[0]
+        write(away, [0], 1)
+        away.client().save()
+        away.kill()
+        for _ in range(50):
+            leader.client().set("passing", "x" * (1 << 20))
+        leader.client().delete("passing", 1)
+        for node in cluster.nodes:
+            if node is not away:
+                node.client().get(1)
+                node.client().save()
+        cluster.wait_ready([away.start()])
+        cluster.wait_same_state()
+        self.assertIn("installed, as an increment", away.log_text())
+        self.assertLess(snapshots(away)[-1].stat().st_size, 10_000)
+
+
+if __name__ == "__main__":
+    unittest.main()
