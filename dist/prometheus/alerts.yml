@@ -109,6 +109,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Free some space. The node resumes by itself."
 
+      - alert: CoterieValuesDamaged
+        expr: coterie_tiering_damaged_values > 0 or increase(coterie_tiering_repaired_values_total[60m]) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its value files"
+          description: "Check its disk. `coterie doctor` says whether all values have been repaired."
+
       - alert: CoterieMemoryNearlyFull
         expr: max by (job) (coterie_memory_level) == 1
         for: 10m

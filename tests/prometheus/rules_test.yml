@@ -147,3 +147,14 @@ tests:
           - {labels: '{alertname="CoterieShardMoveStuck"}', value: 1}
           - {labels: '{alertname="CoterieGroupMismatches"}', value: 1}
       - {expr: ALERTS, eval_time: 75m, exp_samples: []}
+
+  - name: damage that stays, and damage that is repaired between two scrapes
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'coterie_tiering_damaged_values{job="coterie",instance="a"}', values: 0+0x5 1+0x75}
+      - {series: 'coterie_tiering_repaired_values_total{job="coterie",instance="b"}', values: 0+0x5 1+0x75}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="CoterieValuesDamaged"})', eval_time: 10m, exp_samples: [{labels: '{}', value: 2}]}
+      - {expr: count by (instance) (ALERTS), eval_time: 75m, exp_samples: [{labels: '{instance="a"}', value: 1}]}
