@@ -1,9 +1,9 @@
 """One node that holds more data than its memory. All values differ, and the node's reads pass the page cache by.
 
 cold: loads the data, kills the node and waits until it serves. Then it reads at random, in turn with Kvrocks and fio if they are installed, and
-measures p99 of hot reads beside that load. Use --limited-by with a cgroup, or Kvrocks reads from the page cache.
+measures p99 of hot reads beside that load, and beside as many hot reads. Use --limited-by with a cgroup, or Kvrocks reads from the page cache.
 hot: GET and SET of a few keys beside cold data, over a node that has all those data in memory.
-checkpoint: what SAVE writes after a hundredth of the keys has changed. space: the disk space during overwrites, without the log.
+checkpoint: what SAVE writes after a hundredth of the keys has changed, with and without tiering. space: the disk space during overwrites, without the log.
 """
 
 import argparse
@@ -32,8 +32,8 @@ SET = "SET {key} {same-key}{number:1000000000}{value}"
 GET = "GET {key}"
 
 
-def load(port: int, command: str, keys: int, *flags: object) -> dict[str, Any]:
-    words = [BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{port}", "--command", command, "--keys", keys, "--value-bytes", VALUE_BYTES - 25,
+def load(port: int, command: str, keys: int, *flags: object, size: int = VALUE_BYTES) -> dict[str, Any]:
+    words = [BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{port}", "--command", command, "--keys", keys, "--value-bytes", size - 25,
              "--timeout", "60s", "--seed", time.monotonic_ns() % 1_000_000, *flags]
     report: dict[str, Any] = json.loads(subprocess.run(list(map(str, words)), check=True, stdout=subprocess.PIPE).stdout)
     return report
@@ -43,8 +43,8 @@ def rate(port: int, command: str, keys: int) -> float:
     return float(load(port, command, keys, "--warm-up", "300ms", "--duration", "2s")["per_second"])
 
 
-def fill(port: int, keys: int) -> None:
-    load(port, SET, keys, "--requests", keys, "--distribution", "sequential", "--clients", 8, "--pipeline", 32)
+def fill(port: int, keys: int, size: int = VALUE_BYTES) -> None:
+    load(port, SET, keys, "--requests", keys, "--distribution", "sequential", "--clients", 8, "--pipeline", 32 * VALUE_BYTES // size, size=size)
 
 
 def limited(options: argparse.Namespace, name: str) -> list[str]:
@@ -52,11 +52,11 @@ def limited(options: argparse.Namespace, name: str) -> list[str]:
 
 
 @contextlib.contextmanager
-def filled(options: argparse.Namespace, keys: int, tiering: str = "yes") -> Iterator[Cluster]:
-    with contextlib.closing(Cluster(1, ["--tiering", tiering])) as cluster:
+def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: int = VALUE_BYTES) -> Iterator[Cluster]:
+    with contextlib.closing(Cluster(1, ["--tiering", tiering, *([] if size == VALUE_BYTES else ["--snapshot-compression", "no"])])) as cluster:
         cluster[1].started_by = limited(options, "coterie") if tiering == "yes" else []
         try:
-            fill(cluster.start()[1].resp_port, keys)
+            fill(cluster.start()[1].resp_port, keys, size)
             yield cluster
         except (redis.RedisError, subprocess.CalledProcessError, AssertionError):
             print(cluster[1].log_text()[-3000:])
@@ -110,14 +110,17 @@ def cold(options: argparse.Namespace) -> None:
         rounds = []
         for _ in range(options.rounds):
             one = {"cold": rate(node.resp_port, GET, keys), "p99": hot_p99(node.resp_port)}
-            with ThreadPoolExecutor() as pool:
-                pool.submit(rate, node.resp_port, GET, keys)
-                one["p99_beside"] = hot_p99(node.resp_port)
+            one["hot"] = rate(node.resp_port, GET, HOT_KEYS)
+            for name, others in ("p99_beside", keys), ("p99_beside_hot", HOT_KEYS):
+                with ThreadPoolExecutor() as pool:
+                    pool.submit(rate, node.resp_port, GET, others)
+                    one[name] = hot_p99(node.resp_port)
             rounds.append(one | ({"kvrocks": rate(peer, GET, keys)} if peer else {}) | ({"disk": disk_rate(node.data)} if shutil.which("fio") else {}))
         figures |= {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
         record("tiering-cold", command_line("tiering"), keys=keys, **{name: round(value, 1) for name, value in figures.items()},
                over_kvrocks=median_ratio(rounds, "cold", "kvrocks"), over_disk=median_ratio(rounds, "cold", "disk"),
-               p99_ratio=median_ratio(rounds, "p99_beside", "p99"))
+               p99_ratio=median_ratio(rounds, "p99_beside", "p99"), hot_over_disk=median_ratio(rounds, "hot", "disk"),
+               p99_over_beside_hot=median_ratio(rounds, "p99_beside", "p99_beside_hot"))
 
 
 def hot(options: argparse.Namespace) -> None:
@@ -137,15 +140,18 @@ def bytes_in(data: pathlib.Path, pattern: str) -> int:
 
 
 def checkpoint(options: argparse.Namespace) -> None:
-    keys = int(2e9 / VALUE_BYTES)
-    with filled(options, keys) as cluster:
-        node, client = cluster[1], cluster[1].client()
-        client.save()
-        before = client.info("tiering")["tiering_written_bytes"]
-        load(node.resp_port, SET, keys, "--requests", keys // 100)
-        client.save()
-        written = client.info("tiering")["tiering_written_bytes"] - before + max(node.data.glob("*.snap")).stat().st_size
-        record("tiering-checkpoint", command_line("tiering"), percent_written=round(100 * written / 2e9, 2))
+    for tiering, size in ("yes", VALUE_BYTES), ("no", 200):
+        keys, shares = int(2e9 / size), []
+        with filled(options, keys, tiering, size) as cluster:
+            node, client = cluster[1], cluster[1].client(socket_timeout=600)
+            client.save()
+            for _ in range(options.rounds):
+                before = client.info("tiering").get("tiering_written_bytes", 0)
+                load(node.resp_port, SET, keys, "--requests", keys // 100, "--pipeline", 16, size=size)
+                client.save()
+                written = client.info("tiering").get("tiering_written_bytes", 0) - before + max(node.data.glob("*.snap")).stat().st_size
+                shares.append(round(100 * written / 2e9, 2))
+        record("tiering-checkpoint", command_line("tiering"), tiering=tiering, value_bytes=size, percent_written=statistics.median(shares), most=max(shares))
 
 
 def space(options: argparse.Namespace) -> None:

@@ -1,4 +1,4 @@
-"""The features that watch every write: quotas, eviction and feeds."""
+"""The features that watch every write: quotas, eviction, feeds and tiering."""
 
 import itertools
 
@@ -127,3 +127,26 @@ class Feeds(Feature):
             cursor, records = client.execute_command("VIEW", "SCAN", view["id"], cursor or "0")
             self.copy |= {record["key"]: record["value"] for record in map(as_dict, records)}
         client.execute_command("VIEW", "CLOSE", view["id"])
+
+
+class Tiering(Feature):
+    def set_up(self):
+        """puts every value on the disk, in a rolling restart"""
+        self.without = None
+        self.stage.restart_in_turn()
+
+    def exercise(self):
+        """switches it off on one node, and on again"""
+        node = self.stage.nodes[0]
+        for self.without in node, None:
+            self.stage.restart_in_turn([node])
+
+    def check(self):
+        """from level 14 on, it is in force, and each node has stored values and no damaged ones"""
+        for node in self.stage.nodes:
+            if node.status()["feature_level"] >= 14:
+                wait_until(lambda: all(node.client().info("tiering")[f"tiering_{name}"] for name in ("in_force", "stored_values")), "values to be stored")
+                self.test.assertEqual(node.client().info("tiering")["tiering_damaged_values"], 0)
+
+    def node_flags(self, node):
+        return [] if node is self.without else ["--tiering", "yes", "--tiering-cache", 0]

@@ -4,10 +4,10 @@ import dataclasses
 
 from backup_features import Backup, Restore
 from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade
-from data_features import Eviction, Feeds, Quotas
+from data_features import Eviction, Feeds, Quotas, Tiering
 from security_features import Encryption, Tls, Users
 
-FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Backup, Restore, Members, Shards]
+FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Tiering, Backup, Restore, Members, Shards]
 
 
 @dataclasses.dataclass(frozen=True)

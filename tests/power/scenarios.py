@@ -70,6 +70,33 @@ class Snapshots(Log):
             self.saved[node] = applied
 
 
+class Tiering(Snapshots):
+    """Every value is on the disk, and most keys never change, so most snapshots are increments. Before each, one more of those keys is deleted."""
+
+    def __init__(self, rng):
+        super().__init__(rng)
+        self.lasting = [rng.randbytes(2048).hex() for _ in range(1200)]
+        self.deleted = 0  # the next one may be gone too
+
+    def start(self, nodes):
+        super().start(nodes, "--tiering yes --tiering-cache 0")
+
+    def check(self, nodes):
+        super().check(nodes)
+        numbers = [*range(self.deleted), *range(self.deleted + 1, len(self.lasting), 200)]
+        expected = [None if number < self.deleted else self.lasting[number] for number in numbers]
+        for node in self.members if self.deleted else []:
+            if nodes.client(node).mget([f"lasting:{number}" for number in numbers]) != expected:
+                raise Violation(f"node {node} has a deleted key, or has lost an old one")
+
+    def plan(self, nodes):
+        if not self.deleted:
+            nodes.client(1).mset({f"lasting:{number}": value for number, value in enumerate(self.lasting)})
+        nodes.client(1).delete(f"lasting:{self.deleted}")
+        self.deleted += 1
+        return self.save, self.members
+
+
 class Encryption(Log):
     """The key is rotated. Old keys are thrown away as soon as the nodes say that they no longer need them."""
 
@@ -241,4 +268,4 @@ class Restore(Log):
         self.restoring = False
 
 
-SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Encryption, Members, Groups, Restore)}
+SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Tiering, Encryption, Members, Groups, Restore)}

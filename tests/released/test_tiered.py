@@ -1,5 +1,6 @@
-"""Every version opens the value files that earlier ones have written, with and without encryption, and with and without tiering. They are in the
-files tiered.tar.xz in the folders beside this one. `test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+"""Every version opens the value files and increments that earlier ones have written, with and without encryption, and with and without tiering.
+They are in the files tiered.tar.xz in the folders beside this one.
+`test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import itertools
@@ -17,6 +18,7 @@ ALL_COLD = ["--tiering", "yes", "--tiering-cache", "0"]
 KINDS = ("plain", "encrypted")
 ITEMS = [f"item {number:03} " * 5 for number in range(100)]
 TEXT = "".join(ITEMS)
+OLD_KEYS = 1000
 
 
 def key_flags(cluster, kind):
@@ -36,6 +38,10 @@ def fill(client):
     for item in ITEMS * 2:
         transaction.xadd("stream", {"item": item})
     transaction.execute()
+    client.mset({f"old:{number}": TEXT for number in range(OLD_KEYS)})  # enough for an increment to follow
+    client.save()
+    client.delete("old:0")
+    client.set("old:1", "in an increment")
     client.save()
     client.append("twin", "in the log")
     client.delete("deleted")
@@ -74,6 +80,8 @@ class Tiered(harness.ClusterTest):
                 cluster[1].flags = key_flags(cluster, kind)
                 for _ in range(2):
                     self.expect_all(cluster.start()[1].client())
+                    if path.parent.name != "d196dca":
+                        self.assertEqual(cluster[1].client().mget("old:0", "old:1", "old:2"), [None, "in an increment", TEXT])
                     cluster[1].client().save()
                     cluster[1].kill()
 
