@@ -146,7 +146,7 @@ class Tiering(ClusterTest):
             client.save()
             view = as_dict(client.execute_command("VIEW", "OPEN"))[b"id"]
             script = "for i = 2, #KEYS do redis.call('append', KEYS[1], redis.call('get', KEYS[i])) end return 1"
-            for words in (["FEED", "READ", "changes", start], ["VIEW", "SCAN", view, 0], ["VIEW", "GET", view, 7, 0], ["OBJECT", "ENCODING", 7],
+            for words in (["FEED", "READ", "changes", start], ["VIEW", "SCAN", view, 0], ["VIEW", "GET", view, 7, 0], ["OBJECT ENCODING", 7],
                           ["SORT_RO", "{s}", "GET", "{s}*"], ["SORT", "{s}", "GET", "{s}*", "STORE", "{s}out"], ["EVAL", script, 6, *range(2, 8)],
                           ["EXPIRE", 1, 1000]):
                 with self.subTest(words[:2], shards=shards):

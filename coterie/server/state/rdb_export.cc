@@ -75,6 +75,8 @@ std::string RdbKeys::next(size_t bytes) {
 
 void RdbKeys::want_values(size_t bytes, WantedValues& wanted) const {
   const uint64_t most = 2 * bytes;  // a value can take less room in the file
+  if (value_)
+    want_content(value_->value(), 0, 0, wanted);  // a stream ends with the id of its first entry
   const uint64_t own =
       value_ ? want_content(value_->value(), value_->next_rank(), most, wanted) : 0;
   if (stage_ == Stage::keys && own < most)
