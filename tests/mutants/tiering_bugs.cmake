@@ -1,7 +1,7 @@
 # The planted bugs of tiering and of increments that a unit test finds, as in shard_bugs.cmake.
-function(tiering_bug name test)
+function(storage_bug name test)
   add_test(NAME storage_bug.${name} COMMAND shard_tests_with_bugs --gtest_filter=${test})
-  set_tests_properties(tiering_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=${name}
+  set_tests_properties(storage_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=${name}
     PASS_REGULAR_EXPRESSION " 1 FAILED TEST" TIMEOUT 300)
 endfunction()
 

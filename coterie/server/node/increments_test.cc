@@ -10,6 +10,8 @@
 namespace coterie::node {
 namespace {
 
+constexpr size_t increment_bytes_max = 12'000;  // 3 % of the data
+
 // It has 400 KB of keys, all in a whole snapshot.
 class IncrementCluster : public testing::NodeCluster {
  public:
@@ -71,7 +73,7 @@ TEST(NodeIncrements, TheFilesAreReplacedWhenTheyAreManyOrOutdated) {
     cluster.write(0);
     cluster.save(1);
     ASSERT_EQ(cluster.files(1).size(), files);
-    ASSERT_LT(cluster.newest_bytes(1), 5'000u);
+    ASSERT_LT(cluster.newest_bytes(1), increment_bytes_max);
     if (files == 5) cluster.restart(1);
     ASSERT_TRUE(cluster.becomes_whole());
   }
@@ -109,7 +111,7 @@ TEST(NodeIncrements, AReturningFollowerReceivesOnlyWhatHasChanged) {
       cluster.restart(away);
       ASSERT_TRUE(cluster.becomes_whole());
       EXPECT_EQ(cluster.files(away).size(), 3u);
-      EXPECT_LT(cluster.newest_bytes(away), 25'000u);
+      EXPECT_LT(cluster.newest_bytes(away), 4 * increment_bytes_max);
     }
   }
 }

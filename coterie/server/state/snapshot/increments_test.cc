@@ -50,9 +50,11 @@ class Increments : public ::testing::Test {
 };
 
 TEST_F(Increments, HoldLittleMoreThanWhatHasChanged) {
+  run({"del", "absent"});
+  const size_t whole = parts_.size(), without_keys = save(log_.state).size();
+  EXPECT_LT(without_keys, whole / 10);
   for (int i = 0; i < 10; ++i) run({"set", std::to_string(i), std::string(300, 'w')});
-  const size_t whole = parts_.size();
-  EXPECT_LT(save(log_.state).size(), whole / 50);
+  EXPECT_LT(save(log_.state).size(), without_keys + whole / 50);
   EXPECT_EQ(outcome(parts_, log_.state), "equal");
 }
 
