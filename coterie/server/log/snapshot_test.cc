@@ -330,7 +330,7 @@ TEST(Snapshot, TheOneBeforeIsRemoved) {
   for (const uint64_t index : {7u, 9u, 9u}) {
     const auto file = write(disk, about(index), "body", 100);
     ASSERT_TRUE(file);
-    remove_old_snapshots(disk, before, file->index);
+    remove_old_snapshots(disk, before, *file);
     before = *file;
     disk.run_completions();
   }
