@@ -47,14 +47,14 @@ def fill(port: int, keys: int, size: int = VALUE_BYTES) -> None:
     load(port, SET, keys, "--requests", keys, "--distribution", "sequential", "--clients", 8, "--pipeline", 32 * VALUE_BYTES // size, size=size)
 
 
-def limited(options: argparse.Namespace, name: str) -> list[str]:
-    return shlex.split(options.limited_by.format(node=name, bytes=options.limit << 20))
+def limited(options: argparse.Namespace, name: str, mebibytes: int = 0) -> list[str]:
+    return shlex.split(options.limited_by.format(node=name, bytes=(mebibytes or options.limit) << 20))
 
 
 @contextlib.contextmanager
 def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: int = VALUE_BYTES) -> Iterator[Cluster]:
     with contextlib.closing(Cluster(1, ["--tiering", tiering, *([] if size == VALUE_BYTES else ["--snapshot-compression", "no"])])) as cluster:
-        cluster[1].started_by = limited(options, "coterie") if tiering == "yes" else []
+        cluster[1].started_by = limited(options, "coterie") if tiering == "yes" else limited(options, "plain", 16 << 10)  # a cgroup costs time, too
         try:
             fill(cluster.start()[1].resp_port, keys, size)
             yield cluster
