@@ -38,7 +38,9 @@ def fill(client):
     for item in ITEMS * 2:
         transaction.xadd("stream", {"item": item})
     transaction.execute()
-    client.mset({f"old:{number}": TEXT for number in range(OLD_KEYS)})  # enough for an increment to follow
+    # Enough for an increment to follow. Keys stay in the snapshot, and these compress well.
+    client.eval("for i = 1, ARGV[1] do redis.call('SET', string.rep('k', 5000) .. i, i) end", 0, OLD_KEYS)
+    client.mset({f"old:{number}": TEXT for number in range(3)})
     client.save()
     client.delete("old:0")
     client.set("old:1", "in an increment")
@@ -77,10 +79,12 @@ class Tiered(harness.ClusterTest):
                 archive.extractall(cluster.directory)
                 (cluster.directory / kind).rename(cluster[1].data)
                 self.assertTrue(list(cluster[1].data.glob("*.values")))
+                has_increment = path.parent.name != "d196dca"
+                self.assertEqual(len(list(cluster[1].data.glob("*.snap"))), 1 + has_increment)
                 cluster[1].flags = key_flags(cluster, kind)
                 for _ in range(2):
                     self.expect_all(cluster.start()[1].client())
-                    if path.parent.name != "d196dca":
+                    if has_increment:
                         self.assertEqual(cluster[1].client().mget("old:0", "old:1", "old:2"), [None, "in an increment", TEXT])
                     cluster[1].client().save()
                     cluster[1].kill()
