@@ -17,7 +17,7 @@ class IncrementCluster : public testing::NodeCluster {
  public:
   explicit IncrementCluster(uint64_t nodes, bool compresses = false, uint64_t seed = 1)
       : NodeCluster(nodes, seed) {
-    options.replica.increments.data_bytes_least = 0;
+    options.replica.increments = {.data_bytes_least = 0, .files_max = 8};
     options.replica.snapshot_log_bytes = 1u << 30;
     if (compresses) options.replica.codec = &sim::run_length_codec();
     for (uint64_t id = 1; id <= nodes; ++id) restart(id);
@@ -69,7 +69,7 @@ class IncrementCluster : public testing::NodeCluster {
 
 TEST(NodeIncrements, TheFilesAreReplacedWhenTheyAreManyOrOutdated) {
   IncrementCluster cluster(1);
-  for (size_t files = 2; files <= 16; ++files) {
+  for (size_t files = 2; files <= cluster.options.replica.increments.files_max; ++files) {
     cluster.write(0);
     cluster.save(1);
     ASSERT_EQ(cluster.files(1).size(), files);
