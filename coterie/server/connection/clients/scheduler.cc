@@ -2,7 +2,6 @@
 #include "coterie/server/connection/clients/scheduler.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/context/host_process.h"
@@ -53,8 +52,10 @@ void Scheduler::check_load() {
     ++counters_.turns_overloaded;
   } else if (overloaded_ && pending <= bound / 2) {
     overloaded_ = false;
-    const auto all = clients_.all() | std::views::values;
-    schedule_fairly({all.begin(), all.end()});
+    std::vector<Client*> all;
+    all.reserve(clients_.all().size());
+    for (const auto& [id, client] : clients_.all()) all.push_back(client);
+    schedule_fairly(std::move(all));
   }
 }
 

@@ -11,10 +11,11 @@ namespace coterie::state {
 FenceFamily& FenceTable::raise_floor(uint32_t id, uint64_t floor) {
   FenceFamily& family = *families_.insert({.id = family_in_use(id)}).first;
   family.floor = std::max(family.floor, floor);
-  const auto covered = std::ranges::remove_if(
-      std::span(family.highest).first(family.count),
-      [&](const FenceFamily::Dropped& one) { return one.token < family.floor; });
-  family.count -= static_cast<uint32_t>(covered.size());
+  const auto used = std::span(family.highest).first(family.count);
+  const auto end = std::remove_if(used.begin(), used.end(), [&](const FenceFamily::Dropped& one) {
+    return one.token < family.floor;
+  });
+  family.count = static_cast<uint32_t>(end - used.begin());
   return family;
 }
 
