@@ -67,6 +67,7 @@ set_tests_properties(sim.leases sim.leases_and_members sim.leases_and_shards PRO
 add_test(NAME sim.governor COMMAND coterie sim --seeds 1..20 --everything --governor)
 add_test(NAME sim.governor_and_shards COMMAND coterie sim --seeds 1..20 --governor --shards 3)
 add_test(NAME sim.tiering COMMAND coterie sim --seeds 1..12 --everything --tiering)
+add_test(NAME sim.damaged_leader_and_lagging_follower COMMAND coterie sim --seeds 2145..2145 --feeds 2 --duration 2 --tiering)
 add_test(NAME sim.tiering_and_shards COMMAND coterie sim --seeds 1..10 --tiering --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
 set_tests_properties(sim.governor sim.governor_and_shards sim.tiering sim.tiering_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)

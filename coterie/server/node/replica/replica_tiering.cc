@@ -68,9 +68,15 @@ void Replica::exchange_values(Now now) {
   if (!proposer_.leads() || core_.raft.hands_over() ||
       !(core_.tiering->holds_entries() || core_.tiering->has_lost_values(now.monotonic)))
     return;
+  // The one with the longest log, since another may need this replica's damaged snapshot to catch up.
+  std::pair<Index, NodeId> successor;
   for (const auto& [peer, refusal] : exchange.refusals()) {
-    if (refusal.may_vote && !refusal.has_damage) return transfer_leadership(peer);
+    const auto progress = core_.raft.progress().find(peer);
+    if (refusal.may_vote && !refusal.has_damage && progress != core_.raft.progress().end() &&
+        progress->second.match > successor.first)
+      successor = {progress->second.match, peer};
   }
+  if (successor.second) transfer_leadership(successor.second);
 }
 
 void Replica::tend_values(Now now) {
