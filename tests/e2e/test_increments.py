@@ -64,7 +64,7 @@ class Increments(ClusterTest):
 
     def test_a_returning_follower_receives_only_the_changes(self):
         cluster, leader = self.saved(3)
-        away = cluster.followers()[0]
+        away = next(node for node in cluster.nodes if node is not leader)
         write(away, [0], 1)
         away.client().save()
         away.kill()
