@@ -84,7 +84,7 @@ struct SimFlags {
   uint64_t feeds = 0;
   uint64_t shards = 0;
   bool quotas = false;
-  bool documents = false;
+  bool documents = false, search = false;
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
@@ -133,6 +133,9 @@ struct SimFlags {
     flags.on("--tiering", tiering,
              "nodes keep values on their disks, with caches of random size, and some are damaged");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
+    flags.on("--search", search,
+             "some clients create indexes, search them and change their keys, and the others send "
+             "any command");
     flags.on("--documents", documents,
              "half of the clients work on JSON documents, and the others send any command");
     flags.on("--members", members,
@@ -184,11 +187,11 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
                     "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
-      {"--seed",           "--nodes",       "--clients",    "--restricted", "--eventual",
-       "--recipes",        "--feeds",       "--shards",     "--workload",   "--duration",
-       "--pause",          "--faults",      "--limits",     "--everything", "--quotas",
-       "--documents",      "--members",     "--encryption", "--sites",      "--leases",
-       "--dependent-jobs", "--shard-first", "--governor",   "--tiering"},
+      {"--seed",      "--nodes",          "--clients",     "--restricted", "--eventual",
+       "--recipes",   "--feeds",          "--shards",      "--workload",   "--duration",
+       "--pause",     "--faults",         "--limits",      "--everything", "--quotas",
+       "--documents", "--search",         "--members",     "--encryption", "--sites",
+       "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering"},
       "with --scenario");
 }
 
@@ -253,8 +256,8 @@ const char* plan_flags_error(const SimFlags& given) {
   if (given.dependent_jobs && given.recipes == 0) return "--dependent-jobs needs --recipes";
   if (given.eventual > 50) return "--eventual takes 0 to 50";
   if (apart && given.eventual > 0 && given.quotas) return "--eventual does not go with --quotas";
-  if (apart && given.documents && given.recipes + given.eventual > 0)
-    return "--documents does not go with --recipes or --eventual";
+  if (apart && (given.documents || given.search) && given.recipes + given.eventual > 0)
+    return "--documents and --search do not go with --recipes or --eventual";
   if (given.feeds > 50) return "--feeds takes 0 to 50";
   if (apart && given.feeds > 0 &&
       (given.recipes + given.eventual + given.restricted > 0 || given.zones))
@@ -262,8 +265,8 @@ const char* plan_flags_error(const SimFlags& given) {
   if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
   if (given.shards > 16) return "--shards takes 0 to 16";
   if (!given.workload.empty() &&
-      (given.everything || given.feeds > 0 || given.quotas || given.documents))
-    return "--workload does not go with --everything, --feeds, --quotas or --documents";
+      (given.everything || given.feeds > 0 || given.quotas || given.documents || given.search))
+    return "--workload does not go with --everything, --feeds, --quotas, --search or --documents";
   if (given.workload == "evictions" && given.zones)
     return "--workload evictions does not go with --sites";
   if (!given.workload.empty() && given.shards == 0) return "--workload needs --shards";
@@ -294,6 +297,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.pause_mean = microseconds(static_cast<int64_t>(given.pause_us));
   plan.hostile = given.limits == "hostile";
   plan.quotas = given.quotas;
+  plan.search = given.search;
   plan.documents = given.documents;
   plan.members = given.members;
   plan.faults = given.faults != "none";
@@ -349,6 +353,7 @@ int sim(Arguments arguments) {
   // What to add to --seed for the same run.
   if (given.everything) campaign.flags += " --everything";
   if (given.quotas) campaign.flags += " --quotas";
+  if (given.search) campaign.flags += " --search";
   if (given.documents) campaign.flags += " --documents";
   if (given.dependent_jobs) campaign.flags += " --dependent-jobs";
   if (given.members) campaign.flags += " --members";

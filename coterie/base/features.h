@@ -108,6 +108,10 @@ enum class Feature : uint16_t {
   tiering = 14,
 
   increments = 15,  // snapshots that hold only the keys that have changed
+
+  bloom_filters = 16,
+  search = 16,
+  vector_sets = 16,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

@@ -21,6 +21,7 @@ coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_lo
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
 pkg_check_modules(RE2 REQUIRED re2)
+set_source_files_properties(state/search/dot_product.cc PROPERTIES COMPILE_OPTIONS -O3 SKIP_PRECOMPILE_HEADERS ON)  # for vectorization
 coterie_module(state DIR server/state UNITY WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script coterie_hashing)
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
 coterie_module(node DIR server/node UNITY WITH_SUBFOLDERS SUBFOLDERS_AS group RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_sim)

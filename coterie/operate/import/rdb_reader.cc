@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/rdb/dump_fields.h"
 #include "coterie/server/state/rdb/dump_stream.h"
 #include "coterie/server/state/rdb/rdb_file.h"
 #include "coterie/server/state/text/numbers.h"
@@ -317,7 +318,7 @@ std::string payload_of(const EncodedValue& value) {
 std::string foreign_type_of(const EncodedValue& value) {
   if (value.encoding != module_encoding) return value.encoding == array_encoding ? "arrays" : "";
   const uint64_t id = rdb::Reader(value.bytes).length();
-  if (id == state::module_id_of_documents) return "";
+  if (id == state::module_id_of_documents || rdb::is_module_of_fields(id)) return "";
   if (const auto version = state::version_of_document(id))
     return fmt::format(
         "JSON documents in version {} of their encoding, which only JSON.GET can read", *version);

@@ -12,6 +12,7 @@
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/search/vector_element.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::importer {
@@ -89,6 +90,12 @@ class ValueWriter {
       case ValueType::stream:
         write_stream(value.stream().get());
         break;
+      case ValueType::vector_set:
+        value.fields().visit(0, value.elements(),
+                             [&](const state::FieldText& one) { write_vector(one); });
+        break;
+      case ValueType::bloom_filter:
+        return fail(Fault::refused, "a Bloom filter cannot be written in parts");
       case ValueType::json:
         if (result_) result_ = write_document(key_, value.json().root(), part_bytes, sink_);
     }
@@ -123,6 +130,15 @@ class ValueWriter {
       send({"SETRANGE", key_, std::to_string(offset), part});
       offset += part.size();
     }
+  }
+
+  void write_vector(const state::FieldText& one) {
+    namespace search = state::search;
+    const search::VectorElement element(one.value.view());
+    send({"VADD", key_, "FP32",
+          search::encode_vector(element.vector(), search::NumberType::float32), one.field.view(),
+          search::quantization_options[static_cast<size_t>(element.quantization)], "SETATTR",
+          element.attributes});
   }
 
   void write_hash(const state::HashValue& hash) {

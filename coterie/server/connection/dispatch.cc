@@ -10,6 +10,7 @@
 #include "coterie/server/connection/admission.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
+#include "coterie/server/connection/commands/cursors.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/shards.h"
@@ -59,7 +60,8 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
                       Words args) {
   Pipeline& pipeline = client.pipeline();
   // One that reads what only this node has (VIEW SCAN) cannot take the way through the log.
-  const bool avoids_log = command.has(state::flag_refused_in_multi);
+  const bool opens_cursor = command.has(state::trait_opens_cursor) && asks_for_cursor(args);
+  const bool avoids_log = opens_cursor || command.has(state::flag_refused_in_multi);
   if (pipeline.replies().log_under_way() > 0 && !COTERIE_MUTANT("read-overtakes-write")) {
     if (avoids_log) return Outcome::held;
     const uint64_t window_bytes = services.clients().output().window_bytes();
@@ -68,6 +70,7 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   if (client.info().bounded_reads) [[unlikely]] {
     if (const auto stopped = services.bounded_reads().stop_read(client)) return *stopped;
   }
+  if (opens_cursor) return open_cursor(services, client, command, args), Outcome::done;
   pipeline.defer_read(command, args);
   if (avoids_log) pipeline.decide_reads(Route::read);
   return Outcome::done;

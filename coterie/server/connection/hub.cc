@@ -67,7 +67,10 @@ void Hub::turn(Now now) {
   set_time(now);
   follow_cluster_size();
   measurements().response_times.end_input(now.monotonic);
-  if (traffic().sample_if_due(now.monotonic)) close_idle(*this);
+  if (traffic().sample_if_due(now.monotonic)) {
+    close_idle(*this);
+    search_cursors().close_idle(now.monotonic);
+  }
   scheduler().end_pause_if_over();
   scheduler().check_load();
   share_output(*this);

@@ -3,12 +3,15 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/definitions.h"
+#include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/state.h"
 
@@ -74,7 +77,7 @@ bool refuse_for_account(const StateData& state, const Account* account,
       check_permission(account->rules, internal ? administration_table() : command_table(),
                        *checked, args, state.feature_level);
   if (permission.allowed() && !internal)
-    permission = check_feed_permission(command_table(), state, account->id, command, db, args);
+    permission = check_named_objects(state, account->id, command, db, args);
   if (permission.allowed()) return false;
   const DeniedRequest denied = denied_request(permission, *account, *checked, context);
   reply.error(denied.error);
@@ -83,6 +86,21 @@ bool refuse_for_account(const StateData& state, const Account* account,
 }
 
 }  // namespace
+
+Permission check_named_objects(const StateData& state, uint32_t user,
+                               const CommandDefinition& command, uint8_t db,
+                               std::span<const std::string_view> args) {
+  const CommandDefinition* inner = &command;
+  std::span<const std::string_view> own = args;
+  while (inner != nullptr && holds_a_command(*inner) && own.size() > arguments_before_nested) {
+    inner = command_table().find(own.subspan(arguments_before_nested));
+    if (inner != nullptr) own = own.subspan(arguments_before_nested + inner->name_words);
+  }
+  if (inner != nullptr && inner->has(trait_of_indexes) && state.has(Feature::search) &&
+      !own.empty() && !COTERIE_MUTANT("search-ignores-users"))
+    return search::check_index_permission(state, user, *inner, own);
+  return check_feed_permission(command_table(), state, user, command, db, args);
+}
 
 DeniedRequest denied_request(const Permission& permission, const Account& account,
                              const CommandDefinition& command, DeniedRequest::Context context) {

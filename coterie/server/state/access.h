@@ -41,4 +41,9 @@ std::optional<Reply> refuse_read(const State& state, Caller caller,
                                  const CommandDefinition& command, uint8_t db,
                                  std::span<const std::string_view> args);
 
+// For a request that the user's rules allow: what the feeds and indexes that it names demand besides.
+Permission check_named_objects(const StateData& state, uint32_t user,
+                               const CommandDefinition& command, uint8_t db,
+                               std::span<const std::string_view> args);
+
 }  // namespace coterie::state

@@ -5,6 +5,7 @@
 #include "coterie/server/state/commands/changes/feed_commands.h"
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/commands/json/definitions.h"
+#include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
@@ -49,6 +50,10 @@ const CommandTable& command_table() {
                                         json::write_commands(),
                                         json::scalar_commands(),
                                         json::array_commands(),
+                                        search::index_commands(),
+                                        search::query_commands(),
+                                        search::vector_set_commands(),
+                                        search::bloom_commands(),
                                         feed_commands(),
                                         view_commands(),
                                         shard_commands(),

@@ -18,6 +18,7 @@
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/data/quotas.h"
@@ -70,6 +71,7 @@ class Application {
     if (state_.fences.size() > 0)
       state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     if (state_.quotas != nullptr && is_counting(state_.keyspace)) state_.keyspace.count_for_meter();
+    if (is_indexing(state_)) state_.keyspace.index_some();
     if (state_.feeds != nullptr) trim_feeds(state_);
     executor_.serve_waiters();
   }

@@ -102,7 +102,8 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
       if (!choice.records.insert(record).second) continue;
       choice.keys[db].push_back(record->key());
       choice.key_bytes += record->key().size();
-      choice.freed_bytes += counted_bytes(state, *record);
+      choice.freed_bytes +=
+          counted_bytes(state, *record) + state.keyspace.footprint_in_indexes(db, *record).heap;
       if (choice.freed_bytes >= bytes || choice.records.size() >= keys_max ||
           choice.key_bytes >= Evictor::key_bytes_max)
         return choice;
@@ -203,7 +204,9 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
       continue;
     const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
     if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
-    if (state.room != nullptr) room_for_write(state).evicted += counted_bytes(state, *record);
+    if (state.room != nullptr)
+      room_for_write(state).evicted +=
+          counted_bytes(state, *record) + state.keyspace.footprint_in_indexes(db, *record).heap;
     const bool was_live = state.keyspace.erase(db, place, state.now_ms);
     if (journal != nullptr && !COTERIE_MUTANT("feed-misses-eviction"))
       journal->note_loss(db, place.key, was_live ? "evicted" : "expired");

@@ -351,11 +351,13 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
 
 void Executor::run_data(const CommandDefinition& command, uint8_t db,
                         std::span<const std::string_view> args, ReplyBuilder& reply) {
-  if (command.kind == CommandClass::read || command.number == number::revisions ||
+  const CommandClass kind =
+      command.kind == CommandClass::internal ? class_of_request(command, args) : command.kind;
+  if (kind == CommandClass::read || command.number == number::revisions ||
       command.number == number::keys_in_slot) {
     return run_read(state_, next_chance(), command, db, args, reply, nullptr, this, user_);
   }
-  if (command.kind != CommandClass::write && command.kind != CommandClass::blocking) {
+  if (kind != CommandClass::write && kind != CommandClass::blocking) {
     return reply.error(fmt::format("ERR '{}' cannot be executed from the log", command.name));
   }
   Execution execution(blank_context, command, db, args, reply);

@@ -101,6 +101,10 @@ LongRead::~LongRead() = default;
 LongRead::LongRead(LongRead&&) noexcept = default;
 LongRead& LongRead::operator=(LongRead&&) noexcept = default;
 
+bool LongRead::is_waiting() const {
+  return impl_->large.reply != nullptr && impl_->large.reply->is_waiting();
+}
+
 std::optional<Reply> LongRead::advance(size_t elements) {
   LargeReply* large = impl_->large.reply.get();  // nullptr: a short one, which is there
   Observer* observer = impl_->observer;

@@ -26,6 +26,7 @@ class LongRead {
   // Looks at `elements` more, or at about 1 MiB of them; the reply when it is complete. Gives the
   // same bytes as State::read() would.
   std::optional<Reply> advance(size_t elements);
+  bool is_waiting() const;  // as LargeReply
 
  private:
   struct Impl;

@@ -6,6 +6,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
@@ -32,16 +33,17 @@ bool uses_contents(const CommandDefinition& command, std::span<const std::string
   });
 }
 
-// As EXPIRE and RENAME are.
+// By a feed or an index, as after EXPIRE or RENAME.
 bool is_recorded_with_value(const StateData& state, const CommandDefinition& command, uint8_t db,
                             std::span<const std::string_view> args) {
-  if (state.feeds == nullptr || !command.has(flag_write) || command.group != "generic" ||
+  if (!command.has(flag_write) || command.group != "generic" ||
       (command.keys.front().flags & (key_ow | key_rm)) != 0)
     return false;
-  return std::ranges::any_of(state.feeds->all, [&](const Feed& feed) {
-    return feed.db == db && (feed.has_prefix_of(args[0]) ||
-                             (command.keys.size() > 1 && feed.has_prefix_of(args[1])));
-  });
+  if (command.keys.size() > 1 && !state.keyspace.indexes().empty()) return true;
+  return state.feeds != nullptr && std::ranges::any_of(state.feeds->all, [&](const Feed& feed) {
+           return feed.db == db && (feed.has_prefix_of(args[0]) ||
+                                    (command.keys.size() > 1 && feed.has_prefix_of(args[1])));
+         });
 }
 
 // Calls visit(record, argument, keys) for the keys that exist. `keys`: how many there are in their run.
@@ -192,7 +194,10 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
   });
 }
 
-void want_ends_of_feeds(const StateData& state, WantedValues& wanted) {
+void want_for_any_entry(const StateData& state, WantedValues& wanted) {
+  if (is_indexing(state))
+    state.keyspace.visit_next_to_index(
+        [&](const Record& record) { want_content(record.value, 0, 0, wanted); });
   if (state.feeds == nullptr) return;
   for (const Feed& feed : state.feeds->all) {
     const Stream* stream = stream_of(state, feed);

@@ -10,6 +10,7 @@
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/state_data.h"
@@ -177,7 +178,8 @@ Revision State::revision() const { return impl_->revision; }
 uint16_t State::feature_level() const { return impl_->feature_level; }
 
 int64_t State::next_deadline_ms() const {
-  if (is_counting(impl_->keyspace)) return impl_->now_ms;  // it goes on only in entries
+  if (is_counting(impl_->keyspace) || is_indexing(*impl_))
+    return impl_->now_ms;  // that goes on only in entries
   int64_t of_keys_ms = import_holds_expiry(*impl_) ? next_deadline_during_import(*impl_)
                                                    : impl_->keyspace.next_deadline_ms();
   // Keys that wait for a lock's release hide later deadlines, so log time moves on in small steps.

@@ -47,6 +47,7 @@ std::string in_words(const CampaignOptions& options) {
   if (options.plan.shard_first) text += ", sharded first";
   if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
   if (options.plan.quotas) text += ", quotas";
+  if (options.plan.search) text += ", search";
   if (options.plan.documents) text += ", documents";
   if (options.plan.members) text += ", members change";
   if (!options.plan.hostile) text += ", limits as in production";

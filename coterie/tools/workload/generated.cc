@@ -9,6 +9,7 @@
 #include "coterie/tools/workload/conversation.h"
 #include "coterie/tools/workload/document_commands.h"
 #include "coterie/tools/workload/scripts.h"
+#include "coterie/tools/workload/search_commands.h"
 
 namespace coterie::workload {
 
@@ -349,10 +350,12 @@ class Documents final : public Pipelines {
  protected:
   Pipeline draw() override {
     const uint64_t chosen = random().below(100);
+    const auto draw_command =
+        options().kind == Kind::search ? draw_search_command : draw_document_command;
     if (chosen < 2) return {{"HELLO", number(2, 3)}};
-    if (chosen < 7) return {undone_script(draw_document_command(random()))};
+    if (chosen < 7) return {undone_script(draw_command(random()))};
     Pipeline pipeline(chosen < 50 ? 2 + random().below(4) : 1);
-    for (Words& words : pipeline) words = draw_document_command(random());
+    for (Words& words : pipeline) words = draw_command(random());
     if (chosen >= 25) return pipeline;
     if (random().chance(0.6)) pipeline.insert(pipeline.begin(), {"ONERROR", "ROLLBACK"});
     pipeline.insert(pipeline.begin(), {"MULTI"});
@@ -366,7 +369,8 @@ class Documents final : public Pipelines {
 }  // namespace
 
 std::unique_ptr<Script> generated_script(const ScriptOptions& options) {
-  if (options.kind == Kind::documents) return std::make_unique<Documents>(options);
+  if (options.kind == Kind::documents || options.kind == Kind::search)
+    return std::make_unique<Documents>(options);
   if (options.kind == Kind::contender) return std::make_unique<Contender>(options);
   if (options.kind == Kind::cache) return std::make_unique<Cache>(options);
   if (options.kind == Kind::publisher) return std::make_unique<PipelinedPublisher>(options);

@@ -16,7 +16,7 @@ const Rules& rules() {
     Rules made;
     for (const auto add : {add_string_rules, add_bit_rules, add_key_rules, add_script_rules,
                            add_list_rules, add_hash_rules, add_set_rules, add_sorted_set_rules,
-                           add_geo_rules, add_stream_rules, add_json_rules})
+                           add_geo_rules, add_stream_rules, add_json_rules, add_search_rules})
       add(made);
     return made;
   }();
@@ -184,6 +184,7 @@ Verdict Model::run(Command& command, const Reply* reply, const std::string* only
     for (const std::string& key : command.keys)
       call.put(key, read_item(reader_, {command.db, key}));
   }
+  if (call.is("flushall") || (call.is("flushdb") && command.db == 0)) data_.indexes.clear();
   call.finish();
   if (before) data_ = *std::move(before);
   if (!judged) return {};

@@ -99,6 +99,7 @@ struct Data {
   std::array<std::map<std::string, std::shared_ptr<Item>>, databases> keys;
   std::set<std::string> scripts_loaded, scripts_seen;  // must be in the cache; may be in it
   std::map<std::string, std::string> libraries;        // their code, by name
+  std::map<std::string, std::string> indexes;          // their prefix, by name
   // The streams of feeds, which no flush or swap moves. Each is an empty item: their entries have a check of
   // their own.
   std::set<Key> feeds;

@@ -138,5 +138,6 @@ void add_sorted_set_rules(Rules& rules);
 void add_geo_rules(Rules& rules);
 void add_stream_rules(Rules& rules);
 void add_json_rules(Rules& rules);
+void add_search_rules(Rules& rules);
 
 }  // namespace coterie::workload::model

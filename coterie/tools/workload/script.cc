@@ -10,9 +10,10 @@ namespace coterie::workload {
 
 namespace {
 constexpr std::array<std::string_view, kinds> names = {
-    "strings",   "sets",     "hashes",  "queue",      "once",      "lock",     "transfer", "expiry",
-    "pubsub",    "watch",    "streams", "priorities", "lua",       "mixed",    "commands", "cache",
-    "publisher", "listener", "memory",  "quotas",     "documents", "contender"};
+    "strings",  "sets",   "hashes",    "queue",     "once",      "lock",
+    "transfer", "expiry", "pubsub",    "watch",     "streams",   "priorities",
+    "lua",      "mixed",  "commands",  "cache",     "publisher", "listener",
+    "memory",   "quotas", "documents", "contender", "search"};
 }
 
 std::string_view kind_name(Kind kind) { return names[static_cast<size_t>(kind)]; }
@@ -67,6 +68,7 @@ std::unique_ptr<Script> make_script(const ScriptOptions& options) {
     case Kind::quotas:
     case Kind::documents:
     case Kind::contender:
+    case Kind::search:
       return generated_script(options);
     case Kind::pubsub:
       return options.client % 2 == 0 ? publisher_script(options) : subscriber_script(options);

@@ -101,8 +101,9 @@ enum class Kind : uint8_t {
   quotas,     // sets and deletes memory quotas; writes, renames and moves keys under them
   documents,  // the JSON.* commands: alone, in pipelines, and in work that is undone
   contender,  // waits for two keys, or fills and empties them while others wait
+  search,     // indexes and queries, and changes of their keys, in the same ways as `documents`
 };
-inline constexpr size_t kinds = static_cast<size_t>(Kind::contender) + 1;
+inline constexpr size_t kinds = static_cast<size_t>(Kind::search) + 1;
 constexpr bool is_generated(Kind kind) { return kind >= Kind::commands; }
 std::string_view kind_name(Kind kind);
 std::optional<Kind> kind_of(std::string_view name);

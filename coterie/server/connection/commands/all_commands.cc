@@ -25,17 +25,18 @@ std::span<const CommandDefinition> latency_commands();      // latency.cc
 std::span<const CommandDefinition> memory_commands();       // memory.cc
 std::span<const CommandDefinition> pubsub_commands();       // pubsub.cc
 std::span<const CommandDefinition> server_commands();       // server.cc
+std::span<const CommandDefinition> cursor_commands();       // cursors.cc
 std::span<const CommandDefinition> transaction_commands();  // transaction.cc
 std::span<const CommandDefinition> wait_commands();         // wait.cc
 
 const state::CommandTable& command_table() {
   static const state::CommandTable table = [] {
     const std::vector<state::CommandTable::Part> parts = {
-        acl_commands(),     latency_commands(), memory_commands(),    server_commands(),
-        client_commands(),  command_commands(), config_commands(),    connection_commands(),
-        coterie_commands(), info_commands(),    pubsub_commands(),    transaction_commands(),
-        cluster_commands(), wait_commands(),    key_usage_commands(), eventual_commands(),
-        hotkeys_commands()};
+        acl_commands(),         latency_commands(), memory_commands(),  server_commands(),
+        cursor_commands(),      client_commands(),  command_commands(), config_commands(),
+        connection_commands(),  coterie_commands(), info_commands(),    pubsub_commands(),
+        transaction_commands(), cluster_commands(), wait_commands(),    key_usage_commands(),
+        eventual_commands(),    hotkeys_commands()};
     return state::CommandTable(parts, &state::command_table());
   }();
   return table;

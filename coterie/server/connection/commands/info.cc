@@ -12,8 +12,8 @@
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/hotkeys.h"
-#include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/limits.h"
+#include "coterie/server/connection/commands/modules.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/commands/zones.h"
@@ -331,9 +331,9 @@ std::string cpu_section(const Facts& facts) {
 
 std::string modules_section(const Facts& facts) {
   Fields out("Modules");
-  if (lists_json_module(facts.services))
+  for (const std::string_view name : listed_modules(facts.services))
     out.add("module", fmt::format("name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]",
-                                  json_module_name, json_module_version));
+                                  name, module_version));
   return out.text;
 }
 

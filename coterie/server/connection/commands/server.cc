@@ -8,8 +8,8 @@
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/migration.h"
+#include "coterie/server/connection/commands/modules.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/execution/request_keys.h"
@@ -187,18 +187,19 @@ Outcome run_lolwut(LocalCall& call) {
 }
 
 Outcome run_module_list(LocalCall& call) {
-  const bool listed = lists_json_module(call.services);
-  call.reply.array(listed ? 1 : 0);
-  if (!listed) return Outcome::done;
-  call.reply.map(4);
-  call.reply.bulk("name");
-  call.reply.bulk(json_module_name);
-  call.reply.bulk("ver");
-  call.reply.integer(json_module_version);
-  call.reply.bulk("path");
-  call.reply.bulk("");
-  call.reply.bulk("args");
-  call.reply.array(0);
+  const auto names = listed_modules(call.services);
+  call.reply.array(names.size());
+  for (const std::string_view name : names) {
+    call.reply.map(4);
+    call.reply.bulk("name");
+    call.reply.bulk(name);
+    call.reply.bulk("ver");
+    call.reply.integer(module_version);
+    call.reply.bulk("path");
+    call.reply.bulk("");
+    call.reply.bulk("args");
+    call.reply.array(0);
+  }
   return Outcome::done;
 }
 

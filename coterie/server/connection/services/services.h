@@ -14,6 +14,7 @@
 #include "coterie/server/connection/pubsub/subscription_reports.h"
 #include "coterie/server/connection/pubsub/subscriptions.h"
 #include "coterie/server/connection/services/other_nodes.h"
+#include "coterie/server/connection/services/search_cursors.h"
 #include "coterie/server/connection/topology/failovers.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -39,6 +40,7 @@ class Services : public NodeContext {
   const Scheduler& scheduler() const { return scheduler_; }
   Requests& requests() { return requests_; }
   const Pipeline::Shared& of_pipelines() const { return of_pipelines_; }
+  SearchCursors& search_cursors() { return search_cursors_; }
   WatchedKeys& watched_keys() { return watched_keys_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
@@ -88,6 +90,7 @@ class Services : public NodeContext {
   Requests requests_{activity_};
   Traffic traffic_{clients_, counters()};
   WatchedKeys watched_keys_;
+  SearchCursors search_cursors_;
   Failovers failovers_;
   Subscriptions subscriptions_;
   SubscriptionReports subscription_reports_{*this, clients_, subscriptions_, failovers_};

@@ -382,6 +382,12 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
   });
 }
 
+bool Reads::long_reads_wait() const {
+  return std::ranges::all_of(
+      std::span(long_reads_).first(std::min(long_reads_.size(), long_reads_at_once)),
+      [](const SlicedRead& read) { return read.work.is_waiting(); });
+}
+
 void Reads::tick(Now now) {
   const auto expire = [&](List& reads) {
     if (reads.empty() || reads.front().deadline > now.monotonic) return;  // they rise with tickets

@@ -78,7 +78,7 @@ class Reads {
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
   // a new cluster has all commands from its first moment on.
   void serve(const state::State& state, uint16_t level_to_come = 0, Now now = {});
-  bool wants_turn() const { return more_to_serve_ || !long_reads_.empty(); }
+  bool wants_turn() const { return more_to_serve_ || (!long_reads_.empty() && !long_reads_wait()); }
 
   void tick(Now now);
   // So much of the time up to now does not count against any read (long_work.h).
@@ -143,6 +143,7 @@ class Reads {
   Read make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                  std::span<const std::string_view> args, Now now, state::Caller caller);
   void refuse(Read& read, std::string_view error);
+  bool long_reads_wait() const;
   void pop_pipelined();
   bool steps_aside(Read& read, const state::State& state);
   void serve_cold(const state::State& state, size_t reply_bytes_max);

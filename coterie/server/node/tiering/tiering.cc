@@ -241,13 +241,13 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
 
 void Tiering::fetch_for(const Entry& entry, const state::State& state,
                         state::WantedValues& wanted) {
-  if (entry.kind != EntryKind::commands) return;
+  state::want_for_any_entry(state.data(), wanted);
+  if (entry.kind != EntryKind::commands) return wanted.fetch();
   (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
     block.each([&](uint64_t, const state::CommandView& command) {
       state::want_values(state.data(), command, wanted, args_);
     });
   });
-  state::want_ends_of_feeds(state.data(), wanted);
   wanted.fetch();
 }
 

@@ -10,6 +10,7 @@
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -51,6 +52,7 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
   scratch_.revision = knowledge.revision;
   scratch_.feature_level = control.feature_level;
   scratch_.keyspace = knowledge.values;
+  scratch_.keyspace.set_indexes(control.keyspace.empty_indexes());
   scratch_.settings = control.settings;
   scratch_.settings.maxmemory =
       0;  // unless there is a ledger, the groups have said whether they are full
@@ -220,7 +222,10 @@ Reply Rehearser::publish(const Call& call) {
 
 Reply Rehearser::run_in_control_group(const Call& call) {
   if (known_.publisher && state::is_publication(call.command)) return publish(call);
-  if (call.command.kind != state::CommandClass::read) note_control_command(call.command, call.args);
+  // A step has no database, and only database 0 has indexes.
+  if (call.command.kind != state::CommandClass::read &&
+      (call.db == 0 || !call.command.has(state::trait_of_indexes)))
+    note_control_command(call.command, call.args);
   return run_here(call);
 }
 

@@ -100,6 +100,8 @@ class Rehearser final : public state::Rehearsal {
   void note_results(const Call& call, std::vector<state::ResultStep> results);
 
   Reply run_on_all_keys(const Call& call);
+  Reply change_all_keys(const Call& call);
+  Reply gather_findings(const Call& call);
   Reply random_key(const Call& call);
   Reply refusal_of_swap(const Call& call);
   Reply run_in_all_groups(const Call& call);

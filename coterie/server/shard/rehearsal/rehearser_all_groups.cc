@@ -19,18 +19,12 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
     stop();
     return run_here(call);
   }
-  if (call.command.has(
-          state::flag_write)) {  // a flush or a swap, whose reply is the same everywhere
+  if (call.command.has(state::flag_write)) {  // such as a flush, whose reply is the same everywhere
     if (Reply refusal = quota_refusal_of_swap(call); !refusal.empty()) return refusal;
     if (Reply refusal = refusal_of_swap(call); !refusal.empty()) return refusal;
-    const Revision before = scratch_.revision;
-    Reply reply = run_here(call);
-    if (is_error(reply)) return reply;
-    for (const auto& [group, slots] : known_.whole_groups) note_command(group, call, before);
-    scratch_.revision = before.next();
-    changed_all_keys_ = true;
-    return reply;
+    return change_all_keys(call);
   }
+  if (call.command.split == state::Split::findings) return gather_findings(call);
   if (call.command.split == state::Split::random_group) return random_key(call);
   const std::optional<uint16_t> slot = call.command.reach == state::Reach::cursor
                                            ? state::slot_of_cursor(call.args).value_or(0)

@@ -6,6 +6,7 @@
 
 #include "coterie/server/shard/router/rehearsed_read_run.h"
 #include "coterie/server/shard/router/seal_run.h"
+#include "coterie/server/shard/router/search_run.h"
 #include "coterie/server/shard/router/split_read_run.h"
 #include "coterie/server/shard/router/staged_run.h"
 #include "coterie/server/shard/router/transaction_run.h"
@@ -18,6 +19,9 @@ std::unique_ptr<Run> choose_run(Routing& routing, std::span<const Request* const
   if (requests[0]->is_seal && routing.has(Feature::names_in_slots))
     return std::make_unique<SealRun>(routing, plan, std::move(done), std::move(changed));
   if (std::ranges::all_of(requests, [&](auto* one) { return one->reads_without_locks(routing); })) {
+    if (requests[0]->command->split == state::Split::findings)
+      return std::make_unique<SearchRun>(routing, std::move(plan), std::move(done),
+                                         std::move(changed));
     if (SplitReadRun::can_carry(*requests[0], routing))
       return std::make_unique<SplitReadRun>(routing, std::move(plan), std::move(done),
                                             std::move(changed));

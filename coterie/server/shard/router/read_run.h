@@ -58,6 +58,8 @@ class ReadRun : public Run {
 
   void read(Parts parts, Moment moment);
   void end(Outcome outcome);  // may destroy this object
+  // Checks the permissions and the size, and tells the statistics. Returns the reply for the client.
+  Reply report(size_t request, std::span<const std::string_view> args, Reply reply);
   // For callbacks, which are dropped when the run ends.
   Done guarded(Done done);
   // The groups for a command about all keys.

@@ -7,12 +7,10 @@
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/rehearsal/split_commands.h"
-#include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -175,7 +173,7 @@ void SplitReadRun::on_answers(const Parts& parts) {
     state::CommandView::trusted(plan_.requests[request].view()).args(args_);
     Reply reply = places_.empty() ? join_groups(parts) : visit_pieces(request, take);
     const bool has_skipped_places = is_error(reply) && !places_.empty() && is_split_[request];
-    outcome.replies.push_back(report(request, std::move(reply)));
+    outcome.replies.push_back(report(request, args_, std::move(reply)));
     if (has_skipped_places) break;
   }
   node::ClientSink* clients = routing_.options.clients;
@@ -186,26 +184,6 @@ void SplitReadRun::on_answers(const Parts& parts) {
     }
   }
   end(std::move(outcome));
-}
-
-// Checks the permissions and the size, and tells the statistics. Returns the reply for the client.
-// REQUIRES: `args_` are those of the request
-Reply SplitReadRun::report(size_t request, Reply reply) {
-  const auto view = state::CommandView::trusted(plan_.requests[request].view());
-  const state::CommandDefinition& command = *state::command_by_number(view.command());
-  const state::StateData& data = control().data();
-  node::ClientSink* clients = routing_.options.clients;
-  state::Observer* observer = clients != nullptr ? clients->observer() : nullptr;
-  if (observer != nullptr)
-    observer->set_origin({{}, plan_.tickets[request], true, view.caller().user});
-  ReplyBuilder out(0, state::working_bytes(data));
-  if (data.users == nullptr ||
-      !state::refuse_request(data, view.caller(), command, view.db(), args_, out)) {
-    const state::Observation observation(observer, command, view.db(), args_, out);
-    reply.size() > out.bytes_max() ? out.raw(reply.view()) : out.share(std::move(reply));
-  }
-  if (observer != nullptr) observer->clear_origin();
-  return out.take();
 }
 
 }  // namespace coterie::shard

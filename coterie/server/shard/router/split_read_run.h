@@ -35,7 +35,6 @@ class SplitReadRun final : public ReadRun {
   void read_keys();
   void read_all_groups();
   Reply join_groups(const Parts& parts) const;
-  Reply report(size_t request, Reply reply);
 
   std::vector<bool> is_split_;  // by request
   std::vector<Place> places_;   // in the order of the visits

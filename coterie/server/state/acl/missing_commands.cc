@@ -18,8 +18,7 @@ constexpr std::string_view missing_commands[] = {
     "cluster|migrateslots", "cluster|migration", "cluster|replicate", "cluster|reset",
     "cluster|saveconfig", "cluster|set-config-epoch", "cluster|setslot", "cluster|slot-stats",
     "cluster|syncslots", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
-    "pfselftest", "script|debug", "trimslots", "vadd", "vcard", "vdim", "vemb", "vgetattr",
-    "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vrem", "vsetattr", "vsim",
+    "pfselftest", "script|debug", "trimslots",
     // clang-format on
 };
 

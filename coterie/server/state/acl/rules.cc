@@ -114,10 +114,10 @@ Complaint add_command_rule(Selector& selector, std::string_view text, const Know
   for (char& c : rule.name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
   if (rule.name.starts_with('@')) {
     rule.category = category_bit(text.substr(2));
-    // Such a rule has no bit, and no command has its name, so it applies to nothing.
-    const bool missing = level_has(known.feature_level, Feature::missing_categories) &&
-                         is_missing_category(rule.name.substr(1));
-    if ((rule.category == 0 && !missing) ||
+    // Without a bit, a rule applies to nothing, because no command has its name.
+    if ((is_missing_category(rule.name.substr(1))
+             ? !level_has(known.feature_level, Feature::missing_categories)
+             : rule.category == 0) ||
         (rule.name == "@json" && !level_has(known.feature_level, Feature::json)))
       return unknown_name;
   } else if (known.preparation != nullptr) {

@@ -17,9 +17,10 @@ namespace coterie::state::acl {
 
 // In the order of the bits of AclCategory (execution/command_traits.h).
 inline constexpr std::string_view category_names[] = {
-    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash", "string",
-    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast", "slow",
-    "blocking", "dangerous",   "connection", "transaction", "scripting", "json"};
+    "keyspace",   "read",        "write",     "set",         "sortedset", "list",
+    "hash",       "string",      "bitmap",    "hyperloglog", "geo",       "stream",
+    "pubsub",     "admin",       "fast",      "slow",        "blocking",  "dangerous",
+    "connection", "transaction", "scripting", "json",        "search",    "bloom"};
 // The bit of a category, whose name may be in any case. 0: there is no such category.
 uint32_t category_bit(std::string_view name);
 

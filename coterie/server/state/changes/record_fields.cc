@@ -118,8 +118,8 @@ void add_key_fields(RecordFields& fields, const Record& record) {
 std::optional<ValuePlace> add_value_fields(RecordFields& fields, const Value& value, int64_t now_ms,
                                            ValuePlace from, uint64_t bytes_max) {
   if (holds_string(value)) return add_string_fields(fields, value, from.ms, bytes_max);
-  if (value.is(ValueType::hash))
-    return add_hash_fields(fields, value.hash(), now_ms, from.ms, bytes_max);
+  if (value.has_fields())
+    return add_hash_fields(fields, value.fields(), now_ms, from.ms, bytes_max);
   if (value.is(ValueType::stream))
     return add_stream_fields(fields, value.stream().get().entries, from, bytes_max);
   if (value.is(ValueType::json))

@@ -52,7 +52,7 @@ bool add_each_name(RecordFields& fields, const ChangedNames& names, uint64_t byt
 
 bool patch_hash(RecordFields& fields, const ChangeNote& note, const HashValue& after,
                 int64_t now_ms, uint64_t bytes_max) {
-  const HashValue& before = note.before->hash();
+  const HashValue& before = note.before->fields();
   ChangedNames names(bytes_max);
   // A new deadline counts too: the field may have been expired, and so left out of an earlier entry.
   const auto consider = [&](std::string_view name) {
@@ -261,7 +261,7 @@ bool add_patch_fields(RecordFields& fields, const ChangeNote& note, const Value&
   if (holds_string(after)) return patch_string(fields, note, after, bytes_max);
   if (!note.before || note.before->type() != after.type()) return false;
   const Value& before = *note.before;
-  if (after.is(ValueType::hash)) return patch_hash(fields, note, after.hash(), now_ms, bytes_max);
+  if (after.has_fields()) return patch_hash(fields, note, after.fields(), now_ms, bytes_max);
   if (after.is(ValueType::set)) return patch_set(fields, note, after.set(), bytes_max);
   if (after.is(ValueType::sorted_set))
     return patch_sorted_set(fields, note, after.sorted_set(), bytes_max);

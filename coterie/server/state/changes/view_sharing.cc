@@ -101,8 +101,8 @@ std::optional<uint64_t> unshared_of_collection(const Value& before, const Value&
     return unshared_elements(before.list().tree(), after.list().tree(), steps);
   if (before.is(ValueType::set) && are_trees(before.set(), after.set()))
     return unshared_elements(before.set().tree(), after.set().tree(), steps);
-  if (before.is(ValueType::hash) && are_trees(before.hash(), after.hash())) {
-    const HashValue &a = before.hash(), &b = after.hash();
+  if (before.has_fields() && are_trees(before.fields(), after.fields())) {
+    const HashValue &a = before.fields(), &b = after.fields();
     return unshared_elements(a.persistent_tree(), b.persistent_tree(), steps) +
            unshared_elements(a.expiring_tree(), b.expiring_tree(), steps);
   }

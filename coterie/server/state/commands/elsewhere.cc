@@ -67,6 +67,7 @@ std::span<const CommandDefinition> commands_about_node() {
                                           named("cluster"),
                                           named("debug"),
                                           named("failover"),
+                                          named("ft.cursor", first_level_of(Feature::search)),
                                           named("lastsave"),
                                           named("latency"),
                                           named("memory"),

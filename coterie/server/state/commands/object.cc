@@ -74,6 +74,8 @@ void encoding(Execution& x) {
       return x.reply().bulk(encoding_of(value.string()));
     case ValueType::paged_string:
     case ValueType::json:
+    case ValueType::vector_set:
+    case ValueType::bloom_filter:
       return x.reply().bulk("raw");
     case ValueType::list:
       return x.reply().bulk(encoding_of(value.list()));

@@ -45,8 +45,9 @@ constexpr Letter class_letters[] = {
 
 EventClass event_class_of(ValueType type) {
   static constexpr EventClass by_type[] = {
-      EventClass::string,     EventClass::list,   EventClass::hash,   EventClass::set,
-      EventClass::sorted_set, EventClass::stream, EventClass::string, EventClass::of_modules};
+      EventClass::string,     EventClass::list,      EventClass::hash,   EventClass::set,
+      EventClass::sorted_set, EventClass::stream,    EventClass::string, EventClass::of_modules,
+      EventClass::of_modules, EventClass::of_modules};
   static_assert(std::size(by_type) >= value_classes);
   return by_type[static_cast<size_t>(type) - 1];
 }

@@ -194,15 +194,16 @@ bool apply_set_element(FrameReader& in, Value& value) {
   const std::string_view text = in.get_bytes();
   const auto deadline_ms = in.get<int64_t>();
   const bool possible =
-      deadline_ms == no_deadline || (deadline_ms > 0 && deadline_ms <= HashValue::deadline_ms_max);
-  return value.is(ValueType::hash) && possible && (value.hash().set(name, text, deadline_ms), true);
+      deadline_ms == no_deadline ||
+      (value.is(ValueType::hash) && deadline_ms > 0 && deadline_ms <= HashValue::deadline_ms_max);
+  return value.has_fields() && possible && (value.fields().set(name, text, deadline_ms), true);
 }
 
 bool apply_remove_element(FrameReader& in, Value& value) {
   const std::string_view name = in.get_bytes();
   if (value.is(ValueType::set)) return value.set().erase(name);
   if (value.is(ValueType::sorted_set)) return value.sorted_set().erase(name);
-  return value.is(ValueType::hash) && value.hash().erase(name);
+  return value.has_fields() && value.fields().erase(name);
 }
 
 }  // namespace
@@ -228,7 +229,9 @@ std::unique_ptr<ValueEdits> edits_between(const Value& before, const Value& afte
       if (before.list().is_packed() || after.list().is_packed()) return nullptr;
       return list_edits(before.list(), after.list());
     case ValueType::hash:
-      return edits_unless_packed<HashEdits>(before.hash(), after.hash());
+    case ValueType::vector_set:
+    case ValueType::bloom_filter:
+      return edits_unless_packed<HashEdits>(before.fields(), after.fields());
     case ValueType::set:
       return edits_unless_packed<SetEdits>(before.set(), after.set());
     case ValueType::sorted_set:

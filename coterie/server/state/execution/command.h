@@ -137,6 +137,8 @@ constexpr bool is_known_at(const CommandDefinition& command, uint16_t feature_le
 
 inline CommandClass class_of_request(const CommandDefinition& command,
                                      std::span<const std::string_view> args) {
+  if (command.kind == CommandClass::internal && command.run != nullptr)
+    return class_of(command.flags);
   if (command.asks_to_wait == nullptr || command.asks_to_wait(args)) return command.kind;
   return class_of(command.flags & ~uint32_t{flag_blocking});
 }

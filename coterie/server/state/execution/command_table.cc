@@ -34,7 +34,7 @@ bool known_by_name_alone(const CommandDefinition& command) {
   return command.kind == CommandClass::connection && command.local == nullptr;
 }
 
-static_assert(acl_json == 1u << (std::size(acl::category_names) - 1));
+static_assert(acl_bloom == 1u << (std::size(acl::category_names) - 1));
 
 // Categories are not named as groups are.
 uint32_t category_of_group(std::string_view group) {

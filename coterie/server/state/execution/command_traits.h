@@ -28,7 +28,9 @@ enum AclCategory : uint32_t {
   acl_connection = 1 << 18,
   acl_transaction = 1 << 19,
   acl_scripting = 1 << 20,
-  acl_json = 1 << 21,  // from feature level 8 on
+  acl_json = 1 << 21,    // from feature level 8 on
+  acl_search = 1 << 22,  // both from feature level 16 on
+  acl_bloom = 1 << 23,
 };
 
 // For clients that spread commands over shards: https://redis.io/docs/reference/command-tips/
@@ -74,6 +76,8 @@ enum class Split : uint8_t {
   streams,          // a part for each stream and its id
   random_group,     // one group answers, drawn by its number of keys
   unanimous,        // it runs in each group, unless one refuses it because of a feed
+  findings,         // each group searches its own keys
+  documents,        // the control group drops the index, and the others may delete its keys
 };
 
 // What counts against memory quotas (quota_checks.h). It is part of the format.
@@ -105,13 +109,15 @@ enum CommandTrait : uint32_t {
   trait_flushes_all_keys = 1 << 12,
   trait_of_feeds = 1 << 13,            // its key, if it has one, is the name of a feed
   trait_of_views = 1 << 14,            // it opens or uses views
-  trait_creates = 1 << 15,             // a feed or a view
+  trait_creates = 1 << 15,             // a feed, a view or an index
   trait_consumes_feed = 1 << 16,       // a command of streams that may write the stream of a feed
   trait_shortens_feed = 1 << 17,       // on a feed, it needs the rights of the owner
   trait_optional_in_import = 1 << 18,  // an import does not count its failure
   trait_flushes_database = 1 << 19,    // the one that is selected
   trait_loads_library = 1 << 20,       // and answers its name
   trait_needs_no_disk = 1 << 21,       // while disks are full, it is admitted as a read is
+  trait_of_indexes = 1 << 22,    // it names search indexes, and needs permission for their prefixes
+  trait_opens_cursor = 1 << 23,  // with WITHCURSOR
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of

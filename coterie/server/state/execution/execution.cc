@@ -15,6 +15,7 @@
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/key_witness.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/search/index.h"
 
 namespace coterie::state {
 
@@ -298,6 +299,9 @@ void Execution::flush(uint8_t db) {
     if (writable().size(db, expiry_ms()) > 0) take_revision();
     writable().flush(db);
   }
+  // As in Redis, the indexes go too. In a sharded cluster, the catalog sees to that.
+  if (db == 0 && !keyspace().indexes().empty() && state().shard == nullptr)
+    writable().set_indexes({});
   if (context_.journal != nullptr && !COTERIE_MUTANT("feed-misses-flush"))
     context_.journal->note_all_keys(db, ChangeNote::Kind::flush);
   if (!COTERIE_MUTANT("flush-invalidates-nothing")) changed_all_keys();

@@ -124,6 +124,9 @@ std::string permission_error(const Permission& permission) {
              "fewer or shorter names, or use patterns that have * only at their end";
     case Denial::feed_prefixes:
       return "NOPERM this user may not read every key that has the feed's prefixes";
+    case Denial::index_prefixes:
+      return "NOPERM to search an index, this user must be able to read every key with its "
+             "prefixes, and to change it also to write them";
     case Denial::feed_owner:
       return "NOPERM this feed belongs to another user: only its creator, or a user who may use "
              "all keys, can drop it, trim it or change its limits";

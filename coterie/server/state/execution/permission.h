@@ -33,6 +33,7 @@ enum class Denial : uint8_t {
   // Only the state knows these, and asks for them when the rules allow a request (feed_access.h).
   feed_prefixes,
   feed_owner,
+  index_prefixes,
 };
 
 struct Permission {

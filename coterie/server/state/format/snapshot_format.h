@@ -59,6 +59,7 @@ enum class FrameKind : uint8_t {
   stored_blocks = 121,   // likewise, the next blocks of the stream before
   increment = 122,       // the other keys are in an older snapshot, which follows the end
   changed_ranges = 123,  // which keys an increment has
+  indexes = 130,         // the definitions of the search indexes, and their backlogs
   end = 255,             // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 

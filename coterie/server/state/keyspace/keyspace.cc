@@ -48,6 +48,7 @@ Keyspace::Keyspace(const Keyspace& other)
       footprint_(other.footprint_),
       removed_streams_(other.removed_streams_),
       meter_(other.meter_),
+      indexes_(other.indexes_),
       rules_(other.rules_),
       changes_(other.changes_) {
   for (Database& database : databases_) {
@@ -59,6 +60,7 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
       footprint_(std::exchange(other.footprint_, {})),
       removed_streams_(std::move(other.removed_streams_)),
       meter_(std::move(other.meter_)),
+      indexes_(std::move(other.indexes_)),
       rules_(std::move(other.rules_)),
       changes_(std::move(other.changes_)) {
   for (Database& database : other.databases_) database = Database{};
@@ -72,6 +74,7 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(footprint_, other.footprint_);
   std::swap(removed_streams_, other.removed_streams_);
   std::swap(meter_, other.meter_);
+  std::swap(indexes_, other.indexes_);
   std::swap(rules_, other.rules_);
   std::swap(changes_, other.changes_);
   return *this;
@@ -191,6 +194,8 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
   Footprint bytes_before;
   bool same_size = false;
+  const bool was_indexed =
+      !is_new && may_be_indexed(db, **shared) && !COTERIE_MUTANT("search-keeps-overwritten-key");
   if (is_new) {
     ++page.records;
     ++databases_[db].records;
@@ -220,6 +225,8 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   note_fields(db, record);
   if (is_new && table.size() == crowded_keys) [[unlikely]]
     set_deadlines_apart(db, slot);
+  if (was_indexed || may_be_indexed(db, record)) [[unlikely]]
+    update_indexes(record.key(), &record);
   if (stored != nullptr) *stored = &record;
   return end_before;
 }
@@ -253,6 +260,8 @@ void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
   Footprint growth = footprint_of(record) - before;
   if (COTERIE_MUTANT("estimate-misses-edit")) growth.heap = 0;
   if (!growth.is_zero()) resize(db, slot_of(record.key()), record.key(), growth);
+  if (may_be_indexed(db, record)) [[unlikely]]
+    update_indexes(record.key(), &record);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -269,6 +278,8 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   if (!leaves_entry(COTERIE_MUTANT("deleted-key-leaves-deadline"), *record))
     forget_deadline(db, *record);
   forget_fields(db, *record);
+  if (may_be_indexed(db, *record)) [[unlikely]]
+    update_indexes(place.key, nullptr);
   page.tables[slot % page_slots].take(probe_of(place));
   --page.records;
   --databases_[db].records;
@@ -294,6 +305,7 @@ void Keyspace::swap(uint8_t db, uint8_t other) {
   for (const uint8_t emptied : {db, other}) {
     if (records(emptied) > 0) removed_streams_.push_back({emptied, std::nullopt});
   }
+  for (size_t i = 0; i < indexes().size() && (db == 0 || other == 0); ++i) clear_index(i);
   std::swap(databases_[db], databases_[other]);
   changes_ = nullptr;
   if (meter_ != nullptr) meter_for_write().swap(db, other);
@@ -306,10 +318,12 @@ void Keyspace::flush(uint8_t db) {
   release(databases_[db].directory);
   footprint_ -= databases_[db].footprint;
   databases_[db] = Database{};
+  if (db == 0) release_documents();
   if (meter_ != nullptr) meter_for_write().flush(db);
 }
 
 void Keyspace::release_deadlines() {
+  release_documents();
   for (Database& database : databases_) {
     database.deadlines = {};
     database.hashes = {};

@@ -41,6 +41,12 @@
 
 namespace coterie::state {
 
+namespace search {
+struct Document;
+struct Index;
+struct Schema;
+}  // namespace search
+
 class PrefixMeter;  // prefix_meter.h
 struct Rehash;      // rehash.h
 
@@ -144,7 +150,7 @@ class Keyspace {
   // For a frozen copy that is read once: lets go of a slot's records, so that their old versions can
   // be freed. Counts stay and deadlines go, so the copy is fit only for reading the other slots.
   void release_slot(uint8_t db, uint16_t slot);
-  // Likewise for the indexes of deadlines, and for all slots together with those indexes.
+  // Likewise for the indexes of deadlines and of search, and for all slots together with those indexes.
   void release_deadlines();
   void release_records();
   // A copy with the records of one database, and without the indexes of their deadlines.
@@ -242,6 +248,30 @@ class Keyspace {
   }  // the expired not yet removed included
   uint64_t records() const;
 
+  // The search indexes of database 0 (search/index.h), in the order of their creation. A flush empties them.
+  std::span<const std::shared_ptr<search::Index>> indexes() const;
+  std::shared_ptr<const search::Index> find_index(
+      std::string_view name) const;  // or an alias; may be null
+  // Never null: if none has that definition, it is one whose backlog has all keys.
+  std::shared_ptr<const search::Index> index_with(
+      const std::shared_ptr<const search::Schema>& schema) const;
+  std::vector<search::Index> empty_indexes() const;  // with the same definitions
+  // One whose definition is here already keeps its content. REQUIRES: `wanted` have no documents
+  void set_indexes(std::vector<search::Index> wanted);
+  bool has_backlog() const {
+    return indexes_ != nullptr && first_with_backlog() < indexes_->size();
+  }
+  // REQUIRES for both: has_backlog()
+  void index_some();
+  void visit_next_to_index(const std::function<void(const Record&)>& visit) const;
+  // As put() into database 0, but the value is not read. False: these are not its documents.
+  bool put_with_documents(const KeyPlace& place, Value value, Revision revision,
+                          int64_t deadline_ms, std::span<const search::Document> documents,
+                          const Record** stored);
+  // All sums have this besides footprint_of().
+  Footprint footprint_in_indexes(uint8_t db, const Record& record) const;
+  void add_indexes_to(Digest& digest) const;
+
   uint64_t digest() const;
   uint64_t slot_digest(uint16_t slot) const;
 
@@ -311,10 +341,26 @@ class Keyspace {
   bool defragment_record(Mover& mover, uint8_t db, SharedRecord& record);
   static uint64_t page_digest(const Page& page);
 
+  using Indexes = std::vector<std::shared_ptr<search::Index>>;
+  bool may_be_indexed(uint8_t db, const Record& record) const {
+    return indexes_ != nullptr && db == 0 &&
+           (record.value.is(ValueType::hash) || record.value.is(ValueType::json));
+  }
+  void update_indexes(std::string_view key, const Record* record);  // nullptr: it is gone
+  void set_document(size_t number, uint16_t slot, std::string_view key,
+                    const search::Document* document);
+  search::Index& index_for_write(size_t number);
+  void clear_index(size_t number);  // its backlog then has all keys
+  void release_documents();         // without changing any sum
+  void add_to_backlogs(const std::bitset<slots>& arrived);
+  size_t first_with_backlog() const;
+  bool defragment_indexes(Mover& mover);
+
   std::array<Database, databases> databases_;
   Footprint footprint_;  // of all databases
   std::vector<RemovedStream> removed_streams_;
   std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
+  std::shared_ptr<Indexes> indexes_;    // likewise; null: there are none
   SharedPrefixRules rules_;
   std::shared_ptr<ChangedKeys> changes_;
   KeyspaceWatcher* watcher_ = nullptr;

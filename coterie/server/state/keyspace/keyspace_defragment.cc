@@ -19,10 +19,11 @@ void Keyspace::change_form(uint8_t db, const KeyPlace& place, Value value) {
 }
 
 bool Keyspace::defragment(Mover& mover) {
-  return mover.each(databases, [&](uint64_t db) {
-    const auto indexes = databases_[db].indexes();
-    const auto move_index = [&](uint64_t i) { return indexes[i]->defragment(mover); };
-    return mover.in_turn([&] { return mover.each(indexes.size(), move_index); },
+  return mover.each(databases + (indexes_ != nullptr ? 1 : 0), [&](uint64_t db) {
+    if (db == databases) return defragment_indexes(mover);
+    const auto lists = databases_[db].indexes();
+    const auto move_index = [&](uint64_t i) { return lists[i]->defragment(mover); };
+    return mover.in_turn([&] { return mover.each(lists.size(), move_index); },
                          [&] { return defragment_records(mover, static_cast<uint8_t>(db)); });
   });
 }

@@ -29,6 +29,7 @@ uint64_t Keyspace::digest() const {
       digest.add(page == nullptr ? 0 : page_digest(*page));
   }
   if (meter_ != nullptr) meter_->add_to(digest);
+  add_indexes_to(digest);
   return digest.value();
 }
 

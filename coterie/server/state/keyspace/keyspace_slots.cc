@@ -9,6 +9,7 @@
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 #include "coterie/server/state/keyspace/prefix_meter.h"
 #include "coterie/server/state/keyspace/rehash.h"
+#include "coterie/server/state/search/index.h"
 
 namespace coterie::state {
 
@@ -83,6 +84,12 @@ void Keyspace::take_keys(const Keyspace& arrived) {
 }
 
 void Keyspace::take_slots(const Keyspace& arrived) {
+  if (arrived.indexes_ != nullptr) {  // the sizes of its slots include documents
+    Keyspace plain = arrived;
+    plain.set_indexes({});
+    return take_slots(plain);
+  }
+  std::bitset<slots> unindexed;
   if (version_of(arrived.rules_) != version_of(rules_)) {
     if (memory_bytes() > 0 || version_of(arrived.rules_) < version_of(rules_))
       return take_keys(arrived);
@@ -95,6 +102,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
       if (table == nullptr) continue;
       const SlotTable old = exchange_table(db, slot, *table, arrived.footprint(db, slot));
       COTERIE_ASSERT(old.empty());
+      if (db == 0) unindexed.set(slot);
       if (meter_ != nullptr) measure_table(meter_for_write(), db, slot, *table, 1);
     }
     Database& own = databases_[db];
@@ -105,6 +113,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
     own.hashes.by_last_field.merge(other.hashes.by_last_field);
     own.hashes.by_last_field_and_key.merge(other.hashes.by_last_field_and_key);
   }
+  add_to_backlogs(unindexed);
 }
 
 void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
@@ -123,6 +132,10 @@ void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
         });
       }
       if (slot_table(db, slot) == nullptr) continue;
+      if (db == 0 && indexes_ != nullptr)
+        visit_slot(db, slot, 0, [&](const Record& record) {
+          return update_indexes(record.key(), nullptr), true;
+        });
       tables.push_back(exchange_table(db, slot, {}, {}));
       if (meter_ != nullptr) measure_table(meter_for_write(), db, slot, tables.back(), -1);
     }

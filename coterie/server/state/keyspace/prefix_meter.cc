@@ -130,7 +130,7 @@ void Keyspace::count_for_meter() {
       if (table == nullptr) continue;
       table->visit(table->rank_of_place(from), [&](const SharedRecord& record) {
         if (until < places_in_slot && RecordTraits::place({record->key()}) >= until) return false;
-        own.count(db, record->key(), footprint_of(*record));
+        own.count(db, record->key(), footprint_of(*record) + footprint_in_indexes(db, *record));
         return true;
       });
     }

@@ -10,6 +10,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/work_limits.h"
+#include "coterie/server/state/rdb/dump_fields.h"
 #include "coterie/server/state/rdb/dump_stream.h"
 #include "coterie/server/state/rdb/rdb_packed.h"
 #include "coterie/server/state/text/numbers.h"
@@ -42,7 +43,7 @@ enum Encoding : uint8_t {
 };
 
 // What stands before each field of a module's value, and at its end.
-constexpr uint64_t module_string_mark = 5, module_end_mark = 0;
+using rdb::module_end_mark, rdb::module_string_mark;
 
 // Elements that follow their number, read like those of an rdb::PackedReader. An element of a hash
 // or sorted set is more than one string.
@@ -98,7 +99,7 @@ class ValueReader {
       case expiring_hash_as_listpack:
         return packed_hash_with_deadlines();
       case of_module:
-        return document();
+        return of_a_module(in_.length());
       default:
         return stream(static_cast<rdb::StreamFormat>(encoding), now_ms);
     }
@@ -213,10 +214,12 @@ class ValueReader {
     return value;
   }
 
-  Value document() {
+  Value of_a_module(uint64_t id) {
+    if (level_has(in_.feature_level(), Feature::vector_sets) && rdb::is_module_of_fields(id))
+      return rdb::read_module_of_fields(in_, id);
     Value value(ValueType::json);
     if (!in_.require(level_has(in_.feature_level(), Feature::json) &&
-                     in_.length() == module_id_of_documents && in_.length() == module_string_mark))
+                     id == module_id_of_documents && in_.length() == module_string_mark))
       return value;
     const std::string text = in_.string();
     const json::Weight expected = json::expected_weight(text);
@@ -292,6 +295,12 @@ Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
       out_.length(module_string_mark);
       out_.length(value_.json().root().weight().text_bytes);
       return;
+    case ValueType::vector_set:
+    case ValueType::bloom_filter:
+      out_.byte(of_module);
+      out_.length(rdb::module_id_of(value_.type()));
+      out_.length(rdb::module_number_mark);
+      break;
     case ValueType::list:
       out_.byte(plain_list);
       break;
@@ -374,6 +383,14 @@ bool Dump::advance(uint64_t elements) {
     case ValueType::paged_string:
       for (uint64_t page = first; page < next_; ++page)
         out_.raw(value_.as<PagedString>().piece_at(page * PagedString::page_bytes));
+      break;
+    case ValueType::vector_set:
+    case ValueType::bloom_filter:
+      std::as_const(value_).fields().visit(first, count, [&](const FieldText& one) {
+        for (const ElementText* text : {&one.field, &one.value})
+          out_.length(module_string_mark), write(*text);
+      });
+      if (next_ == end_) out_.length(module_end_mark);
       break;
     case ValueType::list:
       value_.list().visit(first, count, write);

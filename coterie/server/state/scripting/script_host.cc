@@ -180,9 +180,9 @@ class StateHost final : public script::Host {
     const Permission of_rules =
         check_permission(account_->rules, command_table(), command, args, state_.feature_level);
     if (!of_rules.allowed()) return of_rules;
-    Permission of_feeds = check_feed_permission(command_table(), state_, user_, command, db_, args);
-    of_feeds.steps = of_rules.steps;
-    return of_feeds;
+    Permission of_objects = check_named_objects(state_, user_, command, db_, args);
+    of_objects.steps = of_rules.steps;
+    return of_objects;
   }
 
   // True: the user may not call it, and that has been answered. A call that nobody may make passes.

@@ -9,6 +9,7 @@
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/sharding/name_operations.h"
@@ -33,6 +34,7 @@ struct Catalog {
   uint64_t time_resets_catalog = 0;
   std::string import_owner, import_source;  // empty: no import is under way
   Payload voided_numbers = {};
+  Payload indexes = {};
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -101,6 +103,7 @@ Payload encode_catalog(const StateData& control) {
     catalog.import_source = control.current_import->source;
   }
   catalog.voided_numbers = control.shard->voided_numbers;
+  catalog.indexes = encode_indexes(control.keyspace);
   return to_wire(catalog);
 }
 
@@ -120,7 +123,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
     state.scripts = {};
   if (!install_users(state, catalog->users) || !install_libraries(state, catalog->libraries) ||
-      !adopt_quotas(state, catalog->quotas) ||
+      !adopt_quotas(state, catalog->quotas) || !install_indexes(state.keyspace, catalog->indexes) ||
       !install_voided_numbers(state, catalog->voided_numbers))
     return false;
   // The control group has yet to reach this group's level, and will then grant it too.

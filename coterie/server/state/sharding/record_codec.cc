@@ -36,8 +36,7 @@ bool decode_records(std::string_view bytes, const std::function<void(DecodedReco
     record.deadline_ms = in.get<int64_t>();
     uint64_t elements = in.get<uint64_t>();
     record.key = in.get_bytes();
-    if (!in.ok() || record.db >= databases || elements == 0 || type < 1 ||
-        type > static_cast<uint8_t>(ValueType::json))
+    if (!in.ok() || record.db >= databases || elements == 0 || type < 1 || type > value_classes)
       return false;
     record.value = Value(static_cast<ValueType>(type));
     if ((record.value.is(ValueType::string) && elements != 1) ||

@@ -34,6 +34,7 @@ PartialDigest::PartialDigest(const State& state, std::span<const unsigned> parts
   digest_.add(state.revision().value);
   for (uint8_t db = 0; db < databases; ++db) digest_.add(keyspace.records(db));
   if (keyspace.meter() != nullptr) keyspace.meter()->add_to(digest_);
+  keyspace.add_indexes_to(digest_);
   for (const unsigned part : parts) {
     COTERIE_ASSERT(part < state_parts);
     if (part < slot_ranges) {

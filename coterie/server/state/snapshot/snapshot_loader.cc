@@ -10,6 +10,7 @@
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/user_limits.h"
@@ -34,6 +35,8 @@ bool is_always_read(FrameKind kind) {
 }
 
 uint8_t last_type_at(uint16_t feature_level) {
+  if (level_has(feature_level, Feature::bloom_filters))
+    return static_cast<uint8_t>(ValueType::bloom_filter);
   if (level_has(feature_level, Feature::json)) return static_cast<uint8_t>(ValueType::json);
   return level_has(feature_level, Feature::long_strings)
              ? static_cast<uint8_t>(ValueType::paged_string)
@@ -182,6 +185,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return malformed_unless(read_feeds(state, in), "an impossible feed");
     case FrameKind::views:
       return malformed_unless(read_views(state, in), "an impossible view");
+    case FrameKind::indexes:
+      return malformed_unless(read_indexes(state, in), "an impossible index");
     case FrameKind::room:
       return malformed_unless(read_room(state, in), "impossible shares of memory");
     case FrameKind::prefixes:
@@ -341,8 +346,14 @@ Result<void> SnapshotLoader::Impl::take_stored(FrameKind kind, FrameReader& in) 
 Result<void> SnapshotLoader::Impl::complete_record() {
   const uint64_t records_before = state.keyspace.records(db);
   const Record* added = nullptr;
-  state.keyspace.put(db, KeyPlace(record.key.view()), std::exchange(record.value, Value()),
-                     record.revision, record.deadline_ms, &added);
+  const KeyPlace place(record.key.view());
+  Value value = std::exchange(record.value, Value());
+  if (const auto documents = std::exchange(record.documents, std::nullopt); !documents || db != 0) {
+    state.keyspace.put(db, place, std::move(value), record.revision, record.deadline_ms, &added);
+  } else if (!state.keyspace.put_with_documents(place, std::move(value), record.revision,
+                                                record.deadline_ms, *documents, &added)) {
+    return tl::unexpected(malformed("a stored value without its documents"));
+  }
   added->usage.set(state.now_ms);
   if (state.keyspace.records(db) == records_before)
     return tl::unexpected(malformed("a key that is there twice"));

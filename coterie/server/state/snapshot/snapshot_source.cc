@@ -9,6 +9,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/user_limits.h"
@@ -50,6 +51,8 @@ struct SnapshotSource::Impl {
   explicit Impl(StateData frozen) : state(std::move(frozen)) {
     COTERIE_ASSERT(!state.keys_dropped);
     state.view_copies = nullptr;
+    if (state.stored_values != nullptr)
+      indexes.assign(state.keyspace.indexes().begin(), state.keyspace.indexes().end());
     state.keyspace.release_deadlines();
   }
 
@@ -88,6 +91,7 @@ struct SnapshotSource::Impl {
   }
 
   StateData state;
+  std::vector<std::shared_ptr<search::Index>> indexes;  // for the documents of stored values
   ImportFrames imports{state};
   Stage stage = Stage::header;
   uint8_t db = 0;
@@ -115,6 +119,7 @@ struct SnapshotSource::Impl {
 SnapshotSource::SnapshotSource(State frozen, uint32_t checkpoint)
     : impl_(std::make_unique<Impl>(frozen.data())) {
   impl_->checkpoint = checkpoint;
+  if (checkpoint == 0) impl_->indexes.clear();
 }
 SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
@@ -262,6 +267,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   }
   write_prefixes(state, frame);
   write_quotas(state, frame);
+  write_indexes(state, frame);
   write_user_limits(state, frame);
   write_eventual_marks(state, frame);
   write_import(state, frame);
@@ -312,7 +318,7 @@ bool SnapshotSource::Impl::pass_over(const Record& record) {
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {
   if (checkpoint != 0 && record.value.is_stored())
-    return write_stored_record(frame, db, record, checkpoint);
+    return write_stored_record(frame, db, record, checkpoint, indexes);
   frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));

@@ -34,7 +34,8 @@ StoredRef read_name(snapshot::FrameReader& in, const StoredFrames& frames, bool 
 }  // namespace
 
 void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
-                         uint32_t checkpoint) {
+                         uint32_t checkpoint,
+                         std::span<const std::shared_ptr<search::Index>> indexes) {
   frame.begin(snapshot::FrameKind::stored_record);
   frame.put(db);
   frame.put(record.revision.value);
@@ -42,6 +43,13 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
                                                                    : record.deadline_ms());
   frame.put_bytes(record.key());
   write_name(frame, record.value.stored(), checkpoint);
+  for (const auto& index : indexes) {
+    const auto* document =
+        db == 0 && index->is_about(record) ? index->postings.find(record.key()) : nullptr;
+    if (document == nullptr) continue;
+    frame.put_bytes(document->packed.view());
+    frame.put_bytes(document->vectors.view());
+  }
   frame.end();
 }
 
@@ -89,6 +97,8 @@ bool StoredFrames::read_record(snapshot::FrameReader& in, uint8_t& db, LoadedRec
   StoredRef stored = read_name(in, *this, false);
   if (!stored || db >= databases) return false;
   record.value = Value(std::move(stored));
+  for (record.documents.emplace(); db == 0 && !in.at_end();)
+    record.documents->push_back({Bytes(in.get_bytes()), Bytes(in.get_bytes())});
   return true;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/values/record.h"
 #include "coterie/server/state/values/stored_values.h"
 
@@ -13,7 +14,8 @@ namespace coterie::state {
 struct StateData;
 
 void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
-                         uint32_t checkpoint);
+                         uint32_t checkpoint,
+                         std::span<const std::shared_ptr<search::Index>> indexes);
 // Writes a frame if that element is a stored block of a stream. Returns how many blocks it names.
 uint64_t write_stored_blocks(snapshot::FrameWriter& frame, const Value& value, uint64_t element,
                              uint32_t checkpoint);
@@ -27,6 +29,7 @@ struct LoadedRecord {
   Value value;
   Revision revision;
   int64_t deadline_ms = no_deadline;
+  std::optional<std::vector<search::Document>> documents;  // of a value that is only named
 };
 
 struct StoredFrames {

@@ -31,6 +31,7 @@ inline constexpr std::string_view commands_that_write_to_read[] = {"pfcount", "p
 
 inline bool was_checked(const CommandDefinition& command, std::span<const std::string_view> args,
                         std::string_view key, KeyTouch touch) {
+  if (command.has(trait_of_indexes)) return true;  // by their prefixes
   const RequestKeys checked = keys_of_request(command, args);
   if (touch == KeyTouch::looked_up && checked.lookups != RequestKeys::Lookups::none) return true;
   const auto is_enough = [&](acl::Access access) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "coterie/base/reply.h"
@@ -56,6 +57,17 @@ inline std::string_view error_text(std::string_view reply) {
 inline std::optional<std::string_view> array_elements(std::string_view reply) {
   if (!reply.starts_with('*') || reply.starts_with("*-1")) return std::nullopt;
   return reply.substr(reply.find('\n') + 1);
+}
+
+// One reply of which a connection gets the part for its protocol (resp/reply_conversion.h). Neither
+// part may be an error.
+inline void reply_by_protocol(ReplyBuilder& reply, const ReplyBuilder& resp2,
+                              const ReplyBuilder& resp3) {
+  reply.raw("?" + std::to_string(resp2.size() + resp3.size()) + " " + std::to_string(resp2.size()) +
+            "\r\n");
+  reply.append(resp2);
+  reply.append(resp3);
+  reply.raw("\r\n");
 }
 
 }  // namespace coterie::state

@@ -65,6 +65,11 @@ void Value::take_content() {
   *this = kept->content();
 }
 
+const HashValue& Value::fields() const {
+  if (is(ValueType::vector_set)) return as<VectorSetValue>();
+  return is(ValueType::bloom_filter) ? as<BloomFilterValue>() : hash();
+}
+
 bool Value::can_be_stored() const {
   if (is(ValueType::string)) return string_size() <= storable::string_bytes_max;
   if (is(ValueType::stream) || is(ValueType::paged_string)) return false;

@@ -1,4 +1,5 @@
-// A Value is what a key holds: a string, a list, a hash, a set, a sorted set, a stream or a document. Copies share their content,
+// A Value is what a key holds: a string, a list, a hash, a set, a sorted set, a stream, a document, a vector set or a Bloom filter.
+// Copies share their content,
 // except for a string that is embedded: it lies in the room of the Value. That is 16 bytes, except at
 // the end of a record (record.h).
 //
@@ -26,6 +27,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/values/field_types.h"
 #include "coterie/server/state/values/footprint.h"
 #include "coterie/server/state/values/hash.h"
 #include "coterie/server/state/values/json_value.h"
@@ -48,10 +50,13 @@ enum class ValueType : uint8_t {
   sorted_set,
   stream,
   paged_string,
-  json
+  json,
+  vector_set,
+  bloom_filter
 };
-using ValueContent = std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue,
-                                  StreamValue, PagedString, JsonValue>;
+using ValueContent =
+    std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue, StreamValue,
+                 PagedString, JsonValue, VectorSetValue, BloomFilterValue>;
 
 inline constexpr uint8_t value_classes = std::variant_size_v<ValueContent>;  // the highest number
 inline constexpr uint8_t value_types = 6;    // the first so many are those that Redis 7 has
@@ -95,6 +100,10 @@ class Value {
   const SortedSetValue& sorted_set() const { return as<SortedSetValue>(); }
   const StreamValue& stream() const { return as<StreamValue>(); }
   const JsonValue& json() const { return as<JsonValue>(); }
+  // Of a hash, or of one of field_types.h.
+  bool has_fields() const { return is(ValueType::hash) || type() >= ValueType::vector_set; }
+  const HashValue& fields() const;
+  HashValue& fields() { return load(), const_cast<HashValue&>(std::as_const(*this).fields()); }
   char* string_for_write() {
     load();
     return embedded_ ? room() : as<StringValue>().mutable_data();

@@ -29,10 +29,10 @@ bool runs_script(const model::Command& command) {
   return command.name.starts_with("eval") || command.name.starts_with("fcall");
 }
 
-// Scripts and libraries reach the groups of a sharded cluster by ways that the model does not follow.
+// Scripts, libraries and indexes reach the groups of a sharded cluster by ways that the model does not follow.
 bool depends_on_catalog(const model::Command& command) {
   return runs_script(command) || command.name.starts_with("script|") ||
-         command.name.starts_with("function|");
+         command.name.starts_with("function|") || command.name.starts_with("ft.");
 }
 
 bool says(const resp::Value& reply, std::string_view start) {

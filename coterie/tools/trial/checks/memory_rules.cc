@@ -61,7 +61,9 @@ std::optional<std::string> miscounted_memory(const state::State& state) {
          slot = keys.next_used_slot(db, slot)) {
       state::Footprint of_slot;
       keys.visit_slot(db, slot, 0, [&](const state::Record& record) {
-        return of_slot += state::Keyspace::footprint_of(record), true;
+        return of_slot +=
+               state::Keyspace::footprint_of(record) + keys.footprint_in_indexes(db, record),
+               true;
       });
       if (!(of_slot - keys.footprint(db, slot)).is_zero())
         return fmt::format("the estimate of slot {} is not the sum of its keys", slot);

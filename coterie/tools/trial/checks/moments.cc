@@ -8,6 +8,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/transactions.h"
@@ -86,6 +87,7 @@ std::optional<state::StateData> server_with(MomentSpan from, const std::set<std:
   data.settings = control.settings;
   data.scripts = control.scripts;
   data.libraries = control.libraries;
+  data.keyspace.set_indexes(control.keyspace.empty_indexes());  // so a search examines every key
   data.feeds = control.feeds;
   for (const std::string& key : keys) {
     if (!is_current(from, key)) return std::nullopt;
@@ -126,7 +128,7 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
   const state::CommandDefinition& command = *state::command_by_number(view.command());
   MomentSpan from = moments;
   while (from.size() > 1 && from[1]->position <= least) from = from.subspan(1);
-  if (command.reach == state::Reach::everything)
+  if (command.reach == state::Reach::everything && command.split != state::Split::findings)
     return reply == nullptr || is_census(from, view, *reply) ? std::optional(least) : std::nullopt;
   std::vector<std::string_view> args;
   view.args(args);

@@ -8,6 +8,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -134,6 +135,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.settings.out_of_memory = false;
   without_keys.scripts = control.scripts;
   without_keys.libraries = control.libraries;
+  without_keys.keyspace.set_indexes(control.keyspace.empty_indexes());
   without_keys.feeds = control.feeds;
   without_keys.now_ms = granted.time_ms;
   for (size_t i = 0; i < lock.questions.size(); ++i)

@@ -288,7 +288,7 @@ Plan draw_plan(const PlanOptions& options) {
   draw_pipelines(Random(mix_seed(options.seed, 80)), plan);
   // Generated commands would flush or evict the data of eventual_clients.h and recipe_clients.h.
   if ((!plan.zones && plan.eventual == 0 && plan.recipes == 0) || options.quotas ||
-      options.documents || plan.feeds > 0)
+      options.documents || options.search || plan.feeds > 0)
     draw_generated_clients(plan, options);
   if (options.pause_mean.ns == 0 && Random(mix_seed(options.seed, 81)).chance(share_of_idle))
     plan.pause_us *= 20;

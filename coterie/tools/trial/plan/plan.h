@@ -151,6 +151,7 @@ struct PlanOptions {
   bool faults = true;
   bool quotas = false;     // the commands are generated, and some clients set memory quotas
   bool documents = false;  // the commands are generated, and half of the clients use JSON
+  bool search = false;     // likewise with indexes
   bool encryption = false;
   uint32_t eventual = 0;
   uint32_t recipes = 0;

@@ -13,7 +13,7 @@ void draw_generated_clients(Plan& plan, const PlanOptions& options) {
                             Kind::commands, Kind::commands, Kind::cache,     Kind::commands};
   // This stream spares the first seeds, which the tests and examples of histories use.
   if (mix_seed(plan.seed, 2'521) % 3 != 0 && !options.quotas && !options.documents &&
-      options.feeds == 0)
+      !options.search && options.feeds == 0)
     return;
   Random random(mix_seed(plan.seed, 82));
   const bool evicts = random.chance(options.feeds > 0 ? 0.6 : 0.35);
@@ -24,6 +24,9 @@ void draw_generated_clients(Plan& plan, const PlanOptions& options) {
     client.kind = order[number % std::size(order)];
     if (client.kind == Kind::memory && !evicts) client.kind = Kind::commands;
     if (options.documents && (number % 4 == 0 || number % 4 == 3)) client.kind = Kind::documents;
+    if (options.search && (number % 4 == 1 || number % 8 == 2 || number % 8 == 6) &&
+        client.kind != Kind::memory)
+      client.kind = Kind::search;
     if (options.quotas && number % 7 == 0) client.kind = Kind::quotas;
     client.shares.reset();
     // These keep their connections, so that they are still there when their node has caught up.

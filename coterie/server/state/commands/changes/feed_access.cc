@@ -18,10 +18,10 @@ bool guards_feeds(const StateData& state) {
   return state.users != nullptr && state.has(Feature::tenants);
 }
 
-bool reads_all_with(const acl::Selector& selector, std::string_view prefix) {
+bool allows_all_with(const acl::Selector& selector, std::string_view prefix, acl::Access needed) {
   const auto covers = [&](const acl::Pattern& pattern) {
     const std::string_view text = pattern.text();
-    return acl::grants(pattern.access, acl::Access::read) && text.ends_with('*') &&
+    return acl::grants(pattern.access, needed) && text.ends_with('*') &&
            prefix.starts_with(text.substr(0, text.size() - 1)) &&
            text.find_first_of("*?[\\") == text.size() - 1;
   };
@@ -44,12 +44,19 @@ Denial denial_of_feed(const StateData& state, uint32_t user, const CommandDefini
 }  // namespace
 
 bool may_read_prefixes(const StateData& state, uint32_t user, const Feed& feed) {
+  return may_use_prefixes(state, user, feed.prefixes, acl::Access::read);
+}
+
+bool may_use_prefixes(const StateData& state, uint32_t user, std::span<const std::string> prefixes,
+                      acl::Access needed) {
   if (state.users == nullptr) return true;
   const Account* account = state.users->find(user);
-  return account != nullptr && std::ranges::all_of(feed.prefixes, [&](const std::string& prefix) {
-           const auto reads = [&](const acl::Selector& one) { return reads_all_with(one, prefix); };
-           return reads(account->rules.root) ||
-                  std::ranges::any_of(account->rules.selectors, reads);
+  return account != nullptr && std::ranges::all_of(prefixes, [&](const std::string& prefix) {
+           const auto allows = [&](const acl::Selector& one) {
+             return allows_all_with(one, prefix, needed);
+           };
+           return allows(account->rules.root) ||
+                  std::ranges::any_of(account->rules.selectors, allows);
          });
 }
 

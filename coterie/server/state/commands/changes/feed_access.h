@@ -15,7 +15,9 @@ namespace coterie::state {
 struct Feed;
 struct StateData;
 
-// Whether the user may read every key that has one of the feed's prefixes.
+// Whether the user may use every key that has one of the prefixes.
+bool may_use_prefixes(const StateData& state, uint32_t user, std::span<const std::string> prefixes,
+                      acl::Access needed);
 bool may_read_prefixes(const StateData& state, uint32_t user, const Feed& feed);
 // Whether the user may read both the feed's stream and all that it covers.
 bool may_read_feed(const StateData& state, uint32_t user, const Feed& feed);

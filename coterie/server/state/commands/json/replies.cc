@@ -172,13 +172,6 @@ Result<void> reply_nodes(Request& request, Shown shown) {
   return {};
 }
 
-void reply_by_protocol(ReplyBuilder& reply, const ReplyBuilder& resp2, const ReplyBuilder& resp3) {
-  reply.raw(fmt::format("?{} {}\r\n", resp2.size() + resp3.size(), resp2.size()));
-  reply.append(resp2);
-  reply.append(resp3);
-  reply.raw("\r\n");
-}
-
 void reply_number(ReplyBuilder& reply, const Node& number) {
   number.is(Kind::integer) ? reply.integer(number.as_integer()) : reply.real(number.as_real());
 }

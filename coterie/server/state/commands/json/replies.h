@@ -9,6 +9,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/state/commands/json/request.h"
 #include "coterie/server/state/json/text.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::state::json {
 
@@ -38,10 +39,6 @@ void reply_node(ReplyBuilder& reply, const Node& node, ReplyForm form);
 
 // At once or in slices. REQUIRES: the command has flag_large_reply
 Result<void> reply_nodes(Request& request, Shown shown);
-
-// One reply of which a connection gets the part for its protocol (resp/reply_conversion.h). Neither
-// part may be an error.
-void reply_by_protocol(ReplyBuilder& reply, const ReplyBuilder& resp2, const ReplyBuilder& resp3);
 
 // An integer, or else a double.
 void reply_number(ReplyBuilder& reply, const Node& number);

@@ -1,0 +1,100 @@
+// See cursors.h. FT.CURSOR is here too.
+#include "coterie/server/connection/commands/cursors.h"
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/search/query/request.h"
+#include "coterie/server/state/state.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+uint32_t owner_of_cursors(const Client& client) {
+  return client.info().account != nullptr ? client.info().account->id : 0;
+}
+
+uint64_t cursor_named_in(const LocalCall& call) {
+  return static_cast<uint64_t>(state::parse_integer(call.words[3]).value_or(0));
+}
+
+// The pages are as large as FT.AGGREGATE has asked for.
+Outcome run_cursor_read(LocalCall& call) {
+  state::search::Arguments in(call.words.subspan(4));
+  if (in.option("COUNT")) in.number("COUNT", 1, UINT32_MAX);
+  if (!in.at_end()) in.refuse_option();
+  if (!in.outcome()) return call.refuse(in.outcome().error().message);
+  const auto page = call.services.search_cursors().read(
+      cursor_named_in(call), owner_of_cursors(call.client), call.services.now().monotonic);
+  if (!page)
+    return call.refuse(
+        "Cursor not found: it has ended, was idle for too long, or belongs to another node or "
+        "user");
+  call.reply.raw(page->view());
+  return Outcome::done;
+}
+
+Outcome run_cursor_del(LocalCall& call) {
+  return call.services.search_cursors().close(cursor_named_in(call), owner_of_cursors(call.client))
+             ? call.ok()
+             : call.refuse("Cursor does not exist");
+}
+
+constexpr state::CommandDefinition cursor_subcommands[] = {
+    {.name = "ft.cursor|read",
+     .arity = -4,
+     .flags = state::flag_noscript,
+     .categories = state::acl_search | state::acl_read,
+     .summary = "The next rows of an aggregation.",
+     .arguments = "<index> <cursor> [COUNT <count>]",
+     .local = &runs<run_cursor_read>},
+    {.name = "ft.cursor|del",
+     .arity = 4,
+     .flags = state::flag_noscript,
+     .categories = state::acl_search | state::acl_read,
+     .summary = "Drops the remaining rows.",
+     .arguments = "<index> <cursor>",
+     .local = &runs<run_cursor_del>},
+    state::help_of("ft.cursor|help"),
+};
+
+constexpr state::CommandDefinition cursor_definitions[] = {
+    {.name = "ft.cursor",
+     .arity = -2,
+     .group = "search",
+     .summary = "The cursors of FT.AGGREGATE.",
+     .subcommands = cursor_subcommands}};
+
+}  // namespace
+
+std::span<const state::CommandDefinition> cursor_commands() { return cursor_definitions; }
+
+bool asks_for_cursor(Words args) {
+  return std::ranges::any_of(
+      args.subspan(2), [](std::string_view word) { return state::same_word(word, "WITHCURSOR"); });
+}
+
+void open_cursor(Services& services, Client& client, const state::CommandDefinition& command,
+                 Words args) {
+  std::vector<std::string_view> words(args.begin(), args.end());
+  words.push_back(state::search::pages_option);
+  FunctionPlan plan{[&services, user = owner_of_cursors(client)](Reply pages) {
+    if (!pages.view().starts_with('*')) return pages;  // an error, or the word was a value
+    const state::State* state = services.view().local_state();
+    return services.search_cursors().open(
+        std::move(pages), user, services.process().random_bits().value_or(0),
+        state != nullptr ? state::working_bytes(state->data()) : 0, services.now().monotonic);
+  }};
+  client.pipeline().ask_read(command, client.info().db, words, client.info().stale_reads,
+                             std::make_unique<ReplyPlan>(std::move(plan)));
+}
+
+}  // namespace coterie::server

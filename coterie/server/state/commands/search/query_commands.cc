@@ -1,0 +1,217 @@
+// FT.SEARCH, FT.AGGREGATE and FT.INFO: on one state, and gathered from the groups of a sharded cluster.
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/commands/search/search_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/search/query/answer.h"
+#include "coterie/server/state/search/query/info.h"
+
+namespace coterie::state::search {
+
+namespace {
+
+constexpr uint16_t first_query_number =
+    1510;  // the others follow in the order of SearchRequest::Kind
+constexpr uint64_t script_steps_a_unit = 16;
+
+// The wire form is format.
+struct PartQuestion {
+  uint8_t kind = 0;
+  std::vector<std::string> definition = {};  // empty: nothing is asked
+  std::vector<std::string> args = {};
+  Statistics statistics = {};
+};
+
+Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
+                                    uint8_t db, Words args) {
+  COTERIE_CHECK(check_database(db));
+  const auto kind = static_cast<SearchRequest::Kind>(command.number - first_query_number);
+  if (const auto index = keys.find_index(args[0]))
+    return SearchRequest::parse(kind, index->schema, args.subspan(1));
+  return refusal(kind == SearchRequest::Kind::info ? "Unknown index name"
+                                                   : "ERR no such index " + shown(args[0]));
+}
+
+Scan::Setting setting_of(const Execution& x, const SearchRequest& request) {
+  return {x.keyspace(), x.keyspace().index_with(request.schema), x.state().stored_values,
+          x.now_ms(), working_bytes(x.state())};
+}
+
+class SearchReply final : public LargeReply {
+ public:
+  SearchReply(Execution& x, SearchRequest request)
+      : at_once_(x.context().large == nullptr ? &x : nullptr),
+        request_(std::move(request)),
+        bytes_max_(working_bytes(x.state())),
+        scan_(request_, setting_of(x, request_)),
+        estimate_(scan_.estimate()) {}
+
+  Cost cost() const override { return {estimate_, 0}; }
+  bool is_waiting() override { return scan_.is_waiting(); }
+  bool write(uint64_t elements, ReplyBuilder& reply) override {
+    constexpr uint64_t work_of_failure = 100'000;  // how far it has got may differ between replicas
+    const auto given = static_cast<int64_t>(std::min<uint64_t>(elements, INT64_MAX));
+    int64_t work = given;
+    const Result<bool> is_done = advance(work, reply);
+    if (at_once_ != nullptr)
+      at_once_->note_work(script_steps_a_unit *
+                          (is_done ? static_cast<uint64_t>(given - work) : work_of_failure));
+    if (!is_done) reply.error(is_done.error().message);
+    return is_done.value_or(true);
+  }
+
+ private:
+  Result<bool> advance(int64_t& work, ReplyBuilder& reply) {
+    if (!answer_) {
+      COTERIE_TRY(is_done, scan_.advance(work, at_once_ == nullptr));
+      if (!is_done) return false;
+      std::vector<Findings> findings;
+      findings.push_back(scan_.take());
+      answer_.emplace(request_, std::move(findings), bytes_max_);
+    }
+    return answer_->advance(work, reply);
+  }
+
+  const Execution* at_once_;  // nullptr: it is written in slices
+  const SearchRequest request_;
+  const uint64_t bytes_max_;
+  Scan scan_;
+  const uint64_t estimate_;
+  std::optional<Answer> answer_;
+};
+
+Result<void> ft_query(Execution& x) {
+  COTERIE_TRY(request, parse_request(x.keyspace(), x.command(), x.db(), x.args()));
+  if (request.kind == SearchRequest::Kind::info) {
+    const Findings figures = figures_of(x.keyspace(), *x.keyspace().index_with(request.schema));
+    write_info(*request.schema, {&figures, 1}, x.reply());
+  } else {
+    x.reply_large<SearchReply>(x, std::move(request));
+  }
+  return {};
+}
+
+Result<Findings> findings_for(const Execution& x, const PartQuestion& question) {
+  if (question.definition.empty()) return Findings();
+  COTERIE_TRY(schema, Schema::parse_stored(question.definition));
+  const std::vector<std::string_view> args(question.args.begin(), question.args.end());
+  COTERIE_TRY(request, SearchRequest::parse(
+                           std::min(SearchRequest::Kind{question.kind}, SearchRequest::Kind::info),
+                           schema, args));
+  Scan::Setting setting = setting_of(x, request);
+  if (request.kind == SearchRequest::Kind::info) return figures_of(x.keyspace(), *setting.index);
+  setting.of_all = question.statistics;
+  Scan scan(request, std::move(setting));
+  int64_t work = INT64_MAX;
+  COTERIE_CHECK(scan.advance(work, false));
+  return scan.take();
+}
+
+Result<void> search_part(Execution& x) {
+  COTERIE_TRY(question, from_wire<PartQuestion>(Payload::copy_of(x.arg(0))));
+  COTERIE_TRY(findings, findings_for(x, question));
+  x.reply().bulk(to_wire(findings).view());
+  return {};
+}
+
+constexpr CommandDefinition querying(CommandDefinition command) {
+  command.flags |= flag_readonly;
+  command.kind = CommandClass::read;
+  command.feature_level = first_level_of(Feature::search);
+  command.reach = Reach::everything;
+  command.split = Split::findings;
+  command.traits |= trait_of_indexes;
+  command.group = "search";
+  command.run = handler<ft_query>;
+  return command;
+}
+
+constexpr CommandDefinition query_definitions[] = {
+    querying({.number = first_query_number,
+              .name = "ft.search",
+              .arity = -3,
+              .flags = flag_large_reply,
+              .summary = "The keys that match a query, with their content.",
+              .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN count field "
+                           "...] [SORTBY field [ASC | DESC]] [LIMIT offset count] [PARAMS count "
+                           "name value ...] [DIALECT dialect]"}),
+    querying(
+        {.number = first_query_number + 1,
+         .name = "ft.aggregate",
+         .arity = -3,
+         .flags = flag_large_reply,
+         .traits = trait_opens_cursor,
+         .summary = "Groups, computes, filters and sorts the matches of a query.",
+         .arguments =
+             "index query [LOAD count field ...] [ADDSCORES] [step ...] [WITHCURSOR [COUNT count] "
+             "[MAXIDLE milliseconds]] [PARAMS count name value ...] [DIALECT dialect]"}),
+    querying({.number = first_query_number + 2,
+              .name = "ft.info",
+              .arity = 2,
+              .summary = "The definition of an index, its size, and the keys that it cannot hold.",
+              .arguments = "index"}),
+    {.number = search_part_number,
+     .name = "search-part",
+     .arity = 2,
+     .flags = flag_readonly,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::search),
+     .reach = Reach::everything,
+     .run = handler<search_part>},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> query_commands() { return query_definitions; }
+
+struct Gathering::Impl {
+  Result<SearchRequest> request;
+  uint64_t bytes_max;
+  PartQuestion question = {};
+};
+
+Gathering::Gathering(const StateData& control, const CommandDefinition& command, uint8_t db,
+                     Words args)
+    : impl_(std::make_unique<Impl>(
+          Impl{parse_request(control.keyspace, command, db, args), working_bytes(control)})) {
+  if (const auto& request = impl_->request)
+    impl_->question = {static_cast<uint8_t>(request->kind),
+                       request->schema->words,
+                       {args.begin() + 1, args.end()}};
+}
+
+Gathering::~Gathering() = default;
+
+Payload Gathering::question() const { return to_wire(impl_->question); }
+
+std::optional<Reply> Gathering::take(std::span<const Reply> answers) {
+  if (!impl_->request) return reply_error(impl_->request.error().message);
+  std::vector<Findings> all;
+  Statistics sum;
+  for (const Reply& answer : answers) {
+    if (is_error(answer)) return answer;
+    const size_t begin = answer.view().find('\n') + 1;
+    auto findings =
+        from_wire<Findings>(answer.slice(begin, std::max(answer.size(), begin + 2) - begin - 2));
+    if (!findings) return reply_error("ERR a group has sent a malformed part of the result");
+    if (all.empty() || !COTERIE_MUTANT("search-scores-by-one-group")) sum.add(findings->statistics);
+    all.push_back(*std::move(findings));
+  }
+  if (std::exchange(impl_->question.statistics, sum) != sum) return std::nullopt;
+  ReplyBuilder reply(256, impl_->bytes_max);
+  int64_t work = INT64_MAX;
+  if (impl_->request->kind == SearchRequest::Kind::info) {
+    write_info(*impl_->request->schema, all, reply);
+  } else if (const Result<bool> done =
+                 Answer(*impl_->request, std::move(all), impl_->bytes_max).advance(work, reply);
+             !done) {
+    reply.error(done.error().message);
+  }
+  return reply.take();
+}
+
+}  // namespace coterie::state::search

@@ -1,0 +1,196 @@
+// VSIM and VRANGE (vector_sets.h), which look at every element, in slices.
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "coterie/server/state/commands/search/vector_sets.h"
+#include "coterie/server/state/json/text.h"
+#include "coterie/server/state/search/query/expression.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
+
+namespace coterie::state::search {
+
+namespace {
+
+struct ElementChoice {
+  uint64_t count = 10;
+  // Of VSIM.
+  std::optional<Probe> probe = {};
+  float distance_most = 2;
+  std::optional<Expression> filter = {};
+  bool with_scores = false, with_attributes = false;
+  // Of VRANGE. None: there is no end.
+  std::string from = {};
+  std::optional<std::string> below = {};
+};
+
+Datum datum_of_attribute(const json::Node& node) {
+  if (node.is_number()) return Datum::of(node.as_real());
+  if (node.is(json::Kind::boolean)) return Datum::of(node.as_boolean() ? 1 : 0.0);
+  if (node.is(json::Kind::string)) return Datum::of(node.as_string());
+  if (!node.is(json::Kind::array)) return {};
+  Datum list{Datum::Kind::list};
+  node.visit(0, [&](uint32_t, const std::string_view*, const json::Node& child) {
+    return list.list.push_back(datum_of_attribute(child).printed()), true;
+  });
+  return list;
+}
+
+// As in Redis, an element fails if it lacks any attribute that the filter names.
+bool passes_filter(const Expression& filter, std::string_view attributes) {
+  const Result<json::Node> root = json::parse(attributes);
+  if (!root) return false;
+  Row row;
+  for (const std::string& name : filter.names()) {
+    const json::NodeRef node = root->find(name);
+    if (node == nullptr) return false;
+    if (row[name].is_null()) row.set(name, datum_of_attribute(*node));
+  }
+  return is_true(filter.evaluate(row).value_or(Datum()));
+}
+
+class ElementScan final : public LargeReply {
+ public:
+  ElementScan(HashValue set, ElementChoice choice)
+      : set_(std::move(set)), choice_(std::move(choice)) {}
+  ElementScan(const ElementScan&) = delete;
+  ElementScan& operator=(const ElementScan&) = delete;
+
+  static uint64_t work_of_each(const HashValue& set, const ElementChoice& choice) {
+    return 1 + set.content_bytes() / (set.size() + 1) / 512 +
+           (choice.filter ? 8 + choice.filter->size() : 0);
+  }
+  Cost cost() const override { return {set_.size() * work_of_each(set_, choice_), 0}; }
+  bool write(uint64_t elements, ReplyBuilder& reply) override {
+    const uint64_t count = std::min(std::max<uint64_t>(elements / work_of_each(set_, choice_), 1),
+                                    set_.size() - next_);
+    set_.visit(next_, count,
+               [&](const FieldText& one) { examine(one.field.view(), one.value.view()); });
+    next_ += count;
+    if (next_ == set_.size()) write_best(reply);
+    return next_ == set_.size();
+  }
+
+ private:
+  void examine(std::string_view name, std::string_view bytes) {
+    if (name < choice_.from || (choice_.below && name >= *choice_.below) || choice_.count == 0)
+      return;
+    float distance = 0;
+    if (const auto& probe = choice_.probe) {
+      const VectorElement element(bytes);
+      if (element.dimensions != probe->dimensions() ||
+          probe->distance_least(element.sketch) > choice_.distance_most ||
+          (choice_.filter && !passes_filter(*choice_.filter, element.attributes)))
+        return;
+      distance = probe->distance(element.vector());
+    }
+    if (!(distance <= choice_.distance_most)) return;
+    best_.emplace(distance, name);
+    if (best_.size() > choice_.count) best_.erase(std::prev(best_.end()));
+    if (best_.size() < choice_.count) return;
+    choice_.distance_most = best_.rbegin()->first;
+    if (!choice_.probe) choice_.below = best_.rbegin()->second;
+  }
+
+  void write_best(ReplyBuilder& reply) const {
+    const size_t extras = (choice_.with_scores ? 1u : 0u) + (choice_.with_attributes ? 1u : 0u);
+    const auto write_all = [&](ReplyBuilder& out, bool as_map) {
+      as_map ? out.map(best_.size()) : out.array(best_.size() * (1 + extras));
+      for (const auto& [distance, name] : best_) {
+        out.bulk(name);
+        if (as_map && extras == 2) out.array(2);
+        if (choice_.with_scores) out.real(1 - double{distance} / 2);
+        if (!choice_.with_attributes) continue;
+        const std::string_view attributes = VectorElement(set_.find(name, 0)->view()).attributes;
+        attributes.empty() ? out.null() : out.bulk(attributes);
+      }
+    };
+    if (extras < 2 || set_.size() == 0) return write_all(reply, extras == 1 && set_.size() > 0);
+    ReplyBuilder resp2(64, reply.bytes_max()), resp3(64, reply.bytes_max());
+    write_all(resp2, false);
+    write_all(resp3, true);
+    reply_by_protocol(reply, resp2, resp3);
+  }
+
+  const HashValue set_;
+  ElementChoice choice_;  // its bounds narrow as better elements are found
+  uint64_t next_ = 0;
+  std::set<std::pair<float, std::string>> best_;
+};
+
+Result<void> scan_vector_set(Execution& x, const HashValue& set, ElementChoice choice) {
+  constexpr uint64_t bytes_of_any_result = 96;
+  if (!x.may_use(std::min(choice.count, set.size()) * bytes_of_any_result)) return {};
+  x.note_work(16 * set.size() * ElementScan::work_of_each(set, choice));
+  x.reply_large<ElementScan>(set, std::move(choice));
+  return {};
+}
+
+void take_similarity_option(Arguments& in, ElementChoice& choice) {
+  if (in.option("WITHSCORES")) {
+    choice.with_scores = true;
+  } else if (in.option("WITHATTRIBS")) {
+    choice.with_attributes = true;
+  } else if (in.option("COUNT")) {
+    choice.count = in.number("COUNT", 1, INT64_MAX);
+  } else if (in.option("EPSILON")) {
+    choice.distance_most = static_cast<float>(2 * in.real("EPSILON", 0, 1e9));
+  } else if (in.option("FILTER")) {
+    auto filter = Expression::parse(in.word("FILTER"), '.');
+    filter ? void(choice.filter = *std::move(filter)) : in.refuse("ERR " + filter.error().message);
+  } else if (in.option("EF") || in.option("FILTER-EF")) {
+    in.number("EF", 0, UINT32_MAX);  // the search is exact
+  } else if (!in.option("TRUTH") && !in.option("NOTHREAD")) {
+    in.refuse_option();
+  }
+}
+
+// The first name that is within a lower bound, or beyond an upper one. None: there is no such name.
+Result<std::optional<std::string>> name_at_bound(std::string_view bound, char skips_name) {
+  if (bound == "-" || bound == "+")
+    return bound == "-" ? std::optional(std::string()) : std::nullopt;
+  if (!bound.starts_with('[') && !bound.starts_with('('))
+    return refusal("ERR invalid range: a bound is -, +, [name or (name");
+  return std::string(bound.substr(1)).append(bound[0] == skips_name ? 1 : 0, '\0');
+}
+
+}  // namespace
+
+Result<void> vsim(Execution& x) {
+  COTERIE_TRY(set, find_vector_set(x));
+  Arguments in(x.args().subspan(1));
+  Vector vector;
+  if (!in.option("ELE")) {
+    vector = take_vector(in);
+  } else if (const auto element = set->find(in.word("ELE"), 0)) {
+    vector = VectorElement(element->view()).vector();
+  } else if (set->size() > 0) {
+    return refusal("ERR element not found in set");
+  }
+  ElementChoice choice;
+  while (!in.at_end()) take_similarity_option(in, choice);
+  COTERIE_CHECK(in.outcome());
+  COTERIE_CHECK(check_dimensions(*set, vector));
+  const bool has_signs =
+      set->size() > 0 && VectorElement(set->at(0).value.view()).quantization == Quantization::signs;
+  choice.probe.emplace(has_signs ? signs_of(vector) : vector, Metric::cosine);
+  return scan_vector_set(x, *set, std::move(choice));
+}
+
+Result<void> vrange(Execution& x) {
+  COTERIE_TRY(from, name_at_bound(x.arg(1), '('));
+  COTERIE_TRY(below, name_at_bound(x.arg(2), '['));
+  const std::optional<int64_t> count = x.argc() > 3 ? parse_integer(x.arg(3)) : -1;
+  if (!count || x.argc() > 4)
+    return refusal(std::string(count ? errors::syntax : errors::not_an_integer));
+  COTERIE_TRY(set, find_vector_set(x));
+  return scan_vector_set(x, *set,
+                         {.count = from ? static_cast<uint64_t>(*count) : 0,
+                          .from = from.value_or(""),
+                          .below = below});
+}
+
+}  // namespace coterie::state::search

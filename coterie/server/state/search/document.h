@@ -1,0 +1,90 @@
+// What one index keeps of one key (docs/formats/search.md). It is enough to decide, score and sort any query,
+// and to remove the key from the index again, so neither needs the value, which may be on the disk.
+#pragma once
+
+#include <algorithm>
+#include <bit>
+#include <cstdint>
+#include <string_view>
+
+#include "coterie/base/codec.h"
+#include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/search/schema.h"
+
+namespace coterie::state {
+
+class Value;
+
+namespace search {
+
+// Strings in a row, each after its u16 size. Any bytes will do.
+class Items {
+ public:
+  explicit Items(std::string_view bytes) : rest_(bytes) {}
+
+  bool at_end() const { return rest_.size() < 2; }
+  std::string_view next() {
+    if (at_end()) return {};
+    const std::string_view item = rest_.substr(2, load_le<uint16_t>(rest_.data()));
+    rest_.remove_prefix(2 + item.size());
+    return item;
+  }
+
+ private:
+  std::string_view rest_;
+};
+
+class Numbers {
+ public:
+  explicit Numbers(std::string_view bytes) : bytes_(bytes) {}
+
+  size_t size() const { return bytes_.size() / sizeof(double); }
+  double operator[](size_t i) const {
+    return std::bit_cast<double>(load_le<uint64_t>(&bytes_[i * sizeof(double)]));
+  }
+
+ private:
+  std::string_view bytes_;
+};
+
+// Copies share their memory. May be moved by memmove.
+struct Document {
+  // Fields that have expired by `now_ms` are left out. REQUIRES: the value has the schema's type
+  static Document of(const Schema& schema, std::string_view key, const Value& value,
+                     int64_t now_ms);
+  bool fits(const Schema& schema) const;  // for bytes from a snapshot
+
+  std::string_view key() const { return part(0); }
+  std::string_view failure() const {
+    return part(1);
+  }  // not empty: it has no fields, for this reason
+  uint32_t length() const { return load_le<uint32_t>(packed.view().data()); }  // in words
+
+  bool has(uint16_t field) const { return !part(field + 2u).empty(); }
+  // The tags, or for each word of a text that word and its stem, which is empty if it is the same. An empty
+  // word stands between two texts.
+  Items terms(uint16_t field) const;
+  std::string_view sorted_text(uint16_t field) const;
+  Numbers numbers(uint16_t field) const { return Numbers(content(field)); }  // two for each place
+  // To the nearest of the field's vectors, if that is at most `most`.
+  std::optional<float> distance(uint16_t field, NumberType type, const Probe& probe,
+                                float most) const;
+
+  Bytes packed;
+  Bytes vectors;  // apart, so that a scan reads only the sketches
+
+ private:
+  std::string_view part(size_t number) const {
+    const char* bytes = packed.view().data();
+    const auto begin = load_le<uint32_t>(bytes + 4 + 4 * number);
+    return {bytes + begin, load_le<uint32_t>(bytes + 8 + 4 * number) - begin};
+  }
+  std::string_view content(uint16_t field) const {
+    const std::string_view own = part(field + 2u);
+    return own.empty() ? own : own.substr(1);
+  }
+};
+
+}  // namespace search
+
+}  // namespace coterie::state

@@ -1,0 +1,85 @@
+// See cells.h.
+#include "coterie/server/state/search/query/cells.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "coterie/server/state/json/text.h"
+#include "coterie/server/state/values/value.h"
+
+namespace coterie::state::search {
+
+namespace {
+
+// Of several matches, the first counts.
+Datum datum_at(const Source& source, const Value& value, int64_t now_ms, bool keeps_numbers,
+               json::Budget& budget) {
+  if (value.is(ValueType::hash)) {
+    const auto text = value.hash().find(source.identifier, now_ms);
+    return text ? Datum::of(text->view()) : Datum();
+  }
+  const auto matches = source.path.find(value.json().root(), budget);
+  if (!matches || matches->empty()) return {};
+  const json::Node& node = *matches->front().node;
+  if (source.path.is_root()) return Datum::of(json::print(node));
+  if (node.is(json::Kind::null)) return {};
+  if (node.is(json::Kind::string)) return Datum::of(node.as_string());
+  if (node.is(json::Kind::boolean)) return Datum::of(node.as_boolean() ? 1 : 0.0);
+  return node.is_number() && keeps_numbers ? Datum::of(node.as_real())
+                                           : Datum::of(json::print(node));
+}
+
+void load_whole(const Value& value, int64_t now_ms, uint64_t bytes_max, Row& row) {
+  if (value.is(ValueType::json)) return row.set("$", Datum::of(json::print(value.json().root())));
+  const size_t named = row.cells.size();
+  uint64_t bytes = 0;
+  for (const HashValue::Part& part :
+       {value.hash().persistent_fields(), value.hash().expiring_fields()}) {
+    part.visit(0, part.size(), now_ms, [&](const FieldText& one) {
+      if (bytes > bytes_max ||
+          std::ranges::count(std::span(row.cells).first(named), one.field.view(), &Cell::name) > 0)
+        return;
+      row.cells.push_back({std::string(one.field.view()), Datum::of(one.value.view())});
+      bytes += one.field.size() + row.cells.back().value.bytes();
+    });
+  }
+}
+
+}  // namespace
+
+Datum indexed_datum(const SearchRequest& request, const Matcher& matcher, const Source& source,
+                    const Document& document) {
+  if (source.kind == Source::Kind::distance) {
+    const auto distance =
+        matcher.distance(request.query.vectors[source.number], document, HUGE_VAL);
+    return distance ? Datum::of(double{*distance}) : Datum();
+  }
+  const auto field = static_cast<uint16_t>(source.number);
+  if (!document.has(field)) return {};
+  if (request.schema->fields[field].type <= FieldType::text)
+    return Datum::of(document.sorted_text(field));
+  return document.numbers(field).size() > 0 ? Datum::of(document.numbers(field)[0]) : Datum();
+}
+
+void load_cells(const SearchRequest& request, const Matcher& matcher, const Document& document,
+                const Value* value, int64_t now_ms, uint64_t bytes_max, Row& row) {
+  using Kind = Source::Kind;
+  json::Budget budget;
+  uint64_t bytes = 0;
+  for (const Source& source : request.sources) {
+    if (source.kind == Kind::whole_value) return load_whole(*value, now_ms, bytes_max, row);
+    Datum datum = source.kind == Kind::key     ? Datum::of(row.key)
+                  : source.kind == Kind::score ? row.score
+                  : source.kind == Kind::value
+                      ? datum_at(source, *value, now_ms,
+                                 request.kind == SearchRequest::Kind::aggregate, budget)
+                      : indexed_datum(request, matcher, source, document);
+    if (datum.is_null()) continue;
+    bytes += datum.bytes();
+    row.cells.push_back({source.name, std::move(datum)});
+    if (bytes > bytes_max) return;
+  }
+}
+
+}  // namespace coterie::state::search

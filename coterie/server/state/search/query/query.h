@@ -1,0 +1,84 @@
+// The query language of FT.SEARCH and FT.AGGREGATE (docs/reference/develop/search.md), parsed for one schema.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/state/search/postings.h"
+#include "coterie/server/state/values/geohash.h"
+
+namespace coterie::state::search {
+
+// Stands for some entries of the dictionary.
+struct Pattern {
+  enum class Form : uint8_t { exact, prefix, suffix, infix, fuzzy };
+
+  bool accepts(std::string_view other) const;
+  std::string first_term() const;  // all that it accepts begin with this
+
+  Space space = Space::word;
+  uint16_t field = 0;  // of a tag
+  std::string text = {};
+  Form form = Form::exact;
+  size_t edits = 0;
+};
+
+struct Nearness {
+  uint16_t field = 0;
+  Probe probe;
+  std::string name = {};  // of the distance in the results. Empty: they do not have it
+};
+
+struct Condition {
+  enum class Kind : uint8_t {
+    stop_word,  // it is left out, and by itself matches nothing
+    all_of,     // also `*`, with no parts
+    any_of,
+    negation,
+    optional,
+    phrase,  // its parts are words
+    word,
+    tag,
+    range,
+    circle,
+    near,
+    missing,
+    empty_text,
+  };
+
+  Kind kind = Kind::stop_word;
+  std::vector<Condition> parts = {};
+  std::shared_ptr<const std::vector<uint16_t>> texts =
+      nullptr;  // the fields of a word, a phrase or an empty text
+  uint16_t field = 0;
+  size_t number = 0;           // of its Pattern, or of its Nearness
+  double least = 0, most = 0;  // both included; `most` is also a radius
+  geo::Point center = {};
+  double weight = 1;
+};
+
+struct Query {
+  struct Options {
+    std::map<std::string_view, std::string_view> parameters;
+    uint64_t dialect = 1;
+    bool is_verbatim = false;
+  };
+  // Any text will do. An error names the offset.
+  static Result<Query> parse(std::string_view text, const Schema& schema, const Options& options);
+
+  const Nearness* distance_named(std::string_view name) const;  // nullptr: there is none
+  bool has_words() const;
+
+  Condition condition;
+  std::vector<Pattern> patterns;
+  std::vector<Nearness> vectors;
+  std::optional<uint64_t> nearest;  // KNN, for the last of `vectors`
+  size_t parts = 0;
+};
+
+}  // namespace coterie::state::search

@@ -1,0 +1,56 @@
+// See unindexed.h.
+#include "coterie/server/state/search/query/unindexed.h"
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/values/stored_values.h"
+
+namespace coterie::state::search {
+
+uint64_t Unindexed::count_most() const {
+  uint64_t count = index_.backlog.empty() ? 0 : keys_.records(0);
+  for (const DeadlineIndex* due : keys_.due_indexes(0)) count += due->passed(now_ms_);
+  return count;
+}
+
+void Unindexed::examine(const Record& record, const NumberedDocument* outdated, int64_t& work,
+                        const Visit& visit) {
+  constexpr int64_t work_of_any_key = 8, bytes_for_each_step = 16;
+  if (record.expired(now_ms_)) return visit(outdated, nullptr);
+  const Document present = Document::of(*index_.schema, record.key(), record.value, now_ms_);
+  if (values_ != nullptr) values_->trim();
+  work -=
+      work_of_any_key + static_cast<int64_t>(Keyspace::record_bytes(record)) / bytes_for_each_step;
+  visit(outdated, &present);
+}
+
+bool Unindexed::advance(int64_t& work, const Visit& visit) {
+  const auto lists = keys_.due_indexes(0);
+  for (; list_ < lists.size() && !COTERIE_MUTANT("search-finds-expired-keys");
+       ++list_, next_ms_ = INT64_MIN) {
+    while (const auto due = lists[list_]->first_from(next_ms_, next_key_)) {
+      if (due->deadline_ms > now_ms_) break;
+      if (work <= 0) return false;
+      work -= 16;
+      const Record& record = *due->record;
+      next_ms_ = due->deadline_ms;
+      next_key_.assign(record.key()) += '\0';
+      if (list_ > 0 && record.deadline_ms() <= now_ms_) continue;  // the first list has it too
+      if (const NumberedDocument* outdated = index_.postings.find(record.key()))
+        examine(record, outdated, work, visit);
+    }
+  }
+  if (index_.backlog.empty() || COTERIE_MUTANT("search-ignores-backlog")) return true;
+  for (; slot_ < slots; slot_ = keys_.next_used_slot(0, slot_), rank_ = 0) {
+    const Keyspace::SlotTable* table =
+        (*index_.backlog.slots)[slot_] ? keys_.slot_table(0, slot_) : nullptr;
+    for (; table != nullptr && rank_ < table->size(); ++rank_, --work) {
+      if (work <= 0) return false;
+      const Record& record = **table->at(rank_);
+      if (index_.backlog.has(slot_, table->place_at(rank_)) && index_.is_about(record))
+        examine(record, nullptr, work, visit);
+    }
+  }
+  return true;
+}
+
+}  // namespace coterie::state::search

@@ -1,0 +1,42 @@
+// The keys of which an index does not have the present content: those in its backlog, and those that have
+// expired, wholly or in some fields, and are not removed yet. A query reads them itself.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/search/index.h"
+
+namespace coterie::state::search {
+
+class Unindexed {
+ public:
+  // What the index has of a key, and what it should have. Each may be nullptr.
+  using Visit = std::function<void(const NumberedDocument* outdated, const Document* present)>;
+
+  // The references outlive it, and do not change. `values` may be nullptr.
+  Unindexed(const Keyspace& keys, const Index& index, int64_t now_ms, StoredValues* values)
+      : keys_(keys), index_(index), now_ms_(now_ms), values_(values) {}
+
+  uint64_t count_most() const;
+  // Visits each key once, and takes what that costs from `work`. True: it is done.
+  bool advance(int64_t& work, const Visit& visit);
+
+ private:
+  void examine(const Record& record, const NumberedDocument* outdated, int64_t& work,
+               const Visit& visit);
+
+  const Keyspace& keys_;
+  const Index& index_;
+  int64_t now_ms_;
+  StoredValues* values_;
+  size_t list_ = 0;  // of deadlines
+  int64_t next_ms_ = INT64_MIN;
+  std::string next_key_;
+  uint16_t slot_ = 0;
+  uint64_t rank_ = 0;
+};
+
+}  // namespace coterie::state::search

@@ -1,0 +1,51 @@
+// Vectors and their distances (docs/decisions/0093-search.md). A distance is summed in doubles in a fixed order
+// and then rounded to a float, so it has the same bits on every machine. A sketch of one byte for each
+// dimension gives a bound for it, by which a scan passes over most vectors without changing its result.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace coterie::state::search {
+
+enum class Metric : uint8_t {
+  cosine,
+  l2,
+  inner_product
+};  // 1 - cosine, the square of L2, 1 - product
+enum class NumberType : uint8_t { float32, float64, float16, bfloat16 };
+using Vector = std::vector<double>;
+
+size_t bytes_of(NumberType type);
+// Both are little-endian. None: a number is not finite, or is beyond the range of a float.
+std::optional<Vector> decode_vector(std::string_view bytes, NumberType type);
+std::string encode_vector(const Vector& vector, NumberType type);
+
+double length_of(const Vector& vector);
+constexpr size_t sketch_bytes(size_t dimensions) { return 3 * sizeof(double) + dimensions; }
+std::string sketch_of(const Vector& vector);
+Vector vector_of_sketch(std::string_view sketch);  // close to the one that it was made of
+
+// The vector of a query. REQUIRES: the others have as many dimensions
+class Probe {
+ public:
+  Probe(Vector vector, Metric metric);
+
+  size_t dimensions() const { return vector_.size(); }
+  float distance(const Vector& other) const;  // by cosine, 1 if either has the length 0
+  float distance_least(std::string_view sketch) const;
+
+ private:
+  double distance_by(double product, double other_length) const;
+
+  Vector vector_;
+  Metric metric_;
+  std::vector<int16_t> codes_;
+  double length_, scale_ = 0, error_ = 0;
+};
+
+}  // namespace coterie::state::search

@@ -1,0 +1,142 @@
+// The rules of the reference model (model.h) for search. It keeps no index, and answers each query by examining every
+// key. It knows the schema and the forms that search_commands.cc draws, and does not judge scores.
+#include <algorithm>
+#include <bit>
+#include <sstream>
+
+#include "coterie/base/codec.h"
+#include "coterie/tools/workload/model_call.h"
+
+namespace coterie::workload::model {
+
+namespace {
+
+using IndexedHash = std::pair<std::string, const Item*>;
+
+const std::string* hash_field(const Item& item, const std::string& name) {
+  return item.hash.contains(name) ? &item.hash.at(name).value : nullptr;
+}
+std::optional<double> number_field(const Item& item) {
+  return item.hash.contains("n") ? to_real(*hash_field(item, "n")) : std::nullopt;
+}
+
+std::vector<IndexedHash> hashes_with(const Call& c, const std::string& prefix) {
+  std::vector<IndexedHash> all;
+  for (const auto& [key, item] : c.data.keys[0]) {
+    if (key.starts_with(prefix) && item->type == Type::hash &&
+        (!item->hash.contains("n") || number_field(*item)))
+      all.emplace_back(key, item.get());
+  }
+  return all;
+}
+
+bool meets_condition(const Item& item, std::istream& query, const std::string& token) {
+  const auto next = [&] {
+    std::string one;
+    return query >> one, one;
+  };
+  if (token.empty() || token == "|") return meets_condition(item, query, next());
+  if (token == "-") return !meets_condition(item, query, next());
+  if (token == "(") {
+    const bool first = meets_condition(item, query, next());
+    const std::string between = next();
+    const bool second = meets_condition(item, query, between);
+    return next(), between == "|" ? first || second : first && second;
+  }
+  const std::string* value = hash_field(item, token.substr(1, 1));
+  if (value == nullptr) return token == "*";
+  if (token[1] == 'n')
+    return number_field(item) >= token[4] - '0' && number_field(item) <= token[6] - '0';
+  std::istringstream words(*value);
+  for (std::string word; std::getline(words, word, ',');) {
+    if (glob(token[1] == 't' ? token.substr(4, token.size() - 5) : token.substr(3), word))
+      return true;
+  }
+  return false;
+}
+
+Reply sums_by_tag(const std::vector<IndexedHash>& found) {
+  std::map<std::pair<bool, std::string>, double> sums;  // those without a tag come last
+  for (const auto& [key, item] : found) {
+    const std::string* tag = hash_field(*item, "t");
+    sums[{tag == nullptr, tag != nullptr ? *tag : ""}] += number_field(*item).value_or(0);
+  }
+  Replies rows{integer(sums.size())};
+  for (const auto& [tag, sum] : sums)
+    rows.push_back(
+        array({text("t"), tag.first ? null() : text(tag.second), text("sum"), real(sum)}));
+  return array(rows);
+}
+
+Reply nearest_hashes(std::vector<IndexedHash> found, size_t count, const std::string& to) {
+  std::erase_if(found, [](const IndexedHash& one) { return !one.second->hash.contains("v"); });
+  std::ranges::stable_sort(found, {}, [&](const IndexedHash& one) {
+    const auto gap = [&](size_t at) {
+      return std::bit_cast<float>(load_le<uint32_t>(&to[at])) -
+             std::bit_cast<float>(load_le<uint32_t>(&(*hash_field(*one.second, "v"))[at]));
+    };
+    return gap(0) * gap(0) + gap(4) * gap(4);
+  });
+  found.resize(std::min(found.size(), count));
+  Replies rows{integer(found.size())};
+  for (const auto& [key, item] : found) rows.push_back(text(key));
+  return array(rows);
+}
+
+Reply sorted_hashes(std::vector<IndexedHash> found, double sign, size_t offset, size_t count) {
+  std::ranges::stable_sort(found, {}, [&](const IndexedHash& one) {
+    return sign * number_field(*one.second).value_or(sign * 100);
+  });
+  Replies rows{integer(found.size())};
+  for (size_t i = offset; i < std::min(found.size(), offset + count); ++i) {
+    Words cells;
+    for (const auto& [name, field] : found[i].second->hash)
+      cells.insert(cells.end(), {name, field.value});
+    rows.insert(rows.end(), {text(found[i].first), pairs_in_any_order(texts(cells))});
+  }
+  return array(rows);
+}
+
+Reply search_all_keys(Call& c) {
+  const Words args = c.rest();
+  if (c.command.db != 0 || !c.data.indexes.contains(args[0])) return c.refuse();
+  std::vector<IndexedHash> found = hashes_with(c, c.data.indexes[args[0]]);
+  std::erase_if(found, [&](const IndexedHash& one) {
+    std::istringstream query(args[1]);
+    return !meets_condition(*one.second, query, "");
+  });
+  if (args[4] == "GROUPBY") return sums_by_tag(found);
+  if (args[4] == "PARAMS") return nearest_hashes(found, std::stoul(args[7]), args[9]);
+  if (args[4] == "SORTBY")
+    return sorted_hashes(found, args[6] == "ASC" ? 1 : -1, std::stoul(args[8]),
+                         std::stoul(args[9]));
+  Words keys;
+  for (size_t i = 1; i < c.reply.elements.size(); i += 2) keys.push_back(c.reply.elements[i].text);
+  std::ranges::sort(keys);
+  return c.accept_if(std::ranges::equal(keys, found, {}, {}, &IndexedHash::first),
+                     std::to_string(found.size()) + " other keys");
+}
+
+Reply delete_hashes(Call& c, const std::string& prefix) {
+  for (const auto& [key, item] : hashes_with(c, prefix)) c.put(key, std::nullopt);
+  return ok();
+}
+
+}  // namespace
+
+void add_search_rules(Rules& rules) {
+  add_rules(rules, "ft.search ft.aggregate", search_all_keys);
+  add_rules(rules, "ft.create", [](Call& c) {
+    const Words args = c.rest();
+    return c.command.db == 0 && c.data.indexes.emplace(args[0], args[3]).second ? ok() : c.refuse();
+  });
+  add_rules(rules, "ft.dropindex", [](Call& c) {
+    const auto index = c.data.indexes.extract(c.word());
+    return index.empty() || c.command.db != 0 ? c.refuse()
+           : c.word() == "DD"                 ? delete_hashes(c, index.mapped())
+                                              : ok();
+  });
+  add_rules(rules, "delete-documents", [](Call& c) { return delete_hashes(c, c.rest()[3]); });
+}
+
+}  // namespace coterie::workload::model
