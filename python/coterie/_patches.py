@@ -6,7 +6,7 @@ import bisect
 import json
 from typing import Any
 
-from .records import Fields
+from .records import FIELD_TYPES, Fields
 
 Patch = list[tuple[bytes, bytes]]
 
@@ -18,8 +18,8 @@ def patched(value: Any, patch: Patch, encoder: Any) -> Any:
     named, kind = fields.named, fields.named[b"type"]
     if kind == b"json":
         return _patched_document(value, patch)
-    removed = [encoder.decode(name[1:]) for name, _ in patch if name[:1] == b"-"]
-    if kind in (b"hash", b"zset", b"set"):  # no name is both removed and added
+    removed = [name[1:] if kind in FIELD_TYPES else encoder.decode(name[1:]) for name, _ in patch if name[:1] == b"-"]
+    if kind in (b"hash", b"zset", b"set", *FIELD_TYPES):  # no name is both removed and added
         for name in removed:
             value.discard(name) if kind == b"set" else value.pop(name, None)
         value.update(fields.value(encoder.decode))

@@ -10,6 +10,7 @@ from .objects import Name, to_bytes
 
 Prefixes = Union[Name, Iterable[Name]]
 Decode = Callable[[bytes], Any]
+FIELD_TYPES = (b"vectorset", b"MBbloom--")  # their values are dictionaries of bytes (docs/formats/search.md)
 
 
 class Record(NamedTuple):
@@ -74,6 +75,8 @@ class Fields:
         kind = self.named[b"type"]
         if kind == b"hash":
             return {decode(name): decode(value) for name, value in self._elements}
+        if kind in FIELD_TYPES:
+            return dict(self._elements)
         if kind == b"json":
             return json.loads(b"".join(self._texts))
         if kind == b"list":

@@ -2,7 +2,6 @@
 
 import json
 import pathlib
-import shlex
 import subprocess
 import unittest
 
@@ -12,7 +11,8 @@ from beside_redis import Wire
 from harness import PATIENCE_S, in_threads
 from importing import ImportTest, Importer
 
-PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("develop/json.md", "reference/develop/json.md", "reference/json-paths.md")]
+PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("develop/json.md", "reference/develop/json.md", "reference/json-paths.md",
+                                                                                  "develop/search.md", "develop/vector-sets.md", "develop/bloom-filters.md")]
 LARGE = {"rows": [{"id": i, "half": i / 2, "name": f"näme {i}"} for i in range(6000)], "text": "é\n" * 150_000, "none": None}
 
 
@@ -28,7 +28,7 @@ class Documents(ImportTest):
         node = self.cluster(1)[1]
         self.assertGreater(len(list(examples())), 10)
         for command, expected in examples():
-            said = subprocess.run(["redis-cli", "--no-raw", "-p", str(node.resp_port), *shlex.split(command)], stdout=subprocess.PIPE, text=True,
+            said = subprocess.run(["redis-cli", "--no-raw", "-p", str(node.resp_port)], input=command, stdout=subprocess.PIPE, text=True,
                                   timeout=PATIENCE_S)
             self.assertEqual(said.stdout.splitlines(), expected, command)
 
@@ -59,7 +59,7 @@ class Documents(ImportTest):
         self.assertEqual(ann.json().get("doc"), [2.5])
         for words in (["JSON.SET", "doc", "$", 1], ["JSON.MGET", "doc", "other", "$"], ["JSON.DEBUG", "MEMORY", "other"], ["TYPE", "doc"]):
             self.assertRaises(redis.exceptions.NoPermissionError, ann.execute_command, *words)
-        self.assertEqual([module["name"] for module in client.info("modules")["modules"]], ["ReJSON"])
+        self.assertEqual([module["name"] for module in client.info("modules")["modules"]], ["ReJSON", "search", "bf", "vectorset"])
         self.assertIn("ReJSON", str(client.module_list()))
 
     def test_an_rdb_file_takes_them_to_another_cluster(self):

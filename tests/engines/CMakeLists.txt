@@ -17,10 +17,11 @@ add_test(NAME engines.connection_commands COMMAND connection_test --gtest_filter
 set(e2e ${CMAKE_SOURCE_DIR}/tests/e2e)
 add_test(NAME engines.copy COMMAND /usr/bin/python3 ${e2e}/test_examples.py -k from_redis_8 -k from_valkey)
 add_test(NAME engines.import COMMAND /usr/bin/python3 ${e2e}/test_import.py -k Engine)
+add_test(NAME engines.vector_sets COMMAND /usr/bin/python3 ${e2e}/test_search.py VectorSetsOfRedis)
 add_test(NAME engines.redis_py_7 COMMAND /usr/bin/python3 ${e2e}/test_redis_py_7.py)
 add_test(NAME engines.hot_keys COMMAND /usr/bin/python3 -m sharded.test_hot_keys -k alike WORKING_DIRECTORY ${e2e})
 set_tests_properties(engines.hot_keys PROPERTIES LABELS engines)  # a test that runs elsewhere does not get the label of this folder
-set_tests_properties(engines.hot_keys engines.data_commands engines.connection_commands engines.copy engines.import engines.redis_py_7 PROPERTIES
+set_tests_properties(engines.hot_keys engines.data_commands engines.connection_commands engines.copy engines.import engines.vector_sets engines.redis_py_7 PROPERTIES
   TIMEOUT 600 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\];OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 

@@ -14,6 +14,7 @@ foreach(path ${tests})
   get_filename_component(name ${path} NAME_WE)
   add_test(NAME frameworks.${name} COMMAND /usr/bin/python3 ${path})
   set_tests_properties(frameworks.${name} PROPERTIES LABELS slow TIMEOUT 600
-    ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded PROPERTIES FIXTURES_REQUIRED node_modules)
+set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded frameworks.test_search_libraries
+  PROPERTIES FIXTURES_REQUIRED node_modules)

@@ -122,9 +122,10 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("disk-"); });
   // These need memory to be short: copy_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("copy-"); });
-  // These need tiering: tiering_mutants_test.cc.
+  // These have tests of their own: tiering_mutants_test.cc and search_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) {
-    return name.starts_with("tiering-") || name.starts_with("increment-");
+    return name.starts_with("tiering-") || name.starts_with("increment-") ||
+           name.starts_with("search-");
   });
   // These need an import: import_mutants_test.cc.
   for (const char* name :

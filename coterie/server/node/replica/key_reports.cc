@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/state/data/search_copies.h"
+
 namespace coterie::node {
 
 namespace {
@@ -38,6 +40,7 @@ void KeyReports::before_reads(const state::State& state, Instant now,
   if (std::exchange(log_time_ms_, state_ms) != state_ms) log_time_seen_ = now;
   activity_.now_ms =
       leader_ms ? std::max(log_time_ms_, *leader_ms) : log_time_ms_ + (now - log_time_seen_).ms();
+  if (activity_.search_copies != nullptr) activity_.search_copies->drop_forgotten(activity_.now_ms);
 }
 
 void KeyReports::after_reads(const raft::Membership& membership, NodeId self) {

@@ -162,6 +162,8 @@ void ReadRun::ask(GroupId group, Part& part) {
                  .at_any_replica = !has_met_writers,
                  .bounds = plan_.bounds.get(),
                  .line = plan_.tickets[0]};
+  part.last_way = call;
+  part.last_way.args = {};
   if (!part.request.positions.empty()) call.further_tickets = std::span(plan_.tickets).subspan(1);
   routing_.coordinator.flush(group);
   part.call = routing_.groups.read(group, call,
@@ -172,8 +174,11 @@ void ReadRun::on_reply(GroupId group, const Reply& reply) {
   Part& part = parts_.at(group);
   part.call = 0;
   if (std::optional<state::PartAnswer> answer = state::decode_part_answer(reply)) {
-    if (answer->unchanged && part.request.since.fingerprint)
+    if (answer->unchanged && part.request.since.fingerprint) {
       answer->contents = std::move(part.answer.contents);
+    } else {
+      part.way = part.last_way;
+    }
     if (!stale_ && (!answer->has_locks || COTERIE_MUTANT("shard-read-mark-under-lock")))
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
     part.request.since = answer->mark;

@@ -39,9 +39,11 @@ class ReadRun : public Run {
   struct Part {
     state::ReadPart request;
     state::PartAnswer answer;
+    GroupRead way = {};  // by which its contents came, without the arguments
     // The rest is ReadRun's own.
     enum class Stage : uint8_t { due, asked, changed, answered } stage = Stage::due;
     CallId call = 0;
+    GroupRead last_way = {};
     LockWait lock_wait;
   };
   using Parts = std::map<GroupId, Part>;

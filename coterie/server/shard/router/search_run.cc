@@ -1,9 +1,11 @@
 // See search_run.h.
 #include "coterie/server/shard/router/search_run.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/state.h"
@@ -21,9 +23,11 @@ void SearchRun::begin() {
 }
 
 void SearchRun::ask_groups() {
-  constexpr unsigned questions_max = 5;  // then a transaction keeps the statistics from changing
+  constexpr unsigned questions_max = 5;  // then a transaction does it
   if (++questions_ > questions_max) return end({{}, {}, false, true});
-  const Payload question = gathering_->question();
+  search_ = mix_seed(routing_.groups.self().value, plan_.tickets[0]) | 1;
+  ++moments_;
+  const Payload question = gathering_->question(search_);
   const std::string_view args[] = {question.view()};
   PayloadBuilder command;
   state::encode_command(command, state::search::search_part_number, 0, args);
@@ -37,11 +41,43 @@ void SearchRun::ask_groups() {
 
 void SearchRun::on_answers(const Parts& parts) {
   if (catalog_ != routing_.coordinator.catalog()) return begin();
-  std::vector<Reply> answers;
-  answers.reserve(parts.size());
-  for (const auto& [group, part] : parts) answers.push_back(part.answer.contents.reply(0));
-  const std::optional<Reply> reply = gathering_->take(answers);
-  if (!reply) return ask_groups();
+  ++moments_;
+  answers_.clear();
+  copies_.clear();
+  for (const auto& [group, part] : parts) {
+    const std::string_view answer = answers_.emplace_back(part.answer.contents.reply(0)).view();
+    if (answer.starts_with(':'))
+      copies_.push_back(
+          {group, part.way, std::string(answer.substr(1, answer.size() - 3)), answers_.size() - 1});
+  }
+  copies_.empty() ? join_answers() : ask_copies();
+}
+
+void SearchRun::ask_copies() {
+  const Payload question = gathering_->question(search_);
+  awaited_ = copies_.size();
+  for (const Copy& copy : copies_) {
+    const std::string_view args[] = {question.view(), copy.applied};
+    GroupRead call = copy.way;
+    call.command = state::command_by_number(state::search::search_copy_number);
+    call.args = args;
+    routing_.groups.read(copy.group, call,
+                         guarded([this, at = copy.answer, asked = moments_](Reply reply) {
+                           if (asked != moments_) return;
+                           answers_[at] = std::move(reply);
+                           if (--awaited_ > 0) return;
+                           const auto is_answer = [](const Reply& one) {
+                             return one.view().starts_with('$') || one.view().starts_with("-ERR") ||
+                                    one.view().starts_with("-OOM");
+                           };
+                           std::ranges::all_of(answers_, is_answer) ? join_answers() : begin();
+                         }));
+  }
+}
+
+void SearchRun::join_answers() {
+  const std::optional<Reply> reply = gathering_->take(answers_);
+  if (!reply) return copies_.size() == answers_.size() ? ask_copies() : ask_groups();
   std::vector<std::string_view> args;
   state::CommandView::trusted(plan_.requests[0].view()).args(args);
   end({{report(0, args, *reply)}});

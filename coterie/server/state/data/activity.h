@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 
 namespace coterie::state {
 
+class SearchCopies;
 struct StateData;
 
 // The request that is being executed. Without a session, `number` is the node's own name for it;
@@ -55,6 +57,7 @@ class Activity {
     uint64_t changes = 0;
   };
   Counters counters;
+  std::shared_ptr<SearchCopies> search_copies;  // null until the first search across groups
 
   // Set by the node.
   bool lists_accesses = false;

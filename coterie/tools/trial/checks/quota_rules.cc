@@ -24,7 +24,8 @@ std::vector<uint64_t> recount_quotas(const state::StateData& data) {
     for (uint64_t rank = 0; const state::Record* record = data.keyspace.at_rank(db, rank); ++rank) {
       for (size_t i = 0; i < quotas.size(); ++i) {
         if (is_under_quota(quotas[i], db, record->key()))
-          sums[i] += state::Keyspace::footprint_of(*record);
+          sums[i] += state::Keyspace::footprint_of(*record) +
+                     data.keyspace.footprint_in_indexes(db, *record);
       }
     }
   }

@@ -5,7 +5,9 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/search/search_commands.h"
+#include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/search/query/answer.h"
 #include "coterie/server/state/search/query/info.h"
@@ -24,6 +26,7 @@ struct PartQuestion {
   std::vector<std::string> definition = {};  // empty: nothing is asked
   std::vector<std::string> args = {};
   Statistics statistics = {};
+  uint64_t search = 0;  // 0: the answer cannot be put off
 };
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
@@ -43,11 +46,13 @@ Scan::Setting setting_of(const Execution& x, const SearchRequest& request) {
 
 class SearchReply final : public LargeReply {
  public:
-  SearchReply(Execution& x, SearchRequest request)
+  // With `setting.of_all`, the reply is this group's findings.
+  SearchReply(Execution& x, SearchRequest request, Scan::Setting setting)
       : at_once_(x.context().large == nullptr ? &x : nullptr),
         request_(std::move(request)),
         bytes_max_(working_bytes(x.state())),
-        scan_(request_, setting_of(x, request_)),
+        is_part_(setting.of_all.has_value()),
+        scan_(request_, std::move(setting)),
         estimate_(scan_.estimate()) {}
 
   Cost cost() const override { return {estimate_, 0}; }
@@ -69,6 +74,7 @@ class SearchReply final : public LargeReply {
     if (!answer_) {
       COTERIE_TRY(is_done, scan_.advance(work, at_once_ == nullptr));
       if (!is_done) return false;
+      if (is_part_) return reply.bulk(to_wire(scan_.take()).view()), true;
       std::vector<Findings> findings;
       findings.push_back(scan_.take());
       answer_.emplace(request_, std::move(findings), bytes_max_);
@@ -79,6 +85,7 @@ class SearchReply final : public LargeReply {
   const Execution* at_once_;  // nullptr: it is written in slices
   const SearchRequest request_;
   const uint64_t bytes_max_;
+  const bool is_part_;
   Scan scan_;
   const uint64_t estimate_;
   std::optional<Answer> answer_;
@@ -90,31 +97,63 @@ Result<void> ft_query(Execution& x) {
     const Findings figures = figures_of(x.keyspace(), *x.keyspace().index_with(request.schema));
     write_info(*request.schema, {&figures, 1}, x.reply());
   } else {
-    x.reply_large<SearchReply>(x, std::move(request));
+    Scan::Setting setting = setting_of(x, request);
+    x.reply_large<SearchReply>(x, std::move(request), std::move(setting));
   }
   return {};
 }
 
-Result<Findings> findings_for(const Execution& x, const PartQuestion& question) {
-  if (question.definition.empty()) return Findings();
+Result<SearchRequest> request_of(const PartQuestion& question) {
+  using Kind = SearchRequest::Kind;
   COTERIE_TRY(schema, Schema::parse_stored(question.definition));
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
-  COTERIE_TRY(request, SearchRequest::parse(
-                           std::min(SearchRequest::Kind{question.kind}, SearchRequest::Kind::info),
-                           schema, args));
-  Scan::Setting setting = setting_of(x, request);
-  if (request.kind == SearchRequest::Kind::info) return figures_of(x.keyspace(), *setting.index);
-  setting.of_all = question.statistics;
-  Scan scan(request, std::move(setting));
-  int64_t work = INT64_MAX;
-  COTERIE_CHECK(scan.advance(work, false));
-  return scan.take();
+  return SearchRequest::parse(std::min(Kind{question.kind}, Kind::info), schema, args);
 }
 
 Result<void> search_part(Execution& x) {
+  constexpr uint64_t work_at_once_max = 1'000;  // it may be repeated until the moment is found
   COTERIE_TRY(question, from_wire<PartQuestion>(Payload::copy_of(x.arg(0))));
-  COTERIE_TRY(findings, findings_for(x, question));
-  x.reply().bulk(to_wire(findings).view());
+  if (question.definition.empty()) return x.reply().null(), Result<void>();
+  COTERIE_TRY(request, request_of(question));
+  Scan::Setting setting = setting_of(x, request);
+  setting.of_all = question.statistics;
+  Activity* activity = question.search != 0 ? x.state().activity : nullptr;
+  if (request.kind == SearchRequest::Kind::info) {
+    x.reply().bulk(to_wire(figures_of(x.keyspace(), *setting.index)).view());
+  } else if (activity != nullptr &&
+             (request.needs_statistics() || Scan(request, setting).estimate() > work_at_once_max)) {
+    if (activity->search_copies == nullptr)
+      activity->search_copies = std::make_shared<SearchCopies>();
+    activity->search_copies->keep(question.search, {x.state().applied, x.now_ms(), setting.values,
+                                                    setting.keys, activity->now_ms});
+    x.reply().integer(static_cast<int64_t>(x.state().applied.value));
+  } else {
+    x.reply_large<SearchReply>(x, std::move(request), std::move(setting));
+  }
+  return {};
+}
+
+Result<void> search_copy(Execution& x) {
+  COTERIE_TRY(question, from_wire<PartQuestion>(Payload::copy_of(x.arg(0))));
+  COTERIE_TRY(request, request_of(question));
+  const coterie::Index applied(Arguments(x.args().subspan(1)).number("the index", 0, INT64_MAX));
+  SearchCopies* copies =
+      x.state().activity != nullptr ? x.state().activity->search_copies.get() : nullptr;
+  const SearchCopies::Copy* copy =
+      copies != nullptr ? copies->find(question.search, applied) : nullptr;
+  Scan::Setting setting = setting_of(x, request);
+  if (copy != nullptr && copy->values == setting.values &&
+      !COTERIE_MUTANT("search-forgets-its-moment")) {
+    setting = {copy->keys, copy->keys.index_with(request.schema), copy->values, copy->now_ms,
+               setting.bytes_max};
+  } else if (x.state().applied != applied && !COTERIE_MUTANT("search-forgets-its-moment")) {
+    return x.reply().null(), Result<void>();
+  }
+  setting.of_all = question.statistics;
+  const bool is_last_use = x.context().activity != nullptr &&
+                           (!request.needs_statistics() || question.statistics != Statistics());
+  if (copy != nullptr && is_last_use) copies->drop(question.search);
+  x.reply_large<SearchReply>(x, std::move(request), std::move(setting));
   return {};
 }
 
@@ -157,11 +196,19 @@ constexpr CommandDefinition query_definitions[] = {
     {.number = search_part_number,
      .name = "search-part",
      .arity = 2,
-     .flags = flag_readonly,
+     .flags = flag_readonly | flag_large_reply,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::search),
      .reach = Reach::everything,
      .run = handler<search_part>},
+    {.number = search_copy_number,
+     .name = "search-copy",
+     .arity = 3,
+     .flags = flag_readonly | flag_large_reply,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::search),
+     .reach = Reach::keys,
+     .run = handler<search_copy>},
 };
 
 }  // namespace
@@ -186,7 +233,10 @@ Gathering::Gathering(const StateData& control, const CommandDefinition& command,
 
 Gathering::~Gathering() = default;
 
-Payload Gathering::question() const { return to_wire(impl_->question); }
+Payload Gathering::question(uint64_t search) {
+  impl_->question.search = search;
+  return to_wire(impl_->question);
+}
 
 std::optional<Reply> Gathering::take(std::span<const Reply> answers) {
   if (!impl_->request) return reply_error(impl_->request.error().message);

@@ -31,6 +31,8 @@ constexpr CommandDefinition of_one_key(CommandDefinition command) {
 inline constexpr uint16_t search_part_number = 1520;       // args: Gathering::question()
 inline constexpr uint16_t delete_documents_number = 1521;  // args: those of FT.CREATE
 inline constexpr uint16_t forget_index_number = 1522;      // for the control group. Args: the name
+// Args: the question, and the log index. A null: this replica has no such copy.
+inline constexpr uint16_t search_copy_number = 1523;
 
 // The function of a command, made of one that writes its reply or returns its error.
 template <Result<void> (*function)(Execution&)>
@@ -52,8 +54,9 @@ class Gathering {
   Gathering(const StateData& control, const CommandDefinition& command, uint8_t db, Words args);
   ~Gathering();
 
-  Payload question()
-      const;  // also if the request is refused, since the answers prove that the catalog was current
+  // Also if the request is refused, since the answers prove that the catalog was current. With a `search` that
+  // is unique and not 0, a group may keep a copy and answer only its log index, for search_copy_number.
+  Payload question(uint64_t search = 0);
   // Takes the answers of all groups, as of one moment. None: ask again.
   std::optional<Reply> take(std::span<const Reply> answers);
 

@@ -1,0 +1,200 @@
+// The query language, and indexes through rollbacks, expiry and snapshots.
+#include <sstream>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/long_read.h"
+#include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/reply_value.h"
+
+namespace coterie::state {
+
+namespace {
+
+class Search : public ::testing::Test {
+ protected:
+  Search() {
+    log_.acknowledge_all = true;
+    run("hset a t red,Blue n 1 g 10,50", {"w", "The dogs are running"});
+    EXPECT_EQ(run("ft.create i SCHEMA t TAG w TEXT n NUMERIC INDEXMISSING g GEO"), "+OK");
+    run("hset b t green n 2 g 10.1,50", {"w", "a dog runs, and a dog barks"});
+    run("hset c t x|y", {"w", "Über cats"});
+  }
+
+  ReplyValue ask(const std::string& line, const LogDriver::Words& more = {}) {
+    LogDriver::Words words;
+    std::istringstream in(line);
+    for (std::string word; in >> word;) words.push_back(word);
+    words.insert(words.end(), more.begin(), more.end());
+    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
+  }
+  std::string run(const std::string& line, const LogDriver::Words& more = {}) {
+    return ask(line, more).shown();
+  }
+  // The names of the keys, or the error.
+  std::string found(const std::string& query, const std::string& parameter = "") {
+    const ReplyValue reply = ask("ft.search i", {query, "NOCONTENT", "SORTBY", "n", "DIALECT", "2",
+                                                 "PARAMS", "2", "p", parameter});
+    std::string keys = reply.text;
+    for (size_t i = 1; i < reply.elements.size(); ++i) keys += reply.elements[i].text;
+    return keys;
+  }
+  void fill(int keys) {
+    for (int i = 0; i < keys; ++i)
+      run("hset",
+          {"k" + std::to_string(i), "m", std::to_string(i), "rest", std::string(4'000, 'x')});
+  }
+  void reload() {
+    const uint64_t digest = log_.state.digest(), bytes = log_.state.memory_bytes();
+    log_.state = load(snapshot_of(log_.state, random_), random_).value();
+    EXPECT_EQ(std::pair(log_.state.digest(), log_.state.memory_bytes()), std::pair(digest, bytes));
+  }
+
+  Random random_{1};
+  LogDriver log_;
+  SessionId session_ = log_.open(1);
+};
+
+TEST_F(Search, EachFormOfQuery) {
+  for (const auto& [query, keys] : std::map<std::string, std::string>{{"*", "abc"},
+                                                                      {"run", "ab"},
+                                                                      {"dog barks", "b"},
+                                                                      {"dog AND barks", "b"},
+                                                                      {"barks | über", "bc"},
+                                                                      {"-dog", "c"},
+                                                                      {"dog ~cats", "ab"},
+                                                                      {"\"dog runs\"", "b"},
+                                                                      {"\"runs dog barks\"", "b"},
+                                                                      {"\"barks dog\"", ""},
+                                                                      {"runn*", "a"},
+                                                                      {"*ats", "c"},
+                                                                      {"%barkz%", "b"},
+                                                                      {"the", ""},
+                                                                      {"@w:(cat | bark)", "bc"},
+                                                                      {"@t:{blue | green}", "ab"},
+                                                                      {"@t:{*re*}", "ab"},
+                                                                      {"@t:{x\\|y}", "c"},
+                                                                      {"@n:[1 (2]", "a"},
+                                                                      {"@n:[-inf +inf]", "ab"},
+                                                                      {"@n>1", "b"},
+                                                                      {"ismissing(@n)", "c"},
+                                                                      {"@g:[10 50 7 km]", "a"},
+                                                                      {"@g:[10 50 8 km]", "ab"}})
+    EXPECT_EQ(found(query), keys) << query;
+}
+
+TEST_F(Search, ParametersStayValues) {
+  EXPECT_EQ(found("@t:{$p}", "x|y"), "c");
+  for (const char* value : {"red|green", "*", "red} | @t:{green", "-cats"})
+    EXPECT_EQ(found("@t:{$p} | $p", value), "") << value;
+}
+
+TEST_F(Search, ErrorsSayWhatIsWrongAndWhere) {
+  using ::testing::HasSubstr;
+  EXPECT_THAT(found("dog (cat"), HasSubstr("offset 8 near the end: expected ')'"));
+  EXPECT_THAT(found("@z:{a}"), HasSubstr("no field 'z'"));
+  EXPECT_THAT(found(std::string(100'000, '(')), HasSubstr("nested more than 128"));
+  EXPECT_THAT(found(std::string(2u << 20, 'a')), HasSubstr("too large"));
+  EXPECT_THAT(run("ft.search i * HIGHLIGHT"), HasSubstr("'HIGHLIGHT' is not supported"));
+  EXPECT_THAT(run("ft.search i * LIMIT 0 1000001"), HasSubstr("to 1000000"));
+  run("hset b n many");
+  EXPECT_EQ(found("*"), "ac");
+  EXPECT_THAT(
+      run("ft.info i"),
+      HasSubstr(":1 +last indexing error $the field 'n' is no number +last indexing error key $b"));
+}
+
+TEST_F(Search, ItFollowsEveryKindOfChange) {
+  for (const auto& [change, keys] :
+       std::vector<std::pair<std::string, std::string>>{{"hincrby a n 5", "ba"},
+                                                        {"rename a d", "bd"},
+                                                        {"copy b e", "bed"},
+                                                        {"set b text", "ed"},
+                                                        {"move e 1", "d"},
+                                                        {"swapdb 0 1", "e"},
+                                                        {"swapdb 0 1", "d"},
+                                                        {"hdel d n", ""}}) {
+    run(change);
+    EXPECT_EQ(found("@n:[0 9]"), keys) << change;
+    reload();
+  }
+}
+
+TEST_F(Search, AnExpiredFieldDoesNotHideItsKey) {
+  run("pexpire a 10");
+  run("hpexpire b 10 FIELDS 1 n");
+  log_.now_ms += 20;
+  EXPECT_EQ(found("@n:[0 9]"), "");
+  EXPECT_EQ(found("dog"), "b");
+}
+
+TEST_F(Search, OldKeysAreFoundWhileTheyAreStillBeingIndexed) {
+  fill(400);
+  const uint64_t before = log_.state.data().keyspace.memory_bytes();
+  run("ft.create j SCHEMA m NUMERIC");
+  ASSERT_TRUE(log_.state.data().keyspace.has_backlog());
+  while (log_.state.data().keyspace.has_backlog()) {
+    ASSERT_EQ(run("ft.search j @m>=100 LIMIT 0 0 DIALECT 2"), "*[:300 ]");
+    reload();
+  }
+  run("ft.dropindex j");
+  EXPECT_EQ(log_.state.data().keyspace.memory_bytes(), before);
+}
+
+TEST_F(Search, OnlyAWideQueryIsALongRead) {
+  run("ft.alter i SCHEMA ADD m NUMERIC");
+  fill(1'000);
+  const CommandDefinition& search =
+      *command_table().find(std::vector<std::string_view>{"ft.search"});
+  std::string_view args[] = {"i", "@m:[5 9]", "LIMIT", "0", "2000"};
+  EXPECT_FALSE(is_long_read(log_.state, search, 0, args));
+  args[1] = "*";
+  ASSERT_TRUE(is_long_read(log_.state, search, 0, args));
+  const Reply at_once = log_.state.read(search, 0, args, 0);
+  LongRead read(log_.state, search, 0, args, 0);
+  std::optional<Reply> reply = read.advance(100);
+  ASSERT_FALSE(reply);
+  run("flushall");
+  while (!reply) reply = read.advance(100);
+  EXPECT_TRUE(*reply == at_once);
+}
+
+TEST_F(Search, Aggregation) {
+  EXPECT_EQ(run("ft.aggregate i * APPLY @n*2+1 AS x FILTER @x>0 GROUPBY 0 REDUCE AVG 1 @x AS mean "
+                "REDUCE TOLIST 1 @t AS tags"),
+            "*[:1 *[$mean $4 $tags *[$green $red,Blue ] ] ]");
+  EXPECT_EQ(run("ft.aggregate i dog LOAD 1 @__key SORTBY 2 @n DESC MAX 1"),
+            "*[:2 *[$__key $b $n $2 ] ]");
+}
+
+TEST_F(Search, AnAliasMovesAtOnce) {
+  run("ft.create j PREFIX 1 a SCHEMA t TAG");
+  EXPECT_EQ(run("ft.aliasadd j i"), "-Alias already exists");
+  run("ft.aliasadd now i");
+  run("ft.aliasupdate now j");
+  reload();
+  EXPECT_EQ(run("ft.search now * NOCONTENT"), "*[:1 $a ]");
+  run("ft.dropindex j DD");
+  EXPECT_EQ(found("*"), "bc");
+  EXPECT_EQ(run("ft.search now *"), "-ERR no such index 'now'");
+}
+
+TEST_F(Search, ABloomFilterKeepsItsErrorRateWhileItGrows) {
+  LogDriver::Words added, others;
+  for (int i = 0; i < 10'000; ++i)
+    added.push_back(std::to_string(i)), others.push_back("-" + std::to_string(i));
+  run("bf.madd first", added);
+  run("restore filter 0", {ask("dump first").text});
+  reload();
+  const auto hits = [&](const LogDriver::Words& items) {
+    return std::ranges::count(ask("bf.mexists filter", items).elements, "t", &ReplyValue::text);
+  };
+  EXPECT_EQ(hits(added), 10'000);
+  EXPECT_LT(hits(others), 120);
+}
+
+}  // namespace
+
+}  // namespace coterie::state

@@ -1,0 +1,89 @@
+// A sketch may only rule out vectors that the exact distance rules out too.
+#include "coterie/server/state/search/vectors.h"
+
+#include <bit>
+#include <cmath>
+
+#include <gtest/gtest.h>
+
+#include "coterie/base/random.h"
+#include "coterie/server/state/search/dot_product.h"
+
+namespace coterie::state::search {
+
+namespace {
+
+Vector drawn_vector(Random& random, size_t dimensions, int exponent) {
+  Vector vector(dimensions);
+  for (double& number : vector)
+    number = std::ldexp(static_cast<double>(random.below(2'000'001)) - 1e6, exponent - 20);
+  return vector;
+}
+
+TEST(Vectors, TheBoundOfASketchIsNeverAboveTheDistance) {
+  Random random(1);
+  for (int i = 0; i < 3'000; ++i) {
+    const size_t dimensions = i % 100 == 0 ? 5'000 : 1 + random.below(40);
+    const int exponent = static_cast<int>(random.below(200)) - 100;
+    const Vector one = drawn_vector(random, dimensions, exponent);
+    const Vector other = i % 7 == 0 ? one
+                         : i % 11 == 0
+                             ? Vector(dimensions)
+                             : drawn_vector(random, dimensions, i % 2 == 0 ? exponent : 0);
+    for (const Metric metric : {Metric::cosine, Metric::l2, Metric::inner_product}) {
+      const Probe probe(one, metric);
+      ASSERT_LE(probe.distance_least(sketch_of(other)), probe.distance(other)) << i;
+    }
+  }
+}
+
+TEST(Vectors, TheBoundIsCloseEnoughToRuleOutMostVectors) {
+  Random random(2);
+  const Probe probe(drawn_vector(random, 768, 0), Metric::cosine);
+  const Vector other = drawn_vector(random, 768, 0);
+  EXPECT_NEAR(probe.distance_least(sketch_of(other)), probe.distance(other), 0.01);
+}
+
+TEST(Vectors, DistancesAreThoseOfTheirDefinitions) {
+  EXPECT_EQ(Probe({3, 4}, Metric::l2).distance({0, 2}), 13);
+  EXPECT_EQ(Probe({3, 4}, Metric::inner_product).distance({0, 2}), -7);
+  EXPECT_EQ(Probe({3, 4}, Metric::cosine).distance({0, 2}), 0.2f);
+  EXPECT_EQ(Probe({3, 4}, Metric::cosine).distance({0, 0}), 1);
+}
+
+TEST(Vectors, AllSetsOfInstructionsAgree) {
+  Random random(3);
+  for (const size_t size : {size_t{1}, size_t{31}, size_t{65}, size_t{777}, dot_product_size_max}) {
+    std::vector<int16_t> wide(size, wide_code_max);
+    std::string narrow(size, '\x80');
+    int64_t expected = 0;
+    for (size_t i = 0; i < size; ++i) {
+      if (size < dot_product_size_max)
+        wide[i] = static_cast<int16_t>(random.below(8'191) - 4'095),
+        narrow[i] = static_cast<char>(random.next());
+      expected += int64_t{wide[i]} * static_cast<int8_t>(narrow[i]);
+    }
+    for (const DotProduct product : dot_products())
+      EXPECT_EQ(product(wide.data(), narrow.data(), size), expected);
+  }
+}
+
+TEST(Vectors, EveryFiniteNumberOfSixteenBitsComesBack) {
+  EXPECT_EQ(decode_vector("\xff\x7b", NumberType::float16), Vector{65'504});
+  EXPECT_EQ(decode_vector("\xc0\xbf", NumberType::bfloat16), Vector{-1.5});
+  for (const auto& [type, not_finite] :
+       {std::pair(NumberType::float16, 2'048), {NumberType::bfloat16, 256}}) {
+    int refused = 0;
+    for (unsigned bits = 0; bits < 65'536; ++bits) {
+      const std::string bytes{static_cast<char>(bits), static_cast<char>(bits >> 8)};
+      const auto vector = decode_vector(bytes, type);
+      refused += vector ? 0 : 1;
+      ASSERT_TRUE(!vector || bits == 0x8000 || encode_vector(*vector, type) == bytes) << bits;
+    }
+    EXPECT_EQ(refused, not_finite);
+  }
+}
+
+}  // namespace
+
+}  // namespace coterie::state::search

@@ -1,0 +1,38 @@
+"""Libraries that need search, with and without shards."""
+
+import os
+import pathlib
+import unittest
+
+from framework import HERE, FrameworkTest
+
+REDISVL = pathlib.Path(os.environ.get("COTERIE_ENGINES", "")) / "redisvl/bin/python"
+
+
+class Libraries(FrameworkTest):
+    def test_redis_om(self):
+        self.check("node", "node/search.js", "redisOm")
+
+    def test_langchain(self):
+        self.check("node", "node/search.js", "langChain")
+
+    def test_the_store_of_langgraph(self):
+        self.check("node", "node/search.js", "langGraphStore")
+
+    def test_the_validation_suite_of_langgraph(self):
+        suite = pathlib.Path(os.environ["NODE_PATH"]) / "@langchain/langgraph-checkpoint-validation"
+        self.check("env", "-C", suite, "CI=1", "NO_COLOR=1", "node", "bin/cli.js", HERE / "node/checkpointer.mjs")
+        self.assertRegex(self.output.read_text(), r"Tests +\d{3,} passed")
+
+    @unittest.skipUnless(REDISVL.exists(), "needs RedisVL from conda-forge")
+    def test_redisvl(self):
+        self.check(REDISVL, "redisvl_program.py")
+
+
+class WithShards(Libraries):
+    def prepare(self, cluster):
+        cluster.shards = 3
+
+
+if __name__ == "__main__":
+    unittest.main()

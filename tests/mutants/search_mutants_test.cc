@@ -1,0 +1,35 @@
+// The planted bugs of search, which the simulator finds.
+#include <numeric>
+
+#include <gtest/gtest.h>
+
+#include "tests/mutants/hunt.h"
+
+namespace coterie::trial {
+namespace {
+
+bool is_found_with(const std::string& bug, uint32_t shards) {
+  PlanOptions options;
+  options.search = true;
+  options.shards = shards;
+  options.duration = seconds(3);
+  std::vector<uint64_t> seeds(300);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  return hunt("search-" + bug, seeds, options).has_value();
+}
+
+class SearchMutants : public ::testing::TestWithParam<std::string> {};
+TEST_P(SearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 0)); }
+INSTANTIATE_TEST_SUITE_P(All, SearchMutants,
+                         ::testing::Values("finds-expired-keys", "ignores-backlog",
+                                           "keeps-old-number", "keeps-overwritten-key",
+                                           "trusts-sketch", "union-drops-negation"));
+
+class ShardedSearchMutants : public ::testing::TestWithParam<std::string> {};
+TEST_P(ShardedSearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 3)); }
+INSTANTIATE_TEST_SUITE_P(All, ShardedSearchMutants,
+                         ::testing::Values("forgets-its-moment", "misses-arriving-slots",
+                                           "scores-by-one-group", "ties-by-group"));
+
+}  // namespace
+}  // namespace coterie::trial
