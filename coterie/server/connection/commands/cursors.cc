@@ -67,7 +67,8 @@ constexpr state::CommandDefinition cursor_subcommands[] = {
 };
 
 constexpr state::CommandDefinition cursor_definitions[] = {
-    {.name = "ft.cursor",
+    {.number = 1513,
+     .name = "ft.cursor",
      .arity = -2,
      .group = "search",
      .summary = "The cursors of FT.AGGREGATE.",
