@@ -35,20 +35,25 @@ class RequestParser {
     request_.query = std::move(query);
     searches ? resolve_search() : resolve_aggregation();
     request_.rows_max = std::min(request_.rows_max, request_.query.nearest.value_or(UINT64_MAX));
-    return in_.outcome();
+    COTERIE_CHECK(in_.outcome());
+    // redis-py names TFIDF in every aggregation, also in those that use no score.
+    constexpr std::string_view scorers[] = {"BM25STD", "BM25"};
+    Arguments scorer(Words(&scorer_, 1));
+    if (request_.with_scores || request_.needs_statistics()) scorer.choice("SCORER", scorers);
+    return scorer.outcome();
   }
 
  private:
   using enum Source::Kind;
 
   bool common_option() {
-    constexpr std::string_view scorers[] = {"BM25STD", "BM25"}, dialects[] = {"1", "2"};
+    constexpr std::string_view dialects[] = {"1", "2"};
     if (in_.option("VERBATIM")) {
       options_.is_verbatim = true;
     } else if (in_.option("DIALECT")) {
       options_.dialect = 1 + in_.choice("DIALECT", dialects);
     } else if (in_.option("SCORER")) {
-      in_.choice("SCORER", scorers);
+      scorer_ = in_.word("SCORER");
     } else if (in_.option("LANGUAGE")) {
       in_.choice("LANGUAGE", languages);
     } else if (in_.option("TIMEOUT")) {
@@ -263,6 +268,7 @@ class RequestParser {
   std::vector<std::pair<std::string, std::string>> wanted_;  // with the names that they get
   std::optional<std::string_view> sorted_name_;
   std::set<std::string> known_;  // the cells that rows have
+  std::string_view scorer_ = "BM25STD";
   size_t names_ = 0;
   bool loads_all_ = false;
 };
