@@ -38,14 +38,16 @@ async function redisOm() {
 async function langChain() {
   const { RedisVectorStore } = require("@langchain/redis");
   const redisClient = await clientOf("@langchain/redis");
-  const store = new RedisVectorStore(embeddings, { redisClient, indexName: "notes" });
+  const store = new RedisVectorStore(embeddings, { redisClient, indexName: "notes", customSchema: { room: { type: "TAG" } } });
   for (const [pageContent, room] of [["green tea", "kitchen"], ["green trees", "garden"], ["a black pot", "kitchen"]]) {
     await store.addDocuments([{ pageContent, metadata: { room } }]);
     if (room === "garden") killLeader();
   }
-  const nearest = async (filter) => (await store.similaritySearch("green tree", 2, filter)).map((one) => one.pageContent);
-  assert.deepEqual(await nearest(), ["green trees", "green tea"]);
-  assert.deepEqual(await nearest(["kitchen"]), ["green tea", "a black pot"]);
+  assert.deepEqual((await store.similaritySearch("green tree", 2)).map((one) => one.pageContent), ["green trees", "green tea"]);
+  for (const room of ["kitchen", ["attic", "kitchen"]]) {
+    const found = await store.similaritySearchVectorWithScoreAndMetadata(countLetters("green tree"), 2, { room });
+    assert.deepEqual(found.map(([one]) => one.pageContent), ["green tea", "a black pot"]);
+  }
   await store.delete({ deleteAll: true });
   assert.equal(await redisClient.dbSize(), 0);
 }

@@ -213,7 +213,9 @@ class QueryParser {
   // None: the schema lacks it.
   std::optional<uint16_t> field_name(bool must_exist) {
     const std::string_view before = in_.rest;
-    const std::string name = take_letters(in_.rest);
+    std::string name = take_letters(in_.rest);
+    while (take_adjacent('.'))
+      name += "." + take_letters(in_.rest);  // LangChain does not escape them
     const std::optional<uint16_t> field = schema_.field_named(name);
     if (!field && must_exist) {
       in_.rest = before;
@@ -251,6 +253,8 @@ class QueryParser {
     if (fields.empty() && in_.take("[")) return range_of(0), Condition{any_of};
     if (fields.size() == 1 && in_.take("{") && require(fields[0], FieldType::tag))
       return tags(fields[0]);
+    if (fields.size() == 1 && in_.sees("({") && require(fields[0], FieldType::tag))
+      return lists_of_tags(fields[0]);
     if (fields.size() == 1 && in_.take("[")) return if_indexed(fields[0], bracket(fields[0]));
     if (options_.dialect == 1)
       std::erase_if(fields,
@@ -270,6 +274,13 @@ class QueryParser {
     Condition any = series(
         any_of, [&] { return one_tag(field); }, [&] { return in_.take("|"); });
     in_.expect("}");
+    return any;
+  }
+  Condition lists_of_tags(uint16_t field) {
+    in_.expect("(");
+    Condition any = series(
+        any_of, [&] { return in_.expect("{"), tags(field); }, [&] { return in_.take("|"); });
+    in_.expect(")");
     return any;
   }
   Condition one_tag(uint16_t field) {
