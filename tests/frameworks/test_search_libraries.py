@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import unittest
 
 from framework import HERE, FrameworkTest
@@ -20,8 +21,10 @@ class Libraries(FrameworkTest):
         self.check("node", "node/search.js", "langGraphStore")
 
     def test_the_validation_suite_of_langgraph(self):
-        suite = pathlib.Path(os.environ["NODE_PATH"]) / "@langchain/langgraph-checkpoint-validation"
-        self.check("env", "-C", suite, "CI=1", "NO_COLOR=1", "node", "bin/cli.js", HERE / "node/checkpointer.mjs")
+        folder = self.nodes.directory  # an import does not look in NODE_PATH
+        (folder / "node_modules").symlink_to(os.environ["NODE_PATH"])
+        shutil.copy(HERE / "node/checkpointer.test.mjs", folder)
+        self.check("node", folder / "node_modules/vitest/vitest.mjs", "run", "--root", folder, "--globals", "--no-color", "--testTimeout=30000")
         self.assertRegex(self.output.read_text(), r"Tests +\d{3,} passed")
 
     @unittest.skipUnless(REDISVL.exists(), "needs RedisVL from conda-forge")

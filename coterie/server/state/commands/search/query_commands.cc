@@ -14,12 +14,6 @@
 
 namespace coterie::state::search {
 
-namespace {
-
-constexpr uint16_t first_query_number =
-    1510;  // the others follow in the order of SearchRequest::Kind
-constexpr uint64_t script_steps_a_unit = 16;
-
 // The wire form is format.
 struct PartQuestion {
   uint8_t kind = 0;
@@ -28,6 +22,12 @@ struct PartQuestion {
   Statistics statistics = {};
   uint64_t search = 0;  // 0: the answer cannot be put off
 };
+
+namespace {
+
+constexpr uint16_t first_query_number =
+    1510;  // the others follow in the order of SearchRequest::Kind
+constexpr uint64_t script_steps_a_unit = 16;
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
                                     uint8_t db, Words args) {
