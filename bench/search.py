@@ -9,10 +9,13 @@ import array
 import contextlib
 import functools
 import json
+import os
 import pathlib
 import random
+import shutil
 import statistics
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -56,12 +59,15 @@ def median(numbers: Iterable[float]) -> float:
 @contextlib.contextmanager
 def postgres(programs: pathlib.Path, folder: pathlib.Path) -> Iterator[Callable[[str], str]]:
     """It listens only on a socket in `folder`. Yields a function that runs statements whose output is one line."""
-    subprocess.run([programs / "initdb", "--no-sync", folder], check=True, stdout=subprocess.DEVNULL)
+    user = os.getuid() or 65534  # it does not run as root
+    shutil.chown(folder, user)
+    call = functools.partial(subprocess.check_call, user=user, cwd=folder, stdout=subprocess.DEVNULL)
+    call([programs / "initdb", "--no-sync", "-A", "trust", folder])
     control = [str(programs / "pg_ctl"), "-s", "-D", str(folder), "-l", str(folder / "log")]
-    subprocess.run([*control, "start", "-o", f"-c listen_addresses= -k {folder} -c shared_buffers=1GB"], check=True)
+    call([*control, "start", "-o", f"-c listen_addresses= -k {folder} -c shared_buffers=1GB"])
     try:
         with subprocess.Popen([programs / "psql", "-XqtA", "-v", "ON_ERROR_STOP=1", "-h", folder, "postgres"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              text=True) as shell:
+                              text=True, user=user) as shell:
             def run(statements: str) -> str:
                 assert shell.stdout is not None
                 print(statements, file=shell.stdin, flush=True)
@@ -70,7 +76,7 @@ def postgres(programs: pathlib.Path, folder: pathlib.Path) -> Iterator[Callable[
             run(f"CREATE EXTENSION vector; CREATE UNLOGGED TABLE items (id int, v vector({DIMENSIONS}) STORAGE PLAIN); SELECT 1;")
             yield run
     finally:
-        subprocess.run([*control, "stop", "-m", "immediate"], check=True)
+        call([*control, "stop", "-m", "immediate"])
 
 
 def vectors(options: argparse.Namespace) -> None:
@@ -78,7 +84,7 @@ def vectors(options: argparse.Namespace) -> None:
         cluster = stack.enter_context(contextlib.closing(Cluster(1)))
         client = cluster.start()[1].client()
         client.execute_command(*f"FT.CREATE items SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM {DIMENSIONS} DISTANCE_METRIC COSINE".split())
-        sql = options.postgres and stack.enter_context(postgres(options.postgres, cluster.directory / "postgres"))
+        sql = options.postgres and stack.enter_context(postgres(options.postgres, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))))
         graph = options.redis and redis.Redis("127.0.0.1", stack.enter_context(contextlib.closing(RedisServer(program=options.redis))).port)
         for before, size in zip([0, *options.sizes], options.sizes):
             send(client, (["HSET", key, "v", blob(key)] for key in range(before, size)))
