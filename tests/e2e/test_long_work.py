@@ -151,8 +151,8 @@ class CatchingUp(ClusterTest):
                 written.release()
 
         def slow_down(stop):
-            """The follower runs a twentieth of the time."""
-            while not stop.wait(0.01):
+            """The follower runs a quarter of the time. It must load much faster than 20 MB/s, at which the leader stops waiting for it."""
+            while not stop.wait(0.07):
                 follower.pause()
                 stop.wait(0.2)
                 follower.resume()

@@ -74,7 +74,8 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
           share_of(sent.acked_bytes - before, sent.total_bytes, parts_for_sending);
       follower.received = received;
       follower.loaded_by =
-          now + milliseconds(static_cast<int64_t>(own.data_bytes / loaded_bytes_a_ms_min));
+          now + milliseconds(static_cast<int64_t>(own.data_bytes / loaded_bytes_a_ms_min)) *
+                    follower.patience_factor;
       progress = true;
     }
   } else if (trusted && own.making_at && own.made_bytes > made_bytes_) {
