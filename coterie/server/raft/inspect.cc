@@ -222,6 +222,10 @@ void Raft::add_follower_state(Digest& digest) const {
 void Raft::add_leader_state(Digest& digest) const {
   for (const auto& [node, peer] : progress_) {
     add(digest, peer);
+    if (peer.lap_end) {
+      digest.add(peer.lap_end.value * 2 + (peer.keeps_pace ? 1 : 0));
+      add(digest, peer.lap_began_at);
+    }
     if (options_.pacing_interval.ns <= 0) continue;
     for (Instant at : {peer.matched_at, peer.entries_sent_at, peer.commit_told_at, peer.eager_at,
                        peer.paced_until})

@@ -134,12 +134,26 @@ const char* Raft::why_changes_wait() const {
   return nullptr;
 }
 
+// Under load, a distant node is always many entries behind, but only a short time (Ongaro's
+// dissertation, 2014, section 4.2.1).
+void Raft::time_lap(Progress& peer, Instant now) const {
+  const bool is_short = peer.lap_end && now - peer.lap_began_at < options_.election_timeout_max * 2;
+  if (!is_short) peer.keeps_pace = false;
+  if (peer.match < peer.lap_end) return;
+  peer.lap_end = peer.match + options_.promote_lag_max < log_.last() ? log_.last() : Index();
+  peer.lap_began_at = now;
+  peer.keeps_pace = is_short && peer.lap_end;
+}
+
+bool Raft::has_caught_up(const Progress& peer, Index with) const {
+  return peer.keeps_pace || peer.match + options_.promote_lag_max >= with;
+}
+
 bool Raft::may_be_promoted(const Progress& peer) const {
   if (COTERIE_MUTANT("member-promoted-before-caught-up")) return bool{peer.member.replica};
   if (handicap(peer) != nullptr || peer.probing) return false;
   // It must know by its own log that it is a member: then it may answer whoever asks for its vote.
-  return peer.match >= memberships_.latest_index() &&
-         peer.match + options_.promote_lag_max >= log_.last();
+  return peer.match >= memberships_.latest_index() && has_caught_up(peer, log_.last());
 }
 
 // Rule 3. A new leader takes every peer for active, so only an answer in its own term counts.
@@ -157,7 +171,7 @@ ChangeVerdict Raft::check_majority(const Membership& next, Instant now) const {
     }
     ++able;
     const bool answered = peer == nullptr || peer->match >= std::min(term_start_, commit_);
-    if (peer == nullptr || (answered && peer->match + options_.promote_lag_max >= commit_ &&
+    if (peer == nullptr || (answered && has_caught_up(*peer, commit_) &&
                             now - peer->heard_at < options_.election_timeout_min)) {
       ++ready;
     } else {

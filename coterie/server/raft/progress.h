@@ -61,6 +61,11 @@ struct Progress {
   Instant eager_at = long_ago;
   Instant paced_until = Instant::never();  // something waits to be sent then
 
+  // While it is many entries behind, the leader times how long it takes to reach the log's end of a moment.
+  Index lap_end;  // 0: it is not that far behind
+  Instant lap_began_at;
+  bool keeps_pace = false;  // its last lap was short, and so far this one is too
+
   // Not 0: that entry has removed it. It is kept as a learner until forget_at, to be told so.
   Index removed_at;
   Instant forget_at = Instant::never();

@@ -290,6 +290,8 @@ class Raft {
 
   // membership_change.cc
   const char* why_changes_wait() const;
+  void time_lap(Progress& peer, Instant now) const;
+  bool has_caught_up(const Progress& peer, Index with) const;
   bool may_be_promoted(const Progress& peer) const;
   ChangeVerdict check_majority(const Membership& next, Instant now) const;
   bool awaits_its_removal(const Progress& peer) const;

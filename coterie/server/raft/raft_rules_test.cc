@@ -357,6 +357,25 @@ TEST(RaftDissertationSection41, ALearnerFarBehindIsNotPromoted) {
   EXPECT_TRUE(machine->membership().find(NodeId(4))->voter);
 }
 
+TEST(RaftDissertationSection41, ALearnerThatIsOnlyAShortTimeBehindIsPromoted) {
+  for (const Duration lag : {milliseconds(50), seconds(5)}) {
+    LoneOptions options;
+    options.membership = voters(1);
+    options.membership->members.push_back({NodeId(2), replica_of(2), false});
+    options.raft.promote_lag_max = 5;
+    LoneMachine machine(options);
+    machine.lead();
+    for (int lap = 0; lap < 3; ++lap) {
+      const Index end = machine->last_index();
+      machine.time = machine.time + lag;
+      for (int i = 0; i < 20; ++i) machine.propose();
+      machine.sync();
+      machine.accept(2, end.value);
+    }
+    EXPECT_EQ(machine->membership().find(NodeId(2))->voter, lag < seconds(1));
+  }
+}
+
 TEST(RaftMembership, MalformedOnesAreRefused) {
   const Entry good = entry_of(Term(1), Index(1), to_wire(voters(3)).view(), EntryKind::membership);
   EXPECT_EQ(*Membership::from_entry(good), voters(3));

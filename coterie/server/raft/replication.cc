@@ -253,6 +253,7 @@ void Raft::accepted(Progress& peer, const AppendReply& reply, Turn& turn) {
   const bool answers_probe = peer.probing && reply.matched.next() >= peer.next;
   if (reply.durable > peer.match) peer.matched_at = turn.now.monotonic;
   peer.match = std::max(peer.match, reply.durable);
+  time_lap(peer, turn.now.monotonic);
   peer.next = std::max(peer.next, reply.matched.next());
   if (peer.snapshotting) {
     if (reply.matched < log_.stored_base()) return;
