@@ -9,7 +9,10 @@
 // The same walk gives a digest and a printed form of any message, for the simulator's traces.
 #pragma once
 
+#include <algorithm>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,21 +29,19 @@
 
 namespace coterie {
 
-// Little-endian integers at a place in memory, for fixed layouts.
+// Little-endian integers at a place in memory, for fixed layouts. The quick build lacks the compiler
+// pass that would join a loop over the bytes into one instruction.
 template <class T>
 void store_le(char* place, T value) {
-  using Unsigned = std::make_unsigned_t<T>;
-  auto bits = static_cast<Unsigned>(value);
-#pragma GCC unroll 8
-  for (size_t i = 0; i < sizeof(T); ++i)
-    place[i] = static_cast<char>(static_cast<uint64_t>(bits) >> (8 * i));
+  const auto bits = static_cast<std::make_unsigned_t<T>>(value);
+  std::memcpy(place, &bits, sizeof bits);
+  if constexpr (std::endian::native == std::endian::big) std::reverse(place, place + sizeof bits);
 }
 template <class T>
 T load_le(const char* place) {
   uint64_t bits = 0;
-#pragma GCC unroll 8
-  for (size_t i = 0; i < sizeof(T); ++i)
-    bits |= uint64_t{static_cast<unsigned char>(place[i])} << (8 * i);
+  std::memcpy(&bits, place, sizeof(T));
+  if constexpr (std::endian::native == std::endian::big) bits = __builtin_bswap64(bits);
   return static_cast<T>(bits);
 }
 

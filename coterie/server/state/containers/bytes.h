@@ -51,7 +51,7 @@ class Bytes {
   }
 
   // Valid until this object is changed or moved.
-  std::string_view view() const {
+  [[gnu::always_inline]] std::string_view view() const {
     if (!is_long()) return {raw_, static_cast<size_t>(raw_[tag_at])};
     return {long_data(), long_size()};
   }

@@ -168,12 +168,19 @@ class CowTree {
     }
     // The number of places below the one sought.
     unsigned count_below(const Place* places, unsigned count) const {
-      if constexpr (!N::uniform)
-        return static_cast<unsigned>(std::lower_bound(places, places + count, sought) - places);
+      if constexpr (!N::uniform) return count_below_by_lines(places, count);
       unsigned i = guess(count);
       while (i < count && places[i] < sought) ++i;
       while (i > 0 && places[i - 1] >= sought) --i;
       return i;
+    }
+    // Unlike a bisection, this waits for all cache lines at once, and has no jump that depends on them.
+    unsigned count_below_by_lines(const Place* places, unsigned count) const {
+      constexpr unsigned line = 8;
+      unsigned first = 0, below = 0;
+      for (unsigned i = line; i < count; i += line) first += line * (places[i] < sought);
+      for (unsigned i = first; i < std::min(first + line, count); ++i) below += places[i] < sought;
+      return first + below;
     }
     // Goes on to the last of the first `children`, or to the first of all. Returns its index.
     unsigned descend(const Inner& node, unsigned children) {
