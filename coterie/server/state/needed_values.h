@@ -21,8 +21,8 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
                  std::vector<std::string_view>& args);
 void want_values(const StateData& state, const CommandDefinition& command, uint8_t db,
                  std::span<const std::string_view> args, WantedValues& wanted);
-void want_for_any_entry(const StateData& state,
-                        WantedValues& wanted);  // the ends of feeds, and keys to be indexed
+// The ends of feeds, and the keys that will be indexed next.
+void want_for_any_entry(const StateData& state, WantedValues& wanted);
 
 // What a command would have to hold in memory at once if all of its keys were stored. This is format.
 uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,

@@ -18,8 +18,8 @@ class SearchCursors {
   // `pages`: the state's answer to a request with search::pages_option. Returns the first, with its cursor.
   // The id is derived from `chance`, so that one of another node or process is not taken for it.
   Reply open(Reply pages, uint32_t user, uint64_t chance, uint64_t bytes_max, Instant now);
-  std::optional<Reply> read(uint64_t id, uint32_t user,
-                            Instant now);  // none: there is no such cursor
+  // None: there is no such cursor.
+  std::optional<Reply> read(uint64_t id, uint32_t user, Instant now);
   bool close(uint64_t id, uint32_t user);
   void close_idle(Instant now);
 

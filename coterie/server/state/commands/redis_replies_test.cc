@@ -106,6 +106,10 @@ Words read_whole(ValueType type, const std::string& key) {
       return {"XRANGE", key, "-", "+"};  // groups: redis_streams_test.cc
     case ValueType::json:
       return {"JSON.GET", key};
+    case ValueType::vector_set:
+      return {"VRANGE", key, "-", "+"};
+    case ValueType::bloom_filter:
+      return {"BF.INFO", key};
   }
   return {};
 }

@@ -41,8 +41,9 @@ Payload encode_indexes(const Keyspace& keys) {
 bool install_indexes(Keyspace& keys, const Payload& encoded) {
   if (encoded == encode_indexes(keys)) return true;
   auto indexes = decode_indexes(encoded);
-  if (indexes) keys.set_indexes(*std::move(indexes));
-  return indexes.has_value();
+  if (!indexes) return false;
+  keys.set_indexes(*std::move(indexes));
+  return true;
 }
 
 void write_indexes(const StateData& state, snapshot::FrameWriter& frame) {

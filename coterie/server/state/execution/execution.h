@@ -185,9 +185,8 @@ class Execution {
   bool set_deadline(std::string_view key, int64_t deadline_ms);
   void flush(uint8_t db);                          // removes all keys of a database
   void swap_databases(uint8_t db, uint8_t other);  // REQUIRES: they differ
-  Keyspace& keyspace_for_indexes() {
-    return prepare_to_change_all(), writable();
-  }                          // for their definitions
+  // For changing the definitions of indexes.
+  Keyspace& keyspace_for_indexes() { return prepare_to_change_all(), writable(); }
   Revision take_revision();  // this command's revision; SET ... TOKEN answers it
 
   // A keyspace notification. "new", "expired" and "keymiss" need no call, nor does the "del" of a

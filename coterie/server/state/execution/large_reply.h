@@ -25,9 +25,8 @@ class LargeReply {
   // own: copies of a Value or a Keyspace, which share their content and stay as they are. The
   // arguments of the command live as long as it does.
   virtual bool write(uint64_t elements, ReplyBuilder& reply) = 0;
-  virtual bool is_waiting() {
-    return false;
-  }  // for stored values. The disk then causes the next turn
+  // True: it waits for stored values, and the disk will cause the next turn.
+  virtual bool is_waiting() { return false; }
   // True: each string of more than slice_bytes that it writes stays valid as long as it lives, and
   // so can be copied a slice at a time.
   virtual bool keeps_long_strings() const { return false; }

@@ -250,8 +250,8 @@ class Keyspace {
 
   // The search indexes of database 0 (search/index.h), in the order of their creation. A flush empties them.
   std::span<const std::shared_ptr<search::Index>> indexes() const;
-  std::shared_ptr<const search::Index> find_index(
-      std::string_view name) const;  // or an alias; may be null
+  // Also by an alias. Null: there is none.
+  std::shared_ptr<const search::Index> find_index(std::string_view name) const;
   // Never null: if none has that definition, it is one whose backlog has all keys.
   std::shared_ptr<const search::Index> index_with(
       const std::shared_ptr<const search::Schema>& schema) const;

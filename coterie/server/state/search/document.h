@@ -55,9 +55,8 @@ struct Document {
   bool fits(const Schema& schema) const;  // for bytes from a snapshot
 
   std::string_view key() const { return part(0); }
-  std::string_view failure() const {
-    return part(1);
-  }  // not empty: it has no fields, for this reason
+  // If this is not empty, the document has no fields, for this reason.
+  std::string_view failure() const { return part(1); }
   uint32_t length() const { return load_le<uint32_t>(packed.view().data()); }  // in words
 
   bool has(uint16_t field) const { return !part(field + 2u).empty(); }
@@ -66,6 +65,8 @@ struct Document {
   Items terms(uint16_t field) const;
   std::string_view sorted_text(uint16_t field) const;
   Numbers numbers(uint16_t field) const { return Numbers(content(field)); }  // two for each place
+  // For each vector, its u32 offset in `vectors`, and its sketch.
+  std::string_view sketches(uint16_t field) const { return content(field); }
   // To the nearest of the field's vectors, if that is at most `most`.
   std::optional<float> distance(uint16_t field, NumberType type, const Probe& probe,
                                 float most) const;
@@ -74,7 +75,7 @@ struct Document {
   Bytes vectors;  // apart, so that a scan reads only the sketches
 
  private:
-  std::string_view part(size_t number) const {
+  [[gnu::always_inline]] std::string_view part(size_t number) const {
     const char* bytes = packed.view().data();
     const auto begin = load_le<uint32_t>(bytes + 4 + 4 * number);
     return {bytes + begin, load_le<uint32_t>(bytes + 8 + 4 * number) - begin};

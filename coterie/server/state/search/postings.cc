@@ -27,6 +27,7 @@ bool has_numbers(const Field& field) {
 
 template <class Element>
 std::vector<Element> sorted_set_of(std::vector<Element> all) {
+  if (all.size() < 2) return all;
   std::ranges::sort(all);
   all.erase(std::unique(all.begin(), all.end()), all.end());
   return all;
@@ -52,7 +53,11 @@ void change_list(CowTree<PostingTraits>& list, uint32_t id, std::vector<uint64_t
                  std::vector<uint64_t> after) {
   each_difference(sorted_set_of(std::move(before)), sorted_set_of(std::move(after)),
                   [&](uint64_t place, bool is_added) {
-                    is_added ? list.insert({place, id}).second : list.erase(Posting{place, id});
+                    if (is_added) {
+                      list.insert({place, id});
+                    } else {
+                      list.take(Posting{place, id});
+                    }
                   });
 }
 
@@ -81,6 +86,8 @@ uint64_t estimate_of(const Schema& schema, const Document& document,
   for (size_t i = 0; i < schema.fields.size(); ++i) {
     if (has_numbers(schema.fields[i]))
       bytes += of_number * document.numbers(static_cast<uint16_t>(i)).size();
+    if (schema.fields[i].type == FieldType::vector && document.has(static_cast<uint16_t>(i)))
+      bytes += sketch_bytes(schema.fields[i].dimensions) * 9 / 8;
   }
   return bytes;
 }
@@ -94,7 +101,7 @@ std::string term_of(Space space, uint16_t field, std::string_view text) {
   return term;
 }
 
-uint64_t IdTraits::place(Probe key) { return hash_of(key); }
+uint64_t IdTraits::place(Probe key) { return hash_of(key) >> 32; }
 
 uint64_t DictionaryTraits::place(Probe term) {
   uint64_t first = 0;
@@ -132,8 +139,8 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
                      : document != nullptr && old->packed == document->packed &&
                            old->vectors == document->vectors)
     return;
-  while (old == nullptr && documents_.find(++last_id_) != nullptr)
-    continue;  // the ids have wrapped around
+  // After the ids have wrapped around, some are taken.
+  while (old == nullptr && documents_.find(++last_id_) != nullptr) continue;
   const uint32_t id = old != nullptr ? old->id : last_id_;
   std::vector<std::string> before, after;
   if (old != nullptr) before = terms_of(schema, *old);
@@ -141,6 +148,7 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
   if (before != after) change_terms(id, before, after);
   if (old == nullptr || document == nullptr || !COTERIE_MUTANT("search-keeps-old-number"))
     change_numbers(schema, id, old, document);
+  change_sketches(schema, id, old, document);
   if (old != nullptr) count(*old, -1);
   if (document == nullptr) {
     ids_.erase(key);
@@ -187,6 +195,18 @@ void Postings::change_numbers(const Schema& schema, uint32_t id, const Document*
   }
 }
 
+void Postings::change_sketches(const Schema& schema, uint32_t id, const Document* before,
+                               const Document* after) {
+  sketches_.resize(schema.fields.size());
+  for (size_t i = 0; i < schema.fields.size(); ++i) {
+    const auto of = [&](const Document* one) {
+      return one != nullptr ? one->sketches(static_cast<uint16_t>(i)) : "";
+    };
+    if (schema.fields[i].type == FieldType::vector && of(before) != of(after))
+      set_sketches(sketches_[i], schema.fields[i].dimensions, id, of(after));
+  }
+}
+
 auto Postings::with_term(std::string_view term) const -> Range {
   const uint64_t first = place_of_term(term);
   return {&terms_, terms_.rank_of_place(first), terms_.rank_of_place(first + UINT32_MAX + 1)};
@@ -204,7 +224,10 @@ bool Postings::defragment(Mover& mover) {
   const auto move_document = [&](NumberedDocument& one) {
     one.packed.defragment(mover), one.vectors.defragment(mover);
   };
-  return mover.each(4 + numbers_.size(), [&](uint64_t i) {
+  const auto move_sketches = [&](SketchBlock& one) { one.sketches.defragment(mover); };
+  const size_t others = 4 + numbers_.size();
+  return mover.each(others + sketches_.size(), [&](uint64_t i) {
+    if (i >= others) return sketches_[i - others].defragment(mover, move_sketches);
     if (i == 0) return ids_.defragment(mover, move_name);
     if (i == 1) return dictionary_.defragment(mover, move_name);
     if (i == 2) return documents_.defragment(mover, move_document);

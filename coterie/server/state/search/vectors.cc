@@ -154,15 +154,40 @@ float Probe::distance(const Vector& other) const {
   return nearest_float(distance_by(product, length_of(other)));
 }
 
-// By Cauchy and Schwarz, each rounding error changes the product by at most its length times the other vector's.
-float Probe::distance_least(std::string_view sketch) const {
+int64_t Probe::product_of_codes(const char* sketch) const {
   static const DotProduct dot_product = dot_products().back();
-  constexpr double slack = 1e-9;  // for the rounding of doubles
   int64_t codes = 0;
   for (size_t at = 0; at < dimensions(); at += dot_product_size_max)
-    codes += dot_product(&codes_[at], &sketch[sketch_bytes(at)],
+    codes += dot_product(&codes_[at], sketch + sketch_bytes(at),
                          std::min(dimensions() - at, dot_product_size_max));
-  const double scale = double_at(sketch.data()), length = double_at(&sketch[16]);
+  return codes;
+}
+
+[[gnu::flatten]] float Probe::distance_least(std::string_view sketch) const {
+  return distance_least(sketch.data(), product_of_codes(sketch.data()));
+}
+
+// In a loop of their own, the bounds of several sketches are computed side by side.
+[[gnu::flatten]] uint32_t Probe::possibly_within(std::string_view sketches, double distance) const {
+  constexpr size_t ahead_bytes = 3'072;
+  const size_t each = sketch_bytes(dimensions()), count = sketches.size() / each;
+  int64_t codes[32];
+  for (size_t i = 0, fetched = 0; i < count; ++i) {
+    for (const size_t end = std::min(i * each + ahead_bytes, sketches.size()); fetched < end;
+         fetched += 64)
+      __builtin_prefetch(&sketches[fetched]);
+    codes[i] = product_of_codes(&sketches[i * each]);
+  }
+  uint32_t found = 0;
+  for (size_t i = 0; i < count; ++i)
+    found |= (double{distance_least(&sketches[i * each], codes[i])} > distance ? 0u : 1u) << i;
+  return found;
+}
+
+// By Cauchy and Schwarz, each rounding error changes the product by at most its length times the other vector's.
+float Probe::distance_least(const char* sketch, int64_t codes) const {
+  constexpr double slack = 1e-9;  // for the rounding of doubles
+  const double scale = double_at(sketch), length = double_at(&sketch[16]);
   const double error = COTERIE_MUTANT("search-trusts-sketch") ? 0 : double_at(&sketch[8]);
   const double product_most = scale_ * scale * static_cast<double>(codes) +
                               length_ * (error + slack * length) + error_ * (length + error);

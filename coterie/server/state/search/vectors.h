@@ -12,11 +12,8 @@
 
 namespace coterie::state::search {
 
-enum class Metric : uint8_t {
-  cosine,
-  l2,
-  inner_product
-};  // 1 - cosine, the square of L2, 1 - product
+// 1 - cosine, the square of L2, 1 - product.
+enum class Metric : uint8_t { cosine, l2, inner_product };
 enum class NumberType : uint8_t { float32, float64, float16, bfloat16 };
 using Vector = std::vector<double>;
 
@@ -38,8 +35,12 @@ class Probe {
   size_t dimensions() const { return vector_.size(); }
   float distance(const Vector& other) const;  // by cosine, 1 if either has the length 0
   float distance_least(std::string_view sketch) const;
+  // For up to 32 sketches in a row: a bit for each whose vector may be at most that far away.
+  uint32_t possibly_within(std::string_view sketches, double distance) const;
 
  private:
+  int64_t product_of_codes(const char* sketch) const;
+  float distance_least(const char* sketch, int64_t codes) const;
   double distance_by(double product, double other_length) const;
 
   Vector vector_;

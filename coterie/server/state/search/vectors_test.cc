@@ -3,11 +3,13 @@
 
 #include <bit>
 #include <cmath>
+#include <set>
 
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
 #include "coterie/server/state/search/dot_product.h"
+#include "coterie/server/state/search/sketch_column.h"
 
 namespace coterie::state::search {
 
@@ -49,6 +51,31 @@ TEST(Vectors, DistancesAreThoseOfTheirDefinitions) {
   EXPECT_EQ(Probe({3, 4}, Metric::inner_product).distance({0, 2}), -7);
   EXPECT_EQ(Probe({3, 4}, Metric::cosine).distance({0, 2}), 0.2f);
   EXPECT_EQ(Probe({3, 4}, Metric::cosine).distance({0, 0}), 1);
+}
+
+TEST(Vectors, AColumnFollowsItsDocuments) {
+  Random random(4);
+  SketchColumn column;
+  std::set<uint32_t> expected;
+  for (int i = 0; i < 3'000; ++i) {
+    const auto id = static_cast<uint32_t>(random.below(100));
+    const bool is_near = random.chance(0.5);
+    const uint64_t count = random.below(3);
+    std::string sketches;
+    for (uint64_t j = 0; j < count; ++j)
+      sketches.append(4, '\0') += sketch_of({is_near ? 1.0 : 9.0});
+    set_sketches(column, 1, id, sketches);
+    expected.erase(id);
+    if (count == 2 || (count == 1 && is_near)) expected.insert(id);
+    std::set<uint32_t> found;
+    column.visit(0, [&](const SketchBlock& block) {
+      for (uint32_t left = block.possibly_within(Probe({0.0}, Metric::l2), 2); left != 0;
+           left &= left - 1)
+        found.insert(block.first_id + static_cast<uint32_t>(std::countr_zero(left)));
+      return true;
+    });
+    ASSERT_EQ(found, expected) << i;
+  }
 }
 
 TEST(Vectors, AllSetsOfInstructionsAgree) {

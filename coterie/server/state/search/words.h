@@ -14,8 +14,8 @@ std::string_view without_blanks(std::string_view text);  // at both ends
 std::string take_letters(std::string_view& text);
 // The same after any separators, and in lower case. Empty: there is no further word.
 std::string take_word(std::string_view& text);
-std::string lower_case(
-    std::string_view text);  // by Unicode's case folding, or ASCII's if it is no UTF-8
+// By Unicode's case folding, or ASCII's if it is no UTF-8.
+std::string lower_case(std::string_view text);
 
 // Porter's second algorithm for English, as of Snowball 2.2 (https://snowballstem.org/algorithms/english/).
 std::string stem_of(std::string word);

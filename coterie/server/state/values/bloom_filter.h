@@ -24,8 +24,8 @@ class BloomFilter {
                             layers_max = 64;
   static constexpr uint64_t block_bytes_max = 500;
 
-  explicit BloomFilter(Shape shape,
-                       uint64_t items = 0);  // REQUIRES: the shape is within those limits
+  // REQUIRES: the shape is within those limits
+  explicit BloomFilter(Shape shape, uint64_t items = 0);
   static std::optional<BloomFilter> read(const HashValue& fields);  // none: they are malformed
   void write(HashValue& fields) const;                              // due after add()
 

@@ -25,8 +25,8 @@ struct PartQuestion {
 
 namespace {
 
-constexpr uint16_t first_query_number =
-    1510;  // the others follow in the order of SearchRequest::Kind
+// The others follow in the order of SearchRequest::Kind.
+constexpr uint16_t first_query_number = 1510;
 constexpr uint64_t script_steps_a_unit = 16;
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,

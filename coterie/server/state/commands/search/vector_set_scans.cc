@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/search/vector_sets.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/search/query/expression.h"
@@ -92,6 +93,7 @@ class ElementScan final : public LargeReply {
     if (best_.size() > choice_.count) best_.erase(std::prev(best_.end()));
     if (best_.size() < choice_.count) return;
     choice_.distance_most = best_.rbegin()->first;
+    if (COTERIE_MUTANT("search-bounds-by-nearest")) choice_.distance_most = best_.begin()->first;
     if (!choice_.probe) choice_.below = best_.rbegin()->second;
   }
 

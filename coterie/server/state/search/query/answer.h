@@ -14,11 +14,11 @@ namespace coterie::state::search {
 
 class Answer {
  public:
-  Answer(const SearchRequest& request, std::vector<Findings> findings,
-         uint64_t bytes_max);  // `request` outlives it
+  // `request` outlives it.
+  Answer(const SearchRequest& request, std::vector<Findings> findings, uint64_t bytes_max);
 
-  Result<bool> advance(int64_t& work,
-                       ReplyBuilder& reply);  // as Scan's. It writes `reply` only at the end
+  // As Scan's. It writes `reply` only at the end.
+  Result<bool> advance(int64_t& work, ReplyBuilder& reply);
 
  private:
   bool merge(int64_t& work);

@@ -11,8 +11,8 @@ namespace coterie::state::search {
 // What scores need to know of all documents. Those of several groups add up.
 struct Statistics {
   uint64_t documents = 0, words = 0;
-  std::vector<uint64_t> of_patterns =
-      {};  // for each term that one accepts, the documents that have it
+  // For each term that one accepts, the documents that have it.
+  std::vector<uint64_t> of_patterns = {};
 
   void add(const Statistics& other);
   bool operator==(const Statistics&) const = default;

@@ -214,8 +214,8 @@ class QueryParser {
   std::optional<uint16_t> field_name(bool must_exist) {
     const std::string_view before = in_.rest;
     std::string name = take_letters(in_.rest);
-    while (take_adjacent('.'))
-      name += "." + take_letters(in_.rest);  // LangChain does not escape them
+    // LangChain does not escape them.
+    while (take_adjacent('.')) name += "." + take_letters(in_.rest);
     const std::optional<uint16_t> field = schema_.field_named(name);
     if (!field && must_exist) {
       in_.rest = before;

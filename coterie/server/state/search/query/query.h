@@ -53,8 +53,8 @@ struct Condition {
 
   Kind kind = Kind::stop_word;
   std::vector<Condition> parts = {};
-  std::shared_ptr<const std::vector<uint16_t>> texts =
-      nullptr;  // the fields of a word, a phrase or an empty text
+  // The fields of a word, a phrase or an empty text.
+  std::shared_ptr<const std::vector<uint16_t>> texts = nullptr;
   uint16_t field = 0;
   size_t number = 0;           // of its Pattern, or of its Nearness
   double least = 0, most = 0;  // both included; `most` is also a radius

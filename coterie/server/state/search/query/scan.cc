@@ -2,6 +2,7 @@
 #include "coterie/server/state/search/query/scan.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include <fmt/format.h>
@@ -31,6 +32,11 @@ bool Scan::ByRank::is_before(const Datum& rank, const Document& document, const 
 Scan::Scan(const SearchRequest& request, Setting setting)
     : request_(request), setting_(std::move(setting)) {}
 
+uint64_t Scan::work_of_each() const {
+  const Postings::Totals& totals = setting_.index->postings.totals();
+  return 1 + request_.query.parts * (1 + totals.words / (totals.documents + 1)) / 16;
+}
+
 uint64_t Scan::estimate() {
   constexpr uint64_t much = UINT32_MAX;
   int64_t work = 256;
@@ -40,9 +46,7 @@ uint64_t Scan::estimate() {
   if (count > 0 && request_.reads_values() && setting_.values != nullptr &&
       !setting_.values->are_all_cached())
     return much;
-  const Postings::Totals& totals = setting_.index->postings.totals();
-  const uint64_t each = 1 + request_.query.parts * (1 + totals.words / (totals.documents + 1)) / 16;
-  return count * each +
+  return count * work_of_each() +
          (std::min(count, request_.rows_max) + 4 * counted_.count_most()) * work_of_any_row;
 }
 
@@ -93,8 +97,30 @@ bool Scan::is_new(uint32_t id) {
   return !page[id % page.size()] && (page.set(id % page.size()), true);
 }
 
+// Which documents are passed over depends on their order, so all count as the same work.
+bool Scan::examine_by_sketches(int64_t& work) {
+  const Postings& postings = setting_.index->postings;
+  const Nearness& to = request_.query.vectors.back();
+  const uint64_t wanted = *request_.query.nearest;
+  const auto each = static_cast<int64_t>(work_of_each() + to.probe.dimensions() / 1'024);
+  postings.sketches(to.field).visit(next_rank_, [&](const SketchBlock& block) {
+    uint32_t left = findings_.matches < wanted ? block.with_any()
+                                               : block.possibly_within(to.probe, distance_most_);
+    for (int64_t ignored = 0; left != 0; left &= left - 1) {
+      const uint32_t id = block.first_id + static_cast<uint32_t>(std::countr_zero(left));
+      if (is_new(id)) examine(*postings.documents().find(id), ignored);
+    }
+    work -= each * std::popcount(block.with_any());
+    return ++next_rank_, work > 0;
+  });
+  findings_.matches = std::min(findings_.matches, wanted);
+  return next_rank_ == postings.sketches(to.field).size();
+}
+
 bool Scan::examine_indexed(int64_t& work) {
   const auto& documents = setting_.index->postings.documents();
+  if (request_.query.nearest && candidates_.count() > documents.size() / 3)
+    return examine_by_sketches(work);
   auto& ranges = candidates_.ranges();
   if (!ranges) {
     documents.visit(next_rank_, [&](const NumberedDocument& document) {

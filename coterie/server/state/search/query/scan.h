@@ -66,6 +66,8 @@ class Scan {
   bool advance_stage(int64_t& work, bool may_wait);
   bool count_unindexed(int64_t& work);
   bool examine_indexed(int64_t& work);
+  bool examine_by_sketches(int64_t& work);
+  uint64_t work_of_each() const;
   void examine(const Document& document, int64_t& work);
   bool is_new(uint32_t id);
   bool load(int64_t& work, bool may_wait);
