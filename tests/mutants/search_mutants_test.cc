@@ -21,9 +21,11 @@ bool is_found_with(const std::string& bug, uint32_t shards) {
 class SearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(SearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 0)); }
 INSTANTIATE_TEST_SUITE_P(All, SearchMutants,
-                         ::testing::Values("finds-expired-keys", "ignores-backlog",
-                                           "keeps-old-number", "keeps-overwritten-key",
-                                           "trusts-sketch", "union-drops-negation"));
+                         ::testing::Values("bounds-by-nearest", "filter-forgets-layers",
+                                           "finds-expired-keys", "ignores-backlog",
+                                           "keeps-old-number", "keeps-old-sketch",
+                                           "keeps-overwritten-key", "trusts-sketch",
+                                           "union-drops-negation"));
 
 class ShardedSearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(ShardedSearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 3)); }

@@ -15,6 +15,10 @@ namespace coterie::workload {
 
 namespace {
 
+bool may_swap(const ScriptOptions& options) {
+  return std::ranges::count(options.commands, std::string_view("swapdb"), &CommandSyntax::name) > 0;
+}
+
 using Use = CommandGenerator::Use;
 
 // A conversation is a pipeline, after a first command that is answered by itself if there is one.
@@ -271,7 +275,7 @@ class QuotaKeeper final : public Pipelines {
     const uint64_t chosen = random().below(100);
     if (chosen < 18) return {change_quota(chosen < 12)};
     if (chosen < 20) return {{"COTERIE", "SETLIMITS", "nobody", "RATE", number(0, 2)}};
-    if (chosen < 23 && may_swap()) return {{"SWAPDB", "0", "1"}};
+    if (chosen < 23 && may_swap(options())) return {{"SWAPDB", "0", "1"}};
     if (chosen < 30) return {{"MOVE", key, "1"}};
     if (chosen < 40) return {{"DEL", key}};
     if (chosen < 55) return {{"SET", "outside:0", value}, {"RENAME", "outside:0", key}};
@@ -281,11 +285,6 @@ class QuotaKeeper final : public Pipelines {
   }
 
  private:
-  bool may_swap() const {
-    return std::ranges::count(options().commands, std::string_view("swapdb"),
-                              &CommandSyntax::name) > 0;
-  }
-
   Words change_quota(bool set) {
     static const std::vector<Words> scopes = {{"PREFIX", "tenant:"},
                                               {"PREFIX", "tenant:", "DB", "0"},
@@ -350,12 +349,14 @@ class Documents final : public Pipelines {
  protected:
   Pipeline draw() override {
     const uint64_t chosen = random().below(100);
-    const auto draw_command =
-        options().kind == Kind::search ? draw_search_command : draw_document_command;
+    const auto draw_command = [&] {
+      return options().kind == Kind::search ? draw_search_command(random(), may_swap(options()))
+                                            : draw_document_command(random());
+    };
     if (chosen < 2) return {{"HELLO", number(2, 3)}};
-    if (chosen < 7) return {undone_script(draw_command(random()))};
+    if (chosen < 7) return {undone_script(draw_command())};
     Pipeline pipeline(chosen < 50 ? 2 + random().below(4) : 1);
-    for (Words& words : pipeline) words = draw_command(random());
+    for (Words& words : pipeline) words = draw_command();
     if (chosen >= 25) return pipeline;
     if (random().chance(0.6)) pipeline.insert(pipeline.begin(), {"ONERROR", "ROLLBACK"});
     pipeline.insert(pipeline.begin(), {"MULTI"});

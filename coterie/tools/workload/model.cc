@@ -132,6 +132,15 @@ std::optional<Item> read_item(const Reader& reader, const Key& key) {
             .stream = read_stream(ask({"XINFO", "STREAM", name, "FULL", "COUNT", "0"}))};
   } else if (type == "ReJSON-RL") {
     item = {.type = Type::json, .text = ask({"JSON.GET", name}).text};
+  } else if (type == "vectorset") {
+    item.type = Type::vector_set;
+    for (const std::string& one : words_of(ask({"VRANGE", name, "-", "+"})))
+      item.scores[one] = to_real(element(ask({"VEMB", name, one}), 1).text).value_or(0);
+  } else if (type == "MBbloom--") {
+    item.type = Type::bloom_filter;
+    for (char digit = '0'; digit <= '9'; ++digit) {
+      if (ask({"BF.EXISTS", name, {digit}}).integer == 1) item.set.emplace(1, digit);
+    }
   } else {
     return {};
   }

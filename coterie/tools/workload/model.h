@@ -27,7 +27,7 @@ using Words = std::vector<std::string>;
 inline constexpr int64_t never = INT64_MAX;
 inline constexpr size_t databases = 16;
 
-enum class Type : uint8_t { string, list, hash, set, zset, stream, json };
+enum class Type : uint8_t { string, list, hash, set, zset, stream, json, vector_set, bloom_filter };
 
 struct Field {
   std::string value;

@@ -9,8 +9,8 @@ namespace coterie::workload::model {
 
 namespace {
 
-constexpr std::string_view type_names[] = {"string", "list",   "hash",     "set",
-                                           "zset",   "stream", "ReJSON-RL"};
+constexpr std::string_view type_names[] = {"string", "list",      "hash",      "set",      "zset",
+                                           "stream", "ReJSON-RL", "vectorset", "MBbloom--"};
 
 std::string_view type_name(const Item* item) {
   return item == nullptr ? "none" : type_names[static_cast<size_t>(item->type)];

@@ -2,6 +2,7 @@
 // key. It knows the schema and the forms that search_commands.cc draws, and does not judge scores.
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <sstream>
 
 #include "coterie/base/codec.h"
@@ -122,9 +123,47 @@ Reply delete_hashes(Call& c, const std::string& prefix) {
   return ok();
 }
 
+// The vectors of sets have the same first number, so the second gives the angle.
+Reply most_similar(Call& c) {
+  const Words args = c.rest();
+  const auto angle = [&](double second) { return std::atan2(second, std::stod(args[3])); };
+  std::set<std::pair<double, std::string>> by_angle;
+  for (const auto& [name, second] : c.read(args[0], Type::vector_set).scores)
+    by_angle.emplace(std::abs(angle(second) - angle(std::stod(args[4]))), name);
+  Words names;
+  for (const auto& [gap, name] : by_angle) {
+    if (names.size() < std::stoul(args[6])) names.push_back(name);
+  }
+  return texts(names);
+}
+
+// The filters have so low an error rate that they behave like sets.
+void add_rules_of_vector_sets_and_filters(Rules& rules) {
+  add_rules(rules, "vsim", most_similar);
+  add_rules(rules, "vadd", [](Call& c) {
+    const Words args = c.rest();
+    return integer(c.write(args[0], Type::vector_set)
+                       .scores.insert_or_assign(args[5], std::stod(args[4]))
+                       .second);
+  });
+  add_rules(rules, "vrem", [](Call& c) {
+    const Words args = c.rest();
+    return integer(c.write(args[0], Type::vector_set).scores.erase(args[1]));
+  });
+  add_rules(rules, "bf.insert", [](Call& c) {
+    const Words args = c.rest();
+    return array({integer(c.write(args[0], Type::bloom_filter).set.insert(args.back()).second)});
+  });
+  add_rules(rules, "bf.exists", [](Call& c) {
+    const Words args = c.rest();
+    return integer(c.read(args[0], Type::bloom_filter).set.count(args[1]));
+  });
+}
+
 }  // namespace
 
 void add_search_rules(Rules& rules) {
+  add_rules_of_vector_sets_and_filters(rules);
   add_rules(rules, "ft.search ft.aggregate", search_all_keys);
   add_rules(rules, "ft.create", [](Call& c) {
     const Words args = c.rest();

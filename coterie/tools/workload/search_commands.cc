@@ -18,8 +18,9 @@ class SearchDraft {
 
   explicit SearchDraft(Random& random) : random_(random) {}
 
-  Words command() {
-    const uint64_t chosen = random_.below(200);
+  Words command(bool may_swap) {
+    const uint64_t chosen = random_.below(230);
+    if (chosen >= 200) return of_vector_set_or_filter();
     if (chosen < 80) return query();
     if (chosen < 150) return write();
     if (chosen < 158)
@@ -52,7 +53,8 @@ class SearchDraft {
     if (chosen < 182) return {"HDEL", key(), one_of({"t", "n", "w", "v"})};
     if (chosen < 190) return {one_of({"RENAME", "COPY"}), key(), key()};
     if (chosen < 196) return {"DEL", key()};
-    return chosen < 199 ? Words{"SET", key(), "text", "PX", "50"} : Words{"SWAPDB", "0", "1"};
+    return chosen < 199 || !may_swap ? Words{"SET", key(), "text", "PX", "50"}
+                                     : Words{"SWAPDB", "0", "1"};
   }
 
  private:
@@ -85,6 +87,19 @@ class SearchDraft {
     return words;
   }
 
+  Words of_vector_set_or_filter() {
+    const std::string set = "vectors:" + number(2), filter = "filter:" + number(2);
+    const std::string name = number(10), second = "50" + number(10);
+    const uint64_t chosen = random_.below(20);
+    if (chosen < 5) return {"VADD", set, "VALUES", "2", "500", second, name, "NOQUANT"};
+    if (chosen < 10) return {"VSIM", set, "VALUES", "2", "500", second + ".25", "COUNT", "3"};
+    if (chosen < 14) return {"BF.INSERT", filter, "CAPACITY", "2", "ERROR", "1e-9", "ITEMS", name};
+    if (chosen < 17) return {"BF.EXISTS", filter, name};
+    if (chosen < 18) return {"VREM", set, name};
+    return chosen < 19 ? Words{"COPY", set, "vectors:0", "REPLACE"}
+                       : Words{"RENAME", filter, "filter:0"};
+  }
+
   std::string condition(int depth) {
     const uint64_t chosen = random_.below(depth == 0 ? 4 : 8);
     if (chosen == 0) return random_.chance(0.5) ? "*" : one_of({"@t:{re*}", "@t:{*ee*}", "@w:*en"});
@@ -115,8 +130,8 @@ class SearchDraft {
 
 }  // namespace
 
-std::vector<std::string> draw_search_command(Random& random) {
-  return SearchDraft(random).command();
+std::vector<std::string> draw_search_command(Random& random, bool may_swap) {
+  return SearchDraft(random).command(may_swap);
 }
 
 }  // namespace coterie::workload

@@ -9,6 +9,6 @@
 namespace coterie::workload {
 
 // Queries have a space around each parenthesis and operator, which is all that the model can read (model_search.cc).
-std::vector<std::string> draw_search_command(Random& random);
+std::vector<std::string> draw_search_command(Random& random, bool may_swap);
 
 }  // namespace coterie::workload
