@@ -22,12 +22,14 @@ LONG = "m" * (MIB // 2)
 # It is their purpose to end a node, or to make it stop serving.
 LEFT_OUT = ("SHUTDOWN", "CLIENT PAUSE", "DEBUG")
 KEY_OF_SECTION = {"Lists": "list", "Hashes": "hash", "Sets": "set", "Sorted sets": "zset", "Streams": "stream", "HyperLogLog": "hll",
-                  "Geospatial indexes": "geo", "Strings": "string", "Bitmaps": "string", "JSON documents": "json"}
+                  "Geospatial indexes": "geo", "Strings": "string", "Bitmaps": "string", "JSON documents": "json", "Vector sets": "vectors",
+                  "Bloom filters": "filter"}
 KEYS = sorted(set(KEY_OF_SECTION.values()))
 NUMBERS = [0, 1, -1, 100_000, -100_000, 2**25 - 9, 2**28 - 1, 2**31, 2**32 - 1, -2**31, 2**62, 2**63 - 1, -2**63 + 1, -2**63]
 ORDINARY = {"id": ["0", "1-1", "9999999999999-0"], "start": [0, "-"], "end": [-1, "+"], "stop": [-1], "min": ["-inf", "-"], "max": ["+inf", "+"],
             "unit": ["km"], "longitude": [13], "latitude": [52], "type": ["u63", "i64"], "group": ["group"], "cursor": [0], "database": [0, 2],
             "pattern": ["*", "string*", "#"], "bit": [1], "value": [1, LONG], "script": ["return string.rep('x', 2^40)", "return {ARGV, KEYS}"],
+            "vector": ["four", LONG], "error-rate": [0.5, 1e-9, 1e-300],
             "command": ["GET"], "argument": ["string"], "index": [0, -1], "path": ["$", "$..*", ".a", "$.a[*]", "$[" + "'a'," * 200 + "'a'][*]"]}
 TEXTS = ("field", "member", "element", "pivot", "message", "channel", "shardchannel", "consumer", "text", "name", "producer", "client", "resource")
 REPEAT_IN_SCRIPT = """
@@ -158,6 +160,9 @@ def make_values(client):
     client.zadd("zset", dict.fromkeys([LONG, *small], 1))
     client.json().set("json", "$", {"a": [LONG, True, *small, *range(100), *[[]] * 100]})
     client.pfadd("hll", *small)
+    client.execute_command("BF.MADD", "filter", *small)
+    for name in LONG, "7":
+        client.execute_command("VADD", "vectors", "FP32", "four", name)
     client.execute_command("GEOADD", "geo", *[word for member in [LONG, *small] for word in (13, 52, member)])
     client.xadd("stream", {"field": LONG}, id="1-1")
     client.xgroup_create("stream", "group", 0)

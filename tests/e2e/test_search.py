@@ -124,6 +124,16 @@ class Search(ImportTest):
         self.assertLess(held[1], 0.7 * held[0])
         self.assertEqual(count(client), held[1])
 
+    def test_an_index_counts_for_a_quota_until_it_is_dropped(self):
+        for shards in 0, 2:
+            client = self.cluster(1, shards=shards)[1].client()
+            client.execute_command("COTERIE", "SETQUOTA", "items", 300_000, "PREFIX", "item:")
+            client.execute_command(*CREATE)
+            self.assertRaisesRegex(redis.ResponseError, "quota 'items'", fill, client)
+            self.assertEqual(count(client), client.dbsize())
+            client.execute_command("FT.DROPINDEX", "items")
+            wait_until(lambda client=client: 0 < client.info("limits")["quota_items"]["used"] < 220_000, "the index to give its memory back")
+
     def test_an_rdb_file_takes_vector_sets_and_filters_to_another_cluster(self):
         source, target = self.filled()[1], self.cluster(1)[1]
         self.assertEqual(self.export(source).returncode, 0)

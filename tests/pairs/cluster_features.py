@@ -33,7 +33,7 @@ class Upgrade(Feature):
 
     def give_way(self):
         least = 13 if {"backup", "shards"} <= {kind.name() for kind in self.test.features} else 0  # for a continuous backup of shards
-        self._hold_at(max(least, self.newest - 1))  # so that the other feature still sees the level rise
+        self._hold_at(max(least, self.newest - 1, *(kind.level for kind in self.test.features)))  # so that the other feature still sees the level rise
 
     def node_flags(self, node):
         return ["--feature-level-max", self.held_at] if self.held_at else []

@@ -1,4 +1,4 @@
-"""The features that watch every write: quotas, eviction, feeds and tiering."""
+"""The features that watch every write: quotas, eviction, feeds, search and tiering."""
 
 import itertools
 
@@ -127,6 +127,37 @@ class Feeds(Feature):
             cursor, records = client.execute_command("VIEW", "SCAN", view["id"], cursor or "0")
             self.copy |= {record["key"]: record["value"] for record in map(as_dict, records)}
         client.execute_command("VIEW", "CLOSE", view["id"])
+
+
+class Search(Feature):
+    level = 16
+
+    def set_up(self):
+        """creates an index over existing hashes"""
+        self.prices = {}
+        self._set_prices(range(30), 0)
+        self.stage.app().execute_command(*"FT.CREATE goods PREFIX 1 goods: SCHEMA price NUMERIC note TAG".split())
+
+    def exercise(self):
+        """adds a field to the index, and changes and deletes hashes"""
+        self.stage.app().execute_command(*"FT.ALTER goods SCHEMA ADD note AS words TEXT".split())
+        self._set_prices(range(20, 40), 100)
+        self.stage.app().delete("goods:15")
+        del self.prices["goods:15"]
+
+    def check(self):
+        """each node finds exactly the hashes in a range, in order"""
+        keys = [key for key in sorted(self.prices, key=self.prices.get) if 10 <= self.prices[key] <= 130]
+        for node in self.stage.nodes:
+            found = self.stage.app(node).execute_command("FT.SEARCH", "goods", "@price:[10 130]", "SORTBY", "price", "LIMIT", 0, 100)
+            self.test.assertEqual(found[1::2], keys)
+            self.test.assertEqual([int(as_dict(fields)["price"]) for fields in found[2::2]], [self.prices[key] for key in keys])
+
+    def _set_prices(self, numbers, rise):
+        client = self.stage.app()
+        for number in numbers:
+            client.hset(f"goods:{number}", mapping={"price": number + rise, "note": self.stage.marker.ljust(400, "-")})
+            self.prices[f"goods:{number}"] = number + rise
 
 
 class Tiering(Feature):

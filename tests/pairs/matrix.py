@@ -4,10 +4,10 @@ import dataclasses
 
 from backup_features import Backup, Restore
 from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade
-from data_features import Eviction, Feeds, Quotas, Tiering
+from data_features import Eviction, Feeds, Quotas, Search, Tiering
 from security_features import Encryption, Tls, Users
 
-FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Tiering, Backup, Restore, Members, Shards]
+FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Search, Tiering, Backup, Restore, Members, Shards]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -21,7 +21,7 @@ class Gap:
 # The cluster must refuse a step with this message. Then `feature` gives way, and the step must succeed.
 REFUSALS = [
     *(Gap(Upgrade, feature, "run this version|unknown command number",
-          "The feature is refused while a node is too old. The test then upgrades to the last level but one.")
+          "The feature is refused while a node is too old. The test then upgrades to the last level but one, if that has the feature.")
       for feature in FEATURES if feature.level > RELEASE_LEVEL),
 ]
 

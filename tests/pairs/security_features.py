@@ -23,7 +23,7 @@ class Users(Feature):
         self.stage.admin().execute_command("ACL", "SETUSER", "admin", "on", ">admin-password", "~*", "&*", "+@all")
         self.stage.cluster.client_options |= {"username": "admin", "password": "admin-password"}
         self.stage.cluster.login_flags += ["--user", "admin", "--password-file", str(self.folder / "password")]
-        self._set_user("shop", "on", "~shop:*", "~feeds:shop", "+@all", "-@dangerous", "+feed")
+        self._set_user("shop", "on", "~shop:*", "~goods:*", "~feeds:shop", "+@all", "-@dangerous", "+feed")
         self._new_password()
         self._set_user("default", "off")
 

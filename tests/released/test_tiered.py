@@ -1,10 +1,11 @@
-"""Every version opens the value files and increments that earlier ones have written, with and without encryption, and with and without tiering.
+"""Every version opens the value files, increments and indexes that earlier ones have written, with and without encryption and tiering.
 They are in the files tiered.tar.xz in the folders beside this one.
 `test_tiered.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
 
 import contextlib
 import itertools
 import pathlib
+import struct
 import sys
 import tarfile
 import unittest
@@ -38,6 +39,12 @@ def fill(client):
     for item in ITEMS * 2:
         transaction.xadd("stream", {"item": item})
     transaction.execute()
+    client.execute_command(*"FT.CREATE notes PREFIX 1 note: SCHEMA text TEXT n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2".split())
+    client.execute_command("FT.ALIASADD", "alias", "notes")
+    client.execute_command("BF.INSERT", "filter", "CAPACITY", 20, "ERROR", 1e-9, "ITEMS", *ITEMS[1:])
+    for number in range(10):
+        client.hset(f"note:{number}", mapping={"text": TEXT, "n": number, "v": struct.pack("<f", number)})
+        client.execute_command("VADD", "vectors", "VALUES", 2, 10, number, number, "SETATTR", f'{{"n":{number}}}')
     # Enough for an increment to follow. Keys stay in the snapshot, and these compress well.
     client.eval("for i = 1, ARGV[1] do redis.call('SET', string.rep('k', 5000) .. i, i) end", 0, OLD_KEYS)
     client.mset({f"old:{number}": TEXT for number in range(3)})
@@ -46,7 +53,7 @@ def fill(client):
     client.set("old:1", "in an increment")
     client.save()
     client.append("twin", "in the log")
-    client.delete("deleted")
+    client.delete("deleted", "note:5")
 
 
 def make(folder):
@@ -70,6 +77,12 @@ class Tiered(harness.ClusterTest):
         self.assertEqual(client.execute_command("JSON.GET", "document"), f'{{"text":"{TEXT}"}}')
         self.assertEqual([fields["item"] for _, fields in client.xrange("stream")], ITEMS * 2)
 
+    def expect_search(self, ask):
+        query = "(items @n:[5 9])=>[KNN 2 @v $v]"
+        self.assertEqual(ask("FT.SEARCH", "alias", query, "PARAMS", 2, "v", bytes(4), "NOCONTENT", "DIALECT", 2), [2, "note:6", "note:7"])
+        self.assertEqual(ask("VSIM", "vectors", "ELE", 9, "FILTER", ".n < 3"), ["2", "1", "0"])
+        self.assertEqual(ask("BF.MEXISTS", "filter", *ITEMS), [0] + [1] * 99)
+
     def test_the_data_are_all_there(self):
         archives = sorted(HERE.glob("*/tiered.tar.xz"))
         self.assertTrue(archives)
@@ -86,6 +99,8 @@ class Tiered(harness.ClusterTest):
                     self.expect_all(cluster.start()[1].client())
                     if has_increment:
                         self.assertEqual(cluster[1].client().mget("old:0", "old:1", "old:2"), [None, "in an increment", TEXT])
+                    if path.parent.name not in ("d196dca", "0d94d3c"):
+                        self.expect_search(cluster[1].client().execute_command)
                     cluster[1].client().save()
                     cluster[1].kill()
 
