@@ -30,7 +30,7 @@ OUR_CODE = [
     ("receive", r"server::Client\w+::.*(receive|read|hand_over)"),
     ("send", r"server::Client(Connection|Listener|Io::send)|world::SendQueue"),
     ("route", r"server::(Connection|Hub|Recorder|Client(?!Io)|Pipeline|Requests|Scheduler|Services|Traffic|admit|dispatch)"),
-    ("loop, waiting", r"world::(Poller|Timers|IoThreads)|boost::asio::"),
+    ("loop, waiting", r"world::(Poller|Timers)|boost::asio::"),
 ]
 # These call everything else. Only their own time is the loop's: code of ours that no rule knows shall show as unattributed.
 LOOP = re.compile(r"coterie::(world::NetWorld|node::(Node|\w*Group)|server::Server)::")

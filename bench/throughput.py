@@ -55,7 +55,7 @@ def name_and_port(text: str) -> tuple[str, int]:
 
 def setting(text: str) -> str:
     if not re.fullmatch(r"[a-z][a-z-]*=.+", text):
-        raise argparse.ArgumentTypeError("write NAME=VALUE, as in io-threads=2")
+        raise argparse.ArgumentTypeError("write NAME=VALUE, as in io-uring=off")
     checked = subprocess.run([BINARY, "serve", "--check-config", f"--{text}"], capture_output=True, text=True)
     if checked.returncode != 0:
         raise argparse.ArgumentTypeError(checked.stderr.strip())
@@ -70,7 +70,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--servers", nargs="+", choices=SERVERS, metavar="SERVER", help=", ".join(SERVERS))
     parser.add_argument("--before", type=program, metavar="BINARY", help="another Coterie, as one more column")
     parser.add_argument("--setting", type=setting, action="append", default=[], metavar="NAME=VALUE",
-                        help="this Coterie with a setting changed, as one more column: io-threads=2")
+                        help="this Coterie with a setting changed, as one more column: io-uring=off")
     parser.add_argument("--also", type=name_and_port, action="append", default=[], metavar="NAME=PORT",
                         help="a server that runs on 127.0.0.1 and knows PING, SET and GET; 100,000 keys are written to it")
     parser.add_argument("--generator", choices=["coterie", "redis-benchmark"], default="coterie")

@@ -133,7 +133,7 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"allow-peers", &ServeSettings::allow_peers, "NETWORKS",
      "the same for the other nodes [any address]"},
     {"io-threads", &ServeSettings::io_threads, "N",
-     "the number of threads that read from and write to clients, including the main thread"},
+     "has no effect: the main thread serves all clients"},
     {"io-uring", &ServeSettings::io_uring, "auto|off",
      "serve many clients with one system call, where the kernel allows io_uring"},
     {"memory-limit", &ServeSettings::memory_limit, "SIZE",
@@ -236,8 +236,7 @@ Result<Password> read_password(const ServeSettings& settings) {
 }
 
 Result<void> parse_client_io(const ServeSettings& settings, server::ServeOptions& options) {
-  COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));
-  options.io_threads = io_threads;
+  COTERIE_CHECK(parse_number(settings.io_threads, "--io-threads", io_threads_max));
   COTERIE_TRY(io_uring,
               one_of<bool>("--io-uring", settings.io_uring, {{"auto", true}, {"off", false}}));
   options.io_uring = io_uring;

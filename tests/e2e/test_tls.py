@@ -127,8 +127,8 @@ class TlsTest(ClusterTest):
         self.logged(node, "has its chain in the wrong order")
         self.logged(node, f"the certificate (CN=server) in {both} expires on")
 
-    def test_large_values_and_pipelines_pass_with_io_threads(self):
-        node = self.node("--io-threads", "2", "--fsync", "never")
+    def test_large_values_and_pipelines_pass(self):
+        node = self.node("--fsync", "never")
         client, value = node.client(decode_responses=False), bytes(range(256)) * 20_000
         client.set("large", value)
         self.assertTrue(client.get("large") == value)

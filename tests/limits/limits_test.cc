@@ -284,9 +284,6 @@ Group client_sockets() {
             "the rest waits for the next turn. A connection whose backlog exceeds the pool is sent "
             "that much by itself",
             "a subscriber that keeps reading must not reach its output limit"},
-           {"threads that receive and send (`io-threads`)", count(cli::io_threads_max),
-            "the node does not start",
-            "the main thread does everything else, and becomes the bottleneck much earlier"},
            {"time spent processing received input per turn", time(sockets.hand_over_time_max),
             "the rest waits for the next turn", "heartbeats must not wait"},
            {"time without progress while a half-closed client reads its replies",

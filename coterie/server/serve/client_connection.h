@@ -1,6 +1,6 @@
 // One client's socket with its stream, for client_listener.cc only. It knows how to receive, hand
 // over, collect output and send; the listener decides when. receive() and send() make the system
-// calls and touch nothing outside the connection, so any thread may call them.
+// calls and touch nothing outside the connection.
 #pragma once
 
 #include <memory>

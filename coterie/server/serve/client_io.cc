@@ -11,7 +11,6 @@ namespace {
 
 using world::SocketBatch;
 
-constexpr size_t receives_per_thread = 32;  // before what they bring is handed over
 // Copying more into a batch would cost more than a system call of its own.
 constexpr size_t batched_send_bytes_max = 4u << 10;
 
@@ -24,11 +23,8 @@ size_t catch_up_bytes(const ClientConnection& connection) {
 
 }  // namespace
 
-Result<void> ClientIo::start(world::World& world) {
-  COTERIE_CHECK(threads_.start(limits_.io_threads));
-  if (limits_.io_threads > 1) {
-    group_max_ = limits_.io_threads * receives_per_thread;
-  } else if (limits_.io_uring) {
+void ClientIo::start(world::World& world) {
+  if (limits_.io_uring) {
     if (const auto opened = batch_.open_ring(); opened) {
       group_max_ = SocketBatch::calls_max;
       send_buffer_.resize(SocketBatch::calls_max * batched_send_bytes_max);
@@ -40,17 +36,19 @@ Result<void> ClientIo::start(world::World& world) {
     }
   }
   receive_buffer_ = std::make_unique_for_overwrite<char[]>(group_max_ * limits_.read_bytes_max);
-  return {};
 }
 
 size_t ClientIo::receive(Connections due) {
   const size_t count = std::min(due.size(), group_max_);
-  threads_.for_each(count, [this, &due](size_t i) {
+  for (size_t i = 0; i < count; ++i) {
     const std::span buffer(&receive_buffer_[i * limits_.read_bytes_max], limits_.read_bytes_max);
-    if (!batch_.has_ring() || !due[i]->may_join_batch()) return due[i]->receive(buffer);
+    if (!batch_.has_ring() || !due[i]->may_join_batch()) {
+      due[i]->receive(buffer);
+      continue;
+    }
     calls_.push_back(due[i]->receive_call(buffer));
     callers_.push_back(due[i]);
-  });
+  }
   run_batch(SocketBatch::Direction::receive);
   return count;
 }
@@ -61,20 +59,17 @@ void ClientIo::send(Connections due) {
   }));
   const size_t bytes_max =
       std::max(limits_.send_bytes_each, limits_.send_bytes_shared / std::max<size_t>(large, 1));
-  const auto send_alone = [&due, bytes_max](size_t i) {
-    due[i]->send(std::max(bytes_max, catch_up_bytes(*due[i])));
-  };
-  if (!batch_.has_ring()) return threads_.for_each(due.size(), send_alone);
-  for (size_t i = 0; i < due.size(); ++i) {
-    const size_t bytes = due[i]->unsent_bytes();
-    if (bytes > std::min(bytes_max, batched_send_bytes_max) || !due[i]->may_join_batch()) {
-      send_alone(i);
+  for (ClientConnection* connection : due) {
+    const size_t bytes = connection->unsent_bytes();
+    if (!batch_.has_ring() || bytes > std::min(bytes_max, batched_send_bytes_max) ||
+        !connection->may_join_batch()) {
+      connection->send(std::max(bytes_max, catch_up_bytes(*connection)));
       continue;
     }
     char* const room =
         calls_.empty() ? send_buffer_.data() : std::to_address(calls_.back().bytes.end());
-    calls_.push_back(due[i]->send_call({room, bytes}));
-    callers_.push_back(due[i]);
+    calls_.push_back(connection->send_call({room, bytes}));
+    callers_.push_back(connection);
     if (calls_.size() == SocketBatch::calls_max) run_batch(SocketBatch::Direction::send);
   }
   run_batch(SocketBatch::Direction::send);

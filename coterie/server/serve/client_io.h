@@ -1,12 +1,11 @@
-// Makes the receives and the sends of a turn for client_listener.cc: spread over threads if there are
-// several, otherwise in batches if there is io_uring, otherwise one by one.
+// Makes the receives and the sends of a turn for client_listener.cc: in batches if there is io_uring,
+// otherwise one by one.
 #pragma once
 
 #include <memory>
 #include <span>
 #include <vector>
 
-#include "coterie/server/net/loop/io_threads.h"
 #include "coterie/server/net/sockets/socket_batch.h"
 #include "coterie/server/serve/client_connection.h"
 
@@ -17,8 +16,8 @@ class ClientIo {
   using Connections = std::span<ClientConnection* const>;
 
   explicit ClientIo(const ClientLimits& limits) : limits_(limits) {}
-  // Errors as IoThreads::start. The lack of io_uring is only a line in the log.
-  Result<void> start(world::World& world);
+  // The lack of io_uring is only a line in the log.
+  void start(world::World& world);
 
   // Receives for the first few of `due`, and returns how many. Their bytes last until the next call.
   size_t receive(Connections due);
@@ -29,7 +28,6 @@ class ClientIo {
   void run_batch(world::SocketBatch::Direction direction);
 
   const ClientLimits limits_;
-  world::IoThreads threads_;
   world::SocketBatch batch_;
   size_t group_max_ = 1;  // connections that receive at once, each into its part of the buffer
   std::unique_ptr<char[]> receive_buffer_;

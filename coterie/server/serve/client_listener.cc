@@ -99,7 +99,7 @@ Result<void> ClientListener::Impl::start(const std::string& address, world::TlsP
     cluster_port_ = second.port();
     COTERIE_CHECK(listener_.adopt(second.release()));
   }
-  COTERIE_CHECK(io_.start(world_));
+  io_.start(world_);
   hooks_ = world_.add_hooks(
       {.before_process = [this] { hand_over_all(); }, .after_process = [this] { settle_all(); }});
   if (tls != nullptr) {

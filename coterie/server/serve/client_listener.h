@@ -37,8 +37,7 @@ struct ClientLimits {
   Duration linger = seconds(15);
   Duration drain = seconds(1);  // for a client to read our last words and close
   size_t draining_max = 256;    // beyond: closed at once
-  size_t io_threads = 1;        // that receive and send, the loop's included
-  bool io_uring = true;  // with one thread: batch the system calls where the kernel allows it
+  bool io_uring = true;         // batch the system calls where the kernel allows it
 };
 
 struct ClientCounts {
@@ -53,7 +52,7 @@ struct ClientCounts {
 class ClientListener {
  public:
   // `address` as host:port; port 0 takes a free one. `world` outlives the listener. Errors as
-  // TcpListener::open and IoThreads::start. With `tls`, which outlives it too, a connection gets its stream
+  // TcpListener::open. With `tls`, which outlives it too, a connection gets its stream
   // after the handshake. REQUIRES: with `tls`, read_bytes_max >= tls::Session::ample_buffer_bytes
   // The `cluster_port` is a second port on the same host, under the same limits and filter.
   static Result<std::unique_ptr<ClientListener>> open(world::NetWorld& world,

@@ -402,13 +402,12 @@ TEST_F(ClientListenerTest, InputThatIsNotWantedDoesNotKeepTheLoopBusy) {
 }
 
 // More clients than receive at once; some are cut off while their bytes wait in the buffer.
-TEST_F(ClientListenerTest, WithThreadsOrBatchesEveryClientGetsItsOwnBytes) {
+TEST_F(ClientListenerTest, WithAndWithoutBatchesEveryClientGetsItsOwnBytes) {
   limits_.read_bytes_max = limits_.send_bytes_each = limits_.send_bytes_shared = 100;
   const auto text_of = [](size_t i) { return std::string(250 + i, static_cast<char>(i)); };
-  for (const int variant : {0, 1, 2, 3, 4, 5}) {
+  for (const int variant : {0, 1, 2, 3}) {
     limits_.hand_over_time_max = variant % 2 == 0 ? nanoseconds(0) : seconds(10);
-    limits_.io_threads = variant < 2 ? 3 : 1;
-    limits_.io_uring = variant < 4;
+    limits_.io_uring = variant < 2;
     std::vector<EchoStream*> streams;
     on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
     listen();

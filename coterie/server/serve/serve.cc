@@ -171,7 +171,6 @@ class Server {
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
                                                {.clients_max = shares_.clients,
                                                 .draining_max = shares_.clients_leaving,
-                                                .io_threads = options_.io_threads,
                                                 .io_uring = options_.io_uring},
                                                std::bind_front(&Hub::accept, hub_.get()),
                                                tls_->clients(), options_.cluster_port));
@@ -256,7 +255,6 @@ class Server {
     settings.password = options_.password;
     settings.guards_start = true;
     settings.debug_access = options_.debug_access;
-    settings.io_threads_active = options_.io_threads > 1;
     settings.process = process_.get();
     settings.audit = audit_.get();
     settings.tokens = tokens_.get();

@@ -77,8 +77,7 @@ struct ServeOptions {
   bool tiering = false;
   std::optional<uint64_t> tiering_cache_bytes;  // as in node::TieringOptions
   size_t clients_max = 10'000;  // fewer where the process may not open so many files
-  size_t io_threads = 1;        // as in ClientLimits
-  bool io_uring = true;         // likewise
+  bool io_uring = true;         // as in ClientLimits
   std::string password;         // empty: none is asked for, and clients beyond loopback are refused
   AllowList allowed_peers, allowed_http;  // that of the clients is among `node_parameters`
   DebugAccess debug_access = DebugAccess::no;

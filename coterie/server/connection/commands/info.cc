@@ -90,7 +90,7 @@ std::string server_section(const Facts& facts) {
   out.add("uptime_in_days", uptime / 86'400);
   out.add("executable", facts.process.executable);
   out.add("config_file", services.settings().config_file);
-  out.add("io_threads_active", services.settings().io_threads_active ? 1 : 0);
+  out.add("io_threads_active", 0);
   return out.text;
 }
 

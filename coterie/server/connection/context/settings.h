@@ -145,7 +145,6 @@ struct Settings {
   std::string listen;               // the address that clients connect to, for CLIENT LIST and INFO
   int64_t idle_seconds_max = 0;     // then a client is closed; 0: never
   uint64_t memory_limit_bytes = 0;  // that the process may use; 0: not known
-  bool io_threads_active = false;   // for INFO
   DebugAccess debug_access = DebugAccess::no;
   int64_t slow_microseconds = 10'000;  // for the slow log; negative: there is none
   int64_t slow_log_length = 128;
