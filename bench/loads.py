@@ -44,7 +44,7 @@ def output_of(*words: object) -> str:
 
 def coterie_bench(server: Server, port: int, load: Load, *flags: object) -> Figures:
     templates, together = TEMPLATES[load.command], 1
-    if load.command == "SET" and server.after_writes:
+    if load.command not in ("GET", "mixed") and server.after_writes:
         # One WAIT behind a whole pipeline, as an application would send it.
         templates, together = [f"{templates[0]}; " * load.pipeline + server.after_writes], load.pipeline
     url = f"{server.scheme}://{server.login}127.0.0.1:{port}"

@@ -107,10 +107,14 @@ def has_tls(program: str) -> bool:
 
 def redis_wait(stack: ExitStack) -> Server:
     """A write is in three memories, and on no disk."""
-    primary = redis_alone(stack, "--repl-diskless-sync-delay", "0")
-    primary.after_writes = "WAIT 2 0"
+    return redis_with_replicas(stack, "WAIT 2 0")
+
+
+def redis_with_replicas(stack: ExitStack, after_writes: str, *flags: str, program: str = "redis-server") -> Server:
+    primary = redis_alone(stack, *flags, "--repl-diskless-sync-delay", "0", program=program)
+    primary.after_writes = after_writes
     for _ in range(2):
-        primary.pids |= redis_alone(stack, "--replicaof", "127.0.0.1", str(primary.leader_port())).pids
+        primary.pids |= redis_alone(stack, *flags, "--replicaof", "127.0.0.1", str(primary.leader_port()), program=program).pids
     with redis.Redis("127.0.0.1", primary.leader_port()) as client:
         wait_until(lambda: client.wait(2, 100) == 2, "two replicas of Redis")
     return primary
