@@ -112,6 +112,7 @@ void Keyspace::set_document(size_t number, uint16_t slot, std::string_view key,
   search::Index& index = index_for_write(number);
   const uint64_t before = index.postings.totals().bytes;
   index.postings.set(*index.schema, key, document);
+  if (index.postings.totals().bytes == before) return;
   page_for_write(0, slot);
   resize(0, slot, key, {.heap = index.postings.totals().bytes - before});
 }
@@ -121,7 +122,7 @@ void Keyspace::update_indexes(std::string_view key, const Record* record) {
     const search::Index& index = *(*indexes_)[i];
     if (!index.schema->has_prefix_of(key)) continue;
     const uint16_t slot = slot_of(key);
-    if (index.backlog.has(slot, RecordTraits::place({key}))) continue;
+    if (!index.backlog.empty() && index.backlog.has(slot, RecordTraits::place({key}))) continue;
     if (record == nullptr || !index.is_about(*record)) {
       set_document(i, slot, key, nullptr);
     } else {

@@ -112,6 +112,7 @@ uint64_t DictionaryTraits::place(Probe term) {
 
 std::vector<std::string> Postings::terms_of(const Schema& schema, const Document& document) {
   std::vector<std::string> terms;
+  terms.reserve(schema.fields.size());
   if (!document.failure().empty()) terms.push_back(term_of(Space::failure, 0, document.key()));
   for (size_t i = 0; i < schema.fields.size(); ++i) {
     const auto field = static_cast<uint16_t>(i);

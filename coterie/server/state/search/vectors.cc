@@ -49,7 +49,7 @@ float nearest_float(double value) {
 
 // Four sums run side by side. Their order is format.
 template <class Term>
-double sum_of(size_t count, const Term& term) {
+double ordered_sum(size_t count, const Term& term) {
   double a = 0, b = 0, c = 0, d = 0;
   size_t i = 0;
   for (; i + 4 <= count; i += 4) a += term(i), b += term(i + 1), c += term(i + 2), d += term(i + 3);
@@ -63,7 +63,7 @@ std::pair<double, double> quantize(const Vector& vector, double code_max, Code* 
   double largest = DBL_MIN * code_max;
   for (const double number : vector) largest = std::max(largest, std::abs(number));
   const double scale = largest / code_max, inverse = 1 / scale;
-  const double lost = sum_of(vector.size(), [&](size_t i) {
+  const double lost = ordered_sum(vector.size(), [&](size_t i) {
     const auto code = static_cast<int>(vector[i] * inverse + std::copysign(0.5, vector[i]));
     codes[i] = static_cast<Code>(code);
     const double rest = vector[i] - code * scale;
@@ -113,7 +113,7 @@ std::string encode_vector(const Vector& vector, NumberType type) {
 }
 
 double length_of(const Vector& vector) {
-  return std::sqrt(sum_of(vector.size(), [&](size_t i) { return vector[i] * vector[i]; }));
+  return std::sqrt(ordered_sum(vector.size(), [&](size_t i) { return vector[i] * vector[i]; }));
 }
 
 std::string sketch_of(const Vector& vector) {
@@ -149,8 +149,8 @@ double Probe::distance_by(double product, double other_length) const {
 
 float Probe::distance(const Vector& other) const {
   const auto square = [&](size_t i) { return (vector_[i] - other[i]) * (vector_[i] - other[i]); };
-  if (metric_ == Metric::l2) return nearest_float(sum_of(dimensions(), square));
-  const double product = sum_of(dimensions(), [&](size_t i) { return vector_[i] * other[i]; });
+  if (metric_ == Metric::l2) return nearest_float(ordered_sum(dimensions(), square));
+  const double product = ordered_sum(dimensions(), [&](size_t i) { return vector_[i] * other[i]; });
   return nearest_float(distance_by(product, length_of(other)));
 }
 

@@ -100,7 +100,7 @@ Datum of_numbers(Op what, double a, double b) {
   return Datum::of(what == Op::remainder ? std::fmod(a, b) : portable::pow(a, b));
 }
 
-Result<Datum> combine(Op what, const Datum& left, const Datum& right) {
+Result<Datum> apply_operator(Op what, const Datum& left, const Datum& right) {
   using enum Datum::Kind;
   if (what == Op::either) return truth(is_true(left) || is_true(right));
   if (what == Op::both) return truth(is_true(left) && is_true(right));
@@ -156,10 +156,11 @@ Result<Datum> Expression::evaluate(const Row& row) const {
     }
     const Datum& last = *stack.back();
     if (step.what > Op::no) stack.pop_back();
-    COTERIE_TRY(result, step.what == Op::exists     ? truth(!last.is_null())
-                        : step.what == Op::no       ? truth(!is_true(last))
-                        : step.what == Op::negative ? combine(Op::minus, Datum::of(0.0), last)
-                                                    : combine(step.what, *stack.back(), last));
+    COTERIE_TRY(result, step.what == Op::exists ? truth(!last.is_null())
+                        : step.what == Op::no   ? truth(!is_true(last))
+                        : step.what == Op::negative
+                            ? apply_operator(Op::minus, Datum::of(0.0), last)
+                            : apply_operator(step.what, *stack.back(), last));
     stack.back() = &results.emplace_back(std::move(result));
   }
   return *stack.back();

@@ -12,7 +12,7 @@ namespace coterie::state::search {
 namespace {
 
 // In RESP2 the flags follow the pairs, and in RESP3 they are an array.
-void write_field(const Field& field, bool is_resp3, ReplyBuilder& reply) {
+void write_attribute(const Field& field, bool is_resp3, ReplyBuilder& reply) {
   std::vector<std::pair<std::string_view, std::string>> texts{
       {"identifier", field.identifier},
       {"attribute", field.name},
@@ -61,8 +61,8 @@ void write_definition(const Schema& schema, ReplyBuilder& reply) {
   reply.simple("attributes"), reply.array(schema.fields.size());
   for (const Field& field : schema.fields) {
     ReplyBuilder resp2, resp3;
-    write_field(field, false, resp2);
-    write_field(field, true, resp3);
+    write_attribute(field, false, resp2);
+    write_attribute(field, true, resp3);
     reply_by_protocol(reply, resp2, resp3);
   }
 }
