@@ -54,9 +54,9 @@ class AclComparison : public ::testing::Test {
     const std::string pattern = one_of({"a*", "a", "b*", "?", "[ab]*", "*1", "[^a]", "a\\*", "*"});
     switch (random_.below(8)) {
       case 0:
-      case 1:  // Redis 7 lacks the last one, @json
+      case 1:  // Redis 7 lacks the last three, from @json on
         return sign + "@" +
-               std::string(acl::category_names[random_.below(std::size(acl::category_names) - 1)]);
+               std::string(acl::category_names[random_.below(std::size(acl::category_names) - 3)]);
       case 2:
         return sign + std::string(some_command().name);
       case 3:

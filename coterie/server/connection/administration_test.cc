@@ -268,7 +268,8 @@ TEST_F(Administration, AnswersAsRedisDoes) {
     }
   }
   const std::string categories_of_7 = redis->ask({"ACL", "CAT"});
-  EXPECT_EQ(run(client, "ACL CAT"), "*22" + categories_of_7.substr(3) + "$4\r\njson\r\n");
+  EXPECT_EQ(run(client, "ACL CAT"),
+            "*24" + categories_of_7.substr(3) + "$4\r\njson\r\n$6\r\nsearch\r\n$5\r\nbloom\r\n");
 }
 
 }  // namespace

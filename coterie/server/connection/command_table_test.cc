@@ -126,6 +126,7 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
   for (const CommandDefinition* command : command_table().all()) {
     if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;
     if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
+    if (command->group == "search") continue;                                 // of a module
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
     if (command->group == "hash" && command->feature_level >= 4) continue;
     if (command->exact_arity_below != 0) continue;

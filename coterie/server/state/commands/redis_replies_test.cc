@@ -475,7 +475,8 @@ TEST(RedisComparison, EveryCommandOfTheStateIsDrawnOrHasAReason) {
          whole->subcommands.empty() ? std::span(whole, 1) : whole->subcommands) {
       const bool data = command.kind == CommandClass::read || command.kind == CommandClass::write ||
                         command.kind == CommandClass::blocking;
-      if (!data) continue;
+      // Redis has the commands of that level only with modules: search_commands_test.cc.
+      if (!data || command.feature_level == first_level_of(Feature::search)) continue;
       EXPECT_NE(drawn.contains(&command), excused.contains(whole))
           << command.name << " must be either drawn or in not_drawn";
     }

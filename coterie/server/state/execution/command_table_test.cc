@@ -140,7 +140,9 @@ TEST(CommandTable, EveryDataCommandHasAFunctionAndALevelThatIsKnown) {
     const bool core = command->number == number::once || command->number == number::fence;
     const bool data = command->kind == CommandClass::read || command->kind == CommandClass::write ||
                       command->kind == CommandClass::blocking;
-    EXPECT_EQ(command->run != nullptr, data && !core) << command->name;
+    const bool of_search = command->feature_level == first_level_of(Feature::search);
+    const bool step = command->kind == CommandClass::internal && of_search;
+    EXPECT_EQ(command->run != nullptr, (data && !core) || step) << command->name;
     EXPECT_EQ(command_by_number(command->number), command);
     EXPECT_EQ(find_command(command->name),
               command->kind == CommandClass::internal ? nullptr : command);

@@ -215,6 +215,7 @@ constexpr CommandDefinition index_definitions[] = {
      .feature_level = first_level_of(Feature::search),
      .reach = Reach::everything,
      .traits = trait_of_indexes,
+     .summary = "Deletes one group's keys of an index.",
      .run = handler<delete_documents>},
     {.number = forget_index_number,
      .name = "forget-index",
@@ -223,6 +224,7 @@ constexpr CommandDefinition index_definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::search),
      .traits = trait_changes_catalog,
+     .summary = "Removes an index from the catalog.",
      .run = handler<forget_index>},
 };
 

@@ -200,6 +200,7 @@ constexpr CommandDefinition query_definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::search),
      .reach = Reach::everything,
+     .summary = "Searches one group, or keeps a copy of it for that.",
      .run = handler<search_part>},
     {.number = search_copy_number,
      .name = "search-copy",
@@ -208,6 +209,7 @@ constexpr CommandDefinition query_definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::search),
      .reach = Reach::keys,
+     .summary = "Searches the copy that a group has kept.",
      .run = handler<search_copy>},
 };
 
