@@ -25,6 +25,13 @@ void DiskBudget::observe(const store::LogSpace& space, uint64_t data_bytes, Inst
   now_ = now;
 }
 
+// When snapshots follow each other closely, the disk never comes to rest and is not measured again.
+void DiskBudget::observe_values(uint64_t stored_bytes, uint64_t spared_bytes) {
+  usable_at_rest_ = excess(usable_at_rest_, excess(stored_bytes, stored_bytes_));
+  stored_bytes_ = stored_bytes;
+  spared_bytes_ = spared_bytes;
+}
+
 void DiskBudget::begun() {
   usable_at_rest_ = usable_bytes();
   attempt_ = {snapshot_bytes(), data_bytes_};

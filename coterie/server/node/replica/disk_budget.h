@@ -27,7 +27,8 @@ class DiskBudget {
   // In each turn, before the questions below. While the free space is not known it asks for nothing.
   void observe(const store::LogSpace& space, uint64_t data_bytes, Instant now);
 
-  void spare(uint64_t bytes) { spared_bytes_ = bytes; }  // the data stop growing so much earlier
+  // With tiering, before observe(). The data stop growing earlier by `spared_bytes`.
+  void observe_values(uint64_t stored_bytes, uint64_t spared_bytes);
 
   void begun();
   // The files that it replaces count as gone, and will be by `settled_at`.
@@ -55,7 +56,7 @@ class DiskBudget {
   Sizes newest_;
   store::LogSpace space_;
   uint64_t data_bytes_;
-  uint64_t spared_bytes_ = 0;
+  uint64_t stored_bytes_ = 0, spared_bytes_ = 0;
   Instant now_{0};
 
   // Of the last attempt.

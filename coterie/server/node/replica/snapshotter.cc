@@ -240,7 +240,8 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
 
 DiskRoom Snapshotter::measure_room() {
   const store::LogSpace space = core_.log.space();
-  disk_budget_.spare(core_.tiering->disk_bytes_to_spare());
+  disk_budget_.observe_values(core_.tiering->store().counters.stored_bytes,
+                              core_.tiering->disk_bytes_to_spare());
   disk_budget_.observe(space, core_.tiering->checkpoint_bytes(core_.state),
                        core_.io.now().monotonic);
   core_.log.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
