@@ -29,7 +29,8 @@ DiskUse use_of_definition(const state::CommandDefinition* command) {
   if (command->has(state::trait_flushes_all_keys) || command->has(state::trait_flushes_database))
     return DiskUse::way_out;
   if (command->has(state::trait_needs_no_disk)) return DiskUse::read;
-  if (command->kind == state::CommandClass::internal) return DiskUse::growth;
+  if (command->kind == state::CommandClass::internal && command->run == nullptr)
+    return DiskUse::growth;
   if (command->has(state::flag_write)) return DiskUse::deletion;
   const bool only_reads = command->kind != state::CommandClass::write ||
                           command->has(state::flag_readonly) ||
