@@ -71,7 +71,7 @@ add_test(NAME sim.damaged_leader_and_lagging_follower COMMAND coterie sim --seed
 add_test(NAME sim.tiering_and_shards COMMAND coterie sim --seeds 1..10 --tiering --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
 set_tests_properties(sim.governor sim.governor_and_shards sim.tiering sim.tiering_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.search COMMAND coterie sim --seeds 1..10 --duration 3 --search --tiering)
-add_test(NAME sim.search_and_shards COMMAND coterie sim --seeds 1..10 --search --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
+add_test(NAME sim.search_and_shards COMMAND coterie sim --seeds 1..10 --search --everything --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
 set_tests_properties(sim.search sim.search_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)
 add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --documents)

@@ -8,6 +8,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/state/json/text.h"
+#include "coterie/server/state/rdb/dump.h"
 
 namespace coterie::trial {
 
@@ -138,6 +139,13 @@ MirroredValue read_value(const std::function<resp::Value(const MirrorWords&)>& a
   } else if (value.type == "stream") {
     for (const resp::Value& entry : ask({"XRANGE", key, "-", "+"}).elements)
       value.entries[entry_id_in(entry.elements.at(0).text)] = texts_of(entry.elements.at(1));
+  } else if (value.type == "vectorset" || value.type == "MBbloom--") {
+    // Only a dump shows their fields.
+    if (const auto whole = state::restore_value(ask({"DUMP", key}).text, 0)) {
+      whole->fields().visit(0, whole->elements(), [&](const state::FieldText& one) {
+        value.elements.emplace(one.field.view(), one.value.view());
+      });
+    }
   }
   return value;
 }
