@@ -19,7 +19,7 @@ Reply Rehearser::gather_findings(const Call& call) {
     for (const auto& [group, slots] : known_.whole_groups)
       answers.push_back(read_at_owner(
           {call.outer, *state::command_by_number(state::search::search_part_number), args}, group));
-    if (std::optional<Reply> reply = gathering.take(answers)) return *std::move(reply);
+    if (gathering.take(answers)) return gathering.join(INT64_MAX).value_or(Reply());
   }
   return reply_error("TRYAGAIN the keys have changed during the search");
 }

@@ -66,6 +66,12 @@ void ReadRun::go_on(Next next, Duration pause) {
   changed_();
 }
 
+void ReadRun::work_later() {
+  cancel_calls();
+  locks_.reset();
+  go_on(Next::work, microseconds(1));
+}
+
 // With a newer map and catalog.
 void ReadRun::begin_again() {
   cancel_calls();
@@ -84,6 +90,7 @@ GroupId ReadRun::group_without_leader() const {
 
 void ReadRun::turn(Instant now) {
   if (now < look_at_) return;
+  if (next_ == Next::work) return work();
   look_at_ = now + leaders_look_interval;
   const GroupId lost = group_without_leader();
   for (const auto& [group, part] : parts_) {

@@ -57,7 +57,10 @@ class ReadRun : public Run {
   virtual void begin() = 0;
   virtual void on_answers(const Parts& parts) = 0;  // likewise; valid until then
   virtual void on_error(const Reply& error) { end({{}, error, true}); }  // of a group; calls end()
+  virtual void work() {}  // calls end() or work_later()
 
+  // Nothing more is needed of the groups, so no deadline applies: work() is called in the next turn.
+  void work_later();
   void read(Parts parts, Moment moment);
   void end(Outcome outcome);  // may destroy this object
   // Checks the permissions and the size, and tells the statistics. Returns the reply for the client.
@@ -72,7 +75,7 @@ class ReadRun : public Run {
   Plan plan_;
 
  private:
-  enum class Next : uint8_t { begin, round, nothing };
+  enum class Next : uint8_t { begin, round, work, nothing };
 
   void go_on(Next next, Duration pause = {});
   void begin_again();

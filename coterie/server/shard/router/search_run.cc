@@ -76,8 +76,16 @@ void SearchRun::ask_copies() {
 }
 
 void SearchRun::join_answers() {
-  const std::optional<Reply> reply = gathering_->take(answers_);
-  if (!reply) return copies_.size() == answers_.size() ? ask_copies() : ask_groups();
+  if (!gathering_->take(answers_))
+    return copies_.size() == answers_.size() ? ask_copies() : ask_groups();
+  answers_.clear();
+  work();
+}
+
+void SearchRun::work() {
+  constexpr int64_t work_of_a_turn = 10'000;
+  const std::optional<Reply> reply = gathering_->join(work_of_a_turn);
+  if (!reply) return work_later();
   std::vector<std::string_view> args;
   state::CommandView::trusted(plan_.requests[0].view()).args(args);
   end({{report(0, args, *reply)}});

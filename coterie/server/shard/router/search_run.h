@@ -15,6 +15,7 @@ class SearchRun final : public ReadRun {
  private:
   void begin() override;
   void on_answers(const Parts& parts) override;
+  void work() override;
   void ask_groups();
   void ask_copies();
   void join_answers();

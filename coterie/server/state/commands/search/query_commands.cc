@@ -221,6 +221,8 @@ struct Gathering::Impl {
   Result<SearchRequest> request;
   uint64_t bytes_max;
   PartQuestion question = {};
+  std::optional<Reply> reply = {};  // if there is nothing to join
+  std::unique_ptr<Answer> answer = nullptr;
 };
 
 Gathering::Gathering(const StateData& control, const CommandDefinition& command, uint8_t db,
@@ -240,30 +242,37 @@ Payload Gathering::question(uint64_t search) {
   return to_wire(impl_->question);
 }
 
-std::optional<Reply> Gathering::take(std::span<const Reply> answers) {
-  if (!impl_->request) return reply_error(impl_->request.error().message);
+bool Gathering::take(std::span<const Reply> answers) {
+  const auto end_with = [&](Reply reply) { return impl_->reply = std::move(reply), true; };
+  if (!impl_->request) return end_with(reply_error(impl_->request.error().message));
   std::vector<Findings> all;
   Statistics sum;
   for (const Reply& answer : answers) {
-    if (is_error(answer)) return answer;
+    if (is_error(answer)) return end_with(answer);
     const size_t begin = answer.view().find('\n') + 1;
     auto findings =
         from_wire<Findings>(answer.slice(begin, std::max(answer.size(), begin + 2) - begin - 2));
-    if (!findings) return reply_error("ERR a group has sent a malformed part of the result");
+    if (!findings)
+      return end_with(reply_error("ERR a group has sent a malformed part of the result"));
     if (all.empty() || !COTERIE_MUTANT("search-scores-by-one-group")) sum.add(findings->statistics);
     all.push_back(*std::move(findings));
   }
-  if (std::exchange(impl_->question.statistics, sum) != sum) return std::nullopt;
-  ReplyBuilder reply(256, impl_->bytes_max);
-  int64_t work = INT64_MAX;
-  if (impl_->request->kind == SearchRequest::Kind::info) {
-    write_info(*impl_->request->schema, all, reply);
-  } else if (const Result<bool> done =
-                 Answer(*impl_->request, std::move(all), impl_->bytes_max).advance(work, reply);
-             !done) {
-    reply.error(done.error().message);
+  if (std::exchange(impl_->question.statistics, sum) != sum) return false;
+  if (impl_->request->kind != SearchRequest::Kind::info) {
+    impl_->answer = std::make_unique<Answer>(*impl_->request, std::move(all), impl_->bytes_max);
+    return true;
   }
-  return reply.take();
+  ReplyBuilder reply(256, impl_->bytes_max);
+  write_info(*impl_->request->schema, all, reply);
+  return end_with(reply.take());
+}
+
+std::optional<Reply> Gathering::join(int64_t work) {
+  if (impl_->reply) return impl_->reply;
+  ReplyBuilder reply(256, impl_->bytes_max);
+  const Result<bool> is_done = impl_->answer->advance(work, reply);
+  if (!is_done) return reply_error(is_done.error().message);
+  return *is_done ? std::optional(reply.take()) : std::nullopt;
 }
 
 }  // namespace coterie::state::search

@@ -57,8 +57,10 @@ class Gathering {
   // Also if the request is refused, since the answers prove that the catalog was current. With a `search` that
   // is unique and not 0, a group may keep a copy and answer only its log index, for search_copy_number.
   Payload question(uint64_t search = 0);
-  // Takes the answers of all groups, as of one moment. None: ask again.
-  std::optional<Reply> take(std::span<const Reply> answers);
+  // Takes the answers of all groups, as of one moment. False: ask again.
+  bool take(std::span<const Reply> answers);
+  // After that, joins them. None: it has done so much `work` (as Scan counts it), and needs another call.
+  std::optional<Reply> join(int64_t work);
 
  private:
   struct Impl;
