@@ -72,7 +72,7 @@ class Memory(ClusterTest):
                 wait_until(lambda: "memory is nearly full" in cluster[1].log_text(), "a warning before the first refusal")
         self.assertIn("memory ceiling", str(refusal))
         self.assertIn("memory is nearly full", cluster[1].log_text())
-        self.assertEqual(client.info("memory")["memory_level"], "full")
+        wait_until(lambda: client.info("memory")["memory_level"] == "full", "the node to report it")  # it hears of other groups a little later
         self.assert_survives_a_restart(cluster)
 
         client = cluster[2].client()
