@@ -1,4 +1,4 @@
-// The planted bugs of search, which the simulator finds.
+// The planted bugs of search that the simulator finds. The others are in tiering_bugs.cmake.
 #include <numeric>
 
 #include <gtest/gtest.h>
@@ -22,16 +22,15 @@ class SearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(SearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 0)); }
 INSTANTIATE_TEST_SUITE_P(All, SearchMutants,
                          ::testing::Values("bounds-by-nearest", "filter-forgets-layers",
-                                           "finds-expired-keys", "ignores-backlog",
-                                           "keeps-old-number", "keeps-old-sketch",
+                                           "ignores-backlog", "keeps-old-number",
                                            "keeps-overwritten-key", "trusts-sketch",
                                            "union-drops-negation"));
 
 class ShardedSearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(ShardedSearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 3)); }
 INSTANTIATE_TEST_SUITE_P(All, ShardedSearchMutants,
-                         ::testing::Values("forgets-its-moment", "misses-arriving-slots",
-                                           "scores-by-one-group", "ties-by-group"));
+                         ::testing::Values("misses-arriving-slots", "scores-by-one-group",
+                                           "ties-by-group"));
 
 }  // namespace
 }  // namespace coterie::trial

@@ -194,8 +194,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
   Footprint bytes_before;
   bool same_size = false;
-  const bool was_indexed =
-      !is_new && may_be_indexed(db, **shared) && !COTERIE_MUTANT("search-keeps-overwritten-key");
+  const bool was_indexed = !is_new && may_be_indexed(db, **shared);
   if (is_new) {
     ++page.records;
     ++databases_[db].records;

@@ -124,7 +124,8 @@ void Keyspace::update_indexes(std::string_view key, const Record* record) {
     const uint16_t slot = slot_of(key);
     if (!index.backlog.empty() && index.backlog.has(slot, RecordTraits::place({key}))) continue;
     if (record == nullptr || !index.is_about(*record)) {
-      set_document(i, slot, key, nullptr);
+      if (record == nullptr || !COTERIE_MUTANT("search-keeps-overwritten-key"))
+        set_document(i, slot, key, nullptr);
     } else {
       const auto document = search::Document::of(*index.schema, key, record->value, INT64_MIN);
       set_document(i, slot, key, &document);

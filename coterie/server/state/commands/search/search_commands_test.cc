@@ -1,11 +1,15 @@
 // The query language, and indexes through rollbacks, expiry and snapshots.
+#include "coterie/server/state/commands/search/search_commands.h"
+
 #include <sstream>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/long_read.h"
+#include "coterie/server/state/search/vectors.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
 
@@ -128,6 +132,53 @@ TEST_F(Search, AnExpiredFieldDoesNotHideItsKey) {
   log_.now_ms += 20;
   EXPECT_EQ(found("@n:[0 9]"), "");
   EXPECT_EQ(found("dog"), "b");
+}
+
+TEST_F(Search, ExpiredKeysAreNotFoundWhileTheyWaitToBeRemoved) {
+  run("eval",
+      {"for i = 1, 9000 do redis.call('hset', i, 'n', 1) redis.call('pexpire', i, 10) end", "0"});
+  log_.now_ms += 20;
+  EXPECT_EQ(found("@n:[0 9]"), "ab");
+  EXPECT_GT(log_.state.data().keyspace.records(0), 3u);
+}
+
+TEST_F(Search, TheNearestAreExactWhileVectorsChange) {
+  run("ft.alter i SCHEMA ADD v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+  const auto blob = [](double number) {
+    return search::encode_vector({number}, search::NumberType::float32);
+  };
+  std::map<std::string, double> all;
+  for (int i = 0; i < 1'000; ++i) {
+    const std::string key = "v" + std::to_string(random_.below(200));
+    const auto to = static_cast<double>(random_.below(999));
+    run("hset", {key, "v", blob(all[key] = static_cast<double>(random_.below(999)))});
+    if (i % 5 == 4) run("del", {key}), all.erase(key);
+    const auto nearest = std::ranges::min_element(
+        all, {}, [&](const auto& one) { return std::abs(one.second - to); });
+    ASSERT_EQ(found("*=>[KNN 1 @v $p]", blob(to)), nearest->first) << i;
+  }
+}
+
+TEST_F(Search, AGroupThatPutsOffItsAnswerGivesThatOfTheMomentOfTheQuestion) {
+  Activity activity;
+  log_.state.report_to(&activity);
+  const std::string_view query[] = {"i", "dog", "WITHSCORES"};
+  const Reply expected = log_.state.read(*find_command("ft.search"), 0, query);
+  search::Gathering gathering(log_.state.data(), *find_command("ft.search"), 0, query);
+  const std::string moment = std::to_string(log_.state.applied().value);
+  const auto ask_group = [&](uint16_t number, size_t count) {
+    const Payload question = gathering.question(7);
+    const std::string_view args[] = {question.view(), moment};
+    return std::vector{log_.state.read(*command_by_number(number), 0, {args, count})};
+  };
+  EXPECT_EQ(ask_group(search::search_part_number, 1)[0].view(), ":" + moment + "\r\n");
+  run("del a");
+  EXPECT_FALSE(gathering.take(ask_group(search::search_copy_number, 2)));  // only the statistics
+  ASSERT_TRUE(gathering.take(ask_group(search::search_copy_number, 2)));
+  std::optional<Reply> reply;
+  while (!reply) reply = gathering.join(1);
+  EXPECT_EQ(reply->view(), expected.view());
+  log_.state.report_to(nullptr);
 }
 
 TEST_F(Search, OldKeysAreFoundWhileTheyAreStillBeingIndexed) {
