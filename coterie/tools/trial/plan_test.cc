@@ -49,7 +49,7 @@ TEST(Plan, ASwarmHasEverythingNowAndThen) {
     EXPECT_LT(count, seeds) << name;
   }
   PlanOptions with_quotas = options_of(1);
-  with_quotas.quotas = with_quotas.documents = true;
+  with_quotas.quotas = with_quotas.documents = with_quotas.search = true;
   const Plan plan_with_quotas = draw_plan(with_quotas);
   for (const auto& [number, client] : plan_with_quotas.clients) clients.insert(client.kind);
   EXPECT_EQ(clients.size(), workload::kinds - 1);  // contenders: plan_everything_test.cc
