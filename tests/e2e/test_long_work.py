@@ -172,7 +172,8 @@ class CatchingUp(ClusterTest):
             with Background(slow_down):
                 wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=240, step_s=0.2)
         self.assertLess(max(log_bytes), 40 * MIB)
-        self.assertEqual(follower.log_text().count("is installed"), 1)
+        # A snapshot that the leader had begun before the follower returned may replace the first one.
+        self.assertIn(follower.log_text().count("is installed"), (1, 2))
         cluster.wait_same_state()
 
 
