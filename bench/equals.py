@@ -29,7 +29,8 @@ def compare(size: str, arguments: argparse.Namespace) -> dict[str, dict[str, Fig
         fill(ours)
         fill(theirs)
         columns = {"coterie": Column(ours, None), "peer": Column(theirs, None)}
-        return {name: summarize(take_turns(columns, ROWS[name], arguments)) for name in LOADS[size]}
+        results = {name: summarize(take_turns(columns, ROWS[name], arguments)) for name in LOADS[size]}
+    return results
 
 
 def main() -> None:

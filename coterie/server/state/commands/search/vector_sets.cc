@@ -219,15 +219,15 @@ constexpr CommandDefinition vector_set_definitions[] = {
                    .summary = "Sets the attributes of an element.",
                    .arguments = "key element json",
                    .run = handler<vsetattr>}),
-    of_vector_set(
-        {.number = 1543,
-         .name = "vsim",
-         .arity = -4,
-         .flags = reads_many,
-         .summary = "The elements that are most similar to a vector.",
-         .arguments = "key ELE element | FP32 vector | VALUES count number ... [WITHSCORES] "
-                      "[WITHATTRIBS] [COUNT count] [EPSILON distance] [FILTER expression]",
-         .run = handler<vsim>}),
+    of_vector_set({.number = 1543,
+                   .name = "vsim",
+                   .arity = -4,
+                   .flags = reads_many,
+                   .summary = "The elements that are most similar to a vector.",
+                   .arguments =
+                       "key ELE element | FP32 vector | VALUES count number ... [WITHSCORES] "
+                       "[WITHATTRIBS] [COUNT count] [EPSILON distance] [FILTER expression]",
+                   .run = handler<vsim>}),
     of_vector_set({.number = 1544,
                    .name = "vemb",
                    .arity = -3,
