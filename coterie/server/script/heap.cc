@@ -132,6 +132,14 @@ void Heap::restore(const Image& image) {
   std::memcpy(start(), image.data(), image.size());
 }
 
+void Heap::restore(const Image& image, const std::vector<Range>& parts) {
+  for (const auto& [begin, end] : parts) std::memcpy(start() + begin, &image[begin], end - begin);
+}
+
+Heap::Range Heap::range_of(const void* block, size_t bytes) {
+  return {offset_of(block), offset_of(block) + static_cast<uint32_t>(size_class(bytes).bytes)};
+}
+
 void Heap::release() {
   if (used_bytes() <= kept_bytes) return;
   madvise(start() + kept_bytes, used_bytes() - kept_bytes, MADV_DONTNEED);

@@ -16,6 +16,9 @@ namespace coterie::script {
 class Heap {
  public:
   using Image = std::vector<char>;  // valid for the Heap that made it
+  struct Range {
+    uint32_t begin = 0, end = 0;
+  };
 
   Heap();
   Heap(const Heap&) = delete;
@@ -38,12 +41,15 @@ class Heap {
 
   Image image() const { return {start(), start() + used_bytes()}; }
   void restore(const Image& image);
+  void restore(const Image& image,
+               const std::vector<Range>& parts);  // REQUIRES: the rest is unchanged
   // Gives the pages of a large heap back to the system. Only restore() may follow.
   void release();
 
   static uint32_t offset_of(const void* block) {
     return static_cast<uint32_t>(reinterpret_cast<uintptr_t>(block));
   }
+  static Range range_of(const void* block, size_t bytes);  // with the rest of its size class
 
  private:
   // At the start of the range, so a part of every image.

@@ -9,6 +9,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/features.h"
+#include "coterie/server/script/changeable_parts.h"
 #include "coterie/server/script/library.h"
 #include "coterie/server/script/replies.h"
 #include "coterie/server/script/sha1.h"
@@ -79,7 +80,7 @@ lua_State* new_state_with_libraries() {
                           open_cmsgpack, open_struct, open_redis}) {
     open(lua);
     lua_settop(lua, 0);
-    lua_gc(lua, LUA_GCCOLLECT, 0);  // what was replaced leaves room: every run copies this heap
+    lua_gc(lua, LUA_GCCOLLECT, 0);  // what was replaced leaves room: runs copy this heap
   }
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   refuse_unknown_fields(lua);
@@ -165,6 +166,7 @@ auto over_budget(bool is_library) {
 struct Program {
   std::string source;
   Heap::Image image;
+  std::vector<Heap::Range> changeable;  // of the image; empty: not known yet
   std::vector<Function> functions;
   uint64_t load_steps = 0;
   bool of_level_5 = false;  // the image has the libraries of that level
@@ -214,9 +216,10 @@ class Interpreter {
     ReplyBuilder reply(64, invocation.bytes_max);
     perform(run, [&] {
       spend((*program)->image.size() / 64);
-      heap_.restore((*program)->image);
+      restore(**program);
       invoke(lua_, invocation, reply);
     });
+    if (run.has_collected || size_of_string_table(lua_) != resident_strings_) resident_ = nullptr;
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
             invocation.steps_max - run.steps_left};
@@ -227,13 +230,14 @@ class Interpreter {
     paused.heap_bytes = heap_.used_bytes();
     paused.words.swap(words_);
     in_heap_ = &paused;
+    resident_ = nullptr;
   }
 
   void resume(PausedRun& paused) {
     COTERIE_ASSERT(current == nullptr);
     if (in_heap_ != &paused) {
       vacate_heap();
-      heap_.restore(paused.image);
+      restore(paused.image);
     }
     in_heap_ = nullptr;
     words_.swap(paused.words);
@@ -256,6 +260,26 @@ class Interpreter {
  private:
   using Programs = std::map<std::string, Program, std::less<>>;
 
+  void restore(const Heap::Image& image) {
+    resident_ = nullptr;
+    heap_.restore(image);
+  }
+
+  // Only a program that runs twice in a row is worth examining.
+  void restore(Program& program) {
+    const bool runs_again = std::exchange(resident_, &program) == &program;
+    if (runs_again && !program.changeable.empty()) {
+      heap_.restore(program.image, program.changeable);
+      if (checked_partial_restores == nullptr) return;
+      ++*checked_partial_restores;
+      COTERIE_ASSERT(heap_.image() == program.image);
+      return;
+    }
+    heap_.restore(program.image);
+    resident_strings_ = size_of_string_table(lua_);
+    if (runs_again) program.changeable = changeable_parts(lua_, heap_);
+  }
+
   // A source is always loaded with the libraries of level 4, and what later levels bring is added
   // afterwards. Otherwise a replica that loads a library from a snapshot could get other functions
   // from it than those that loaded it from the log, at an earlier level.
@@ -271,7 +295,8 @@ class Interpreter {
       return program_for(invocation);
     }
     Run run(heap_, UINT64_MAX, Limits::heap_bytes_max);
-    heap_.restore(program->image);
+    restore(program->image);
+    program->changeable.clear();
     perform(run, [&] {
       raise_cjson_to_level_5(lua_);
       raise_redis_to_level_5(lua_);
@@ -294,7 +319,7 @@ class Interpreter {
     Run run(heap_, steps_max, Limits::load_bytes_max);
     run.functions = &program.functions;
     std::string error;
-    heap_.restore(empty_);
+    restore(empty_);
     perform(run, [&] {
       const auto prepare = is_library ? prepare_library : prepare_script;
       if (const char* failure = prepare(lua_, without_shebang(source)))
@@ -344,6 +369,8 @@ class Interpreter {
   size_t images_room_ = images_bytes_max;  // only a single image may be larger
   std::vector<std::string_view> words_;
   PausedRun* in_heap_ = nullptr;
+  const Program* resident_ = nullptr;  // the heap has the constant parts of its image
+  uint32_t resident_strings_ = 0;      // size_of_string_table() of that image
 };
 
 Interpreter& interpreter() {

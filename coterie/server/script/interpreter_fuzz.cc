@@ -19,7 +19,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       "return ARGV[2]:format(ARGV[3], -1e308, 0/0)",
       "return cjson.decode(ARGV[1])"};
   const std::string_view source = sources[data[0] % std::size(sources)];
-  COTERIE_ASSERT(run_source(source, 200'000, arguments) == run_source(source, 200'000, arguments));
+  const Ran first = run_source(source, 200'000, arguments);
+  for (int again = 0; again < 2; ++again)
+    COTERIE_ASSERT(run_source(source, 200'000, arguments) == first);
   COTERIE_ASSERT(!(script_flags(given).has_value() && library_name(given).has_value()));
   return 0;
 }

@@ -68,6 +68,36 @@ TEST(History, ARunIsThatOfANewInterpreter) {
   }
 }
 
+// run_source() compares the heap with the image after each partial copy.
+TEST(History, WhatIsNotCopiedHasNotChanged) {
+  std::vector<std::string> bodies = {
+      "collectgarbage()",
+      "local t = {} for i = 1, 2000 do t[i] = 's' .. i end",
+      "for i = 1, 30000 do local t = {} end",
+      "pcall(rawset, string, 'len', 1) pcall(table.insert, math, 1) pcall(setfenv, type, {})",
+      "local function f(n) return n > 0 and 1 + f(n - 1) or 0 end f(150)",
+      "while true do end",
+      "coroutine.wrap(function() coroutine.yield(cjson.encode({1})) end)()",
+      "error(setmetatable({}, string).x)"};
+  bodies.insert(bodies.end(), std::begin(inquisitive), std::end(inquisitive));
+  std::erase_if(bodies, [](const std::string& body) { return body.starts_with("#!"); });
+  for (const std::string& body : bodies) {
+    const std::string script = "if ARGV[1] then " + body + " end";
+    const std::string library =
+        "#!lua name=l\nlocal n = 0 redis.register_function('f', function(_, ARGV) n = n + 1 " +
+        script + " end)";
+    for (const std::string& source : {script, library}) {
+      const Ran idle = run_source(source), busy = run_source(source, 3'000'000, {"x"});
+      const uint64_t before = partial_restores;
+      for (int round = 0; round < 2; ++round) {
+        for (int i = 0; i < 2; ++i) EXPECT_EQ(run_source(source), idle) << source;
+        EXPECT_EQ(run_source(source, 3'000'000, {"x"}), busy) << source;
+      }
+      EXPECT_GT(partial_restores, before) << source;
+    }
+  }
+}
+
 // Entries of the log depend on all of this. If it fails on a new platform, that platform cannot be
 // in a cluster with the others; if after a change, that change needs a new feature level.
 TEST(History, StepsAndAddressesAreFormat) {

@@ -285,9 +285,10 @@ int __wrap_lua_resume(lua_State* lua, int arguments) {
 
 // --- The collector.
 
-// Most runs end before there is anything worth collecting.
 void __wrap_luaC_step(lua_State* lua) {
-  if (current->heap->used_bytes() > 512 * 1024) luaC_step(lua);
+  if (current->heap->used_bytes() <= uncollected_bytes_max) return;
+  current->has_collected = true;
+  luaC_step(lua);
 }
 
 // Its pace cannot be set: allocation would no longer pay for it.
@@ -297,6 +298,7 @@ int __wrap_lua_gc(lua_State* lua, int request, int argument) {
   if (request == LUA_GCSETSTEPMUL) return LUAI_GCMUL;
   if (request != LUA_GCCOLLECT && request != LUA_GCSTEP) return 0;
   spend(current->heap->used_bytes() / 8);
+  current->has_collected = true;
   lua_gc(lua, LUA_GCCOLLECT, 0);
   return request == LUA_GCSTEP ? 1 : 0;
 }

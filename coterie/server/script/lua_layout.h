@@ -1,6 +1,6 @@
-// Where Lua 5.1.5, the last of its line, keeps what lua_core.cc reads to count work (Ierusalimschy,
+// Where Lua 5.1.5, the last of its line, keeps what lua_core.cc and changeable_parts.cc read (Ierusalimschy,
 // de Figueiredo & Celes 2005, "The Implementation of Lua 5.0", sections 3, 4 and 7). Debian ships
-// no internal headers. Only Value and Node are whole; nothing is written through these types.
+// no internal headers. Not all of these types are whole, and nothing is written through them.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +12,19 @@
 namespace coterie::script::layout {
 
 static_assert(std::string_view(LUA_RELEASE) == "Lua 5.1.5" && sizeof(void*) == 8);
+
+struct Object {
+  const Object* next;
+  uint8_t type;
+};
+inline constexpr uint8_t prototype_type = LUA_TTHREAD + 1;
+
+struct Closure {
+  uint8_t header[10];
+  uint8_t is_of_c;
+  uint8_t upvalues;
+  const void* unread[3];
+};
 
 struct String {
   const String* next;  // in its chain of the table of all strings
@@ -48,10 +61,12 @@ struct Table {
   uint32_t node_count() const { return uint32_t{1} << nodes_log2; }
 };
 
-struct Strings {
+struct Strings {  // the beginning of global_State
   const String* const* chains;
   uint32_t count;
   uint32_t chain_count;
+  const void* unread[3];
+  const Object* other_objects;  // a list of all but the strings
 };
 
 struct Thread {  // lua_State
@@ -65,8 +80,12 @@ struct Thread {  // lua_State
 
 // Of the compiler.
 struct Prototype {
-  uint8_t unread[24];
+  uint8_t header[16];
+  const Value* constants;
   const uint32_t* code;
+  const void *children, *lines, *locals, *upvalue_names, *source;
+  uint32_t upvalue_count, constant_count, code_count, line_count, child_count, local_count;
+  uint8_t unread[24];
 };
 struct FunctionState {
   const Prototype* prototype;

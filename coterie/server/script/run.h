@@ -17,6 +17,9 @@
 
 namespace coterie::script {
 
+// Most runs end before there is anything worth collecting.
+inline constexpr size_t uncollected_bytes_max = 512u << 10;
+
 struct Run {
   Run(Heap& in, uint64_t steps, size_t bytes)
       : heap(&in), steps_left(steps), heap_bytes_max(bytes) {}
@@ -27,6 +30,7 @@ struct Run {
   uint16_t feature_level = 4;  // a source is loaded as at level 4, whatever the state's level
   uint64_t source_bytes = 0;   // of all that was compiled
   bool sealed = false;         // permanent tables, those of the libraries, cannot be changed
+  bool has_collected = false;
   const void* table_being_set = nullptr;
 
   Host* host = nullptr;                            // nullptr while a source is loaded

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/script/changeable_parts.h"
 #include "coterie/server/script/interpreter.h"
 
 namespace coterie::script {
@@ -35,10 +36,13 @@ struct Ran {
   bool operator==(const Ran&) const = default;
 };
 
+inline constinit thread_local uint64_t partial_restores = 0;
+
 // Of a library, which begins with #!, the first function. All sources have the same name.
 inline Ran run_source(std::string_view source, uint64_t steps_max = 3'000'000,
                       const std::vector<std::string_view>& arguments = {},
                       uint16_t feature_level = 4) {
+  checked_partial_restores = &partial_restores;
   Invocation invocation;
   invocation.source = source;
   invocation.source_name = invocation.name = "test";
