@@ -107,7 +107,11 @@ void FeedWriter::find_changes(const Feed& feed) {
 }
 
 void FeedWriter::write_to(const Feed& feed) {
-  Record* own = state_.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state_.now_ms);
+  if (stream_name_ != feed.name) {
+    stream_name_ = feed.name;
+    stream_place_ = KeyPlace(stream_name_);
+  }
+  Record* own = state_.keyspace.find_for_write(feed.db, stream_place_, state_.now_ms);
   if (own == nullptr || !own->value.is(ValueType::stream)) return;  // readers are told so
   const Footprint bytes_before = Keyspace::footprint_of(*own);
   const uint64_t limit_bytes = feed_limit_bytes(state_, feed);

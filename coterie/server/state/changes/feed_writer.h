@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -60,6 +61,8 @@ class FeedWriter {
   ChangeJournal journal_;
   std::vector<Change> changes_;  // for one feed
   RecordFields fields_;
+  std::string stream_name_;  // of the feed that was written last
+  KeyPlace stream_place_{""};
 };
 
 }  // namespace coterie::state

@@ -61,7 +61,7 @@ void RecordFields::add_number(std::string_view name, int64_t value) {
 }
 
 void RecordFields::add_element(std::string_view name, std::string_view value) {
-  text_ += '+';
+  add_piece("+");
   add(name, value);
 }
 
@@ -73,13 +73,13 @@ void RecordFields::add_score(std::string_view member, double score) {
 void RecordFields::add_stream_entry(const StreamEntry& entry) {
   const std::string id = fmt::format("+{}-{} ", entry.id.ms, entry.id.sequence);
   entry.visit([&](std::string_view field, std::string_view value) {
-    text_ += id;
+    add_piece(id);
     add(field, value);
   });
 }
 
 void RecordFields::add_removed(std::string_view name) {
-  text_ += '-';
+  add_piece("-");
   add(name, "");
 }
 
@@ -87,7 +87,7 @@ void RecordFields::add_string(const Value& string, uint64_t first, uint64_t coun
   add_word("value");
   const StringText text(string);
   for (std::string_view piece; !(piece = text.piece_at(first, count)).empty();) {
-    text_ += piece;
+    add_piece(piece);
     first += piece.size();
     count -= piece.size();
   }
@@ -95,18 +95,18 @@ void RecordFields::add_string(const Value& string, uint64_t first, uint64_t coun
 }
 
 void RecordFields::keep_words(size_t count) {
-  ends_.resize(count);
-  text_.resize(count == 0 ? 0 : ends_.back());
+  if (count < words_.size())
+    used_ = word_start_ = static_cast<size_t>(words_[count].data() - text_.data());
+  words_.resize(count);
 }
 
-std::span<const std::string_view> RecordFields::views() {
-  views_.clear();
-  size_t first = 0;
-  for (const size_t end : ends_) {
-    views_.emplace_back(text_.data() + first, end - first);
-    first = end;
+void RecordFields::grow(size_t least_bytes) {
+  text_.resize(std::max(least_bytes + 256, text_.size() * 2));
+  const char* next = text_.data();
+  for (std::string_view& word : words_) {
+    word = {next, word.size()};
+    next += word.size();
   }
-  return views_;
 }
 
 void add_key_fields(RecordFields& fields, const Record& record) {

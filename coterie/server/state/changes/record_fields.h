@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/state/text/short_copy.h"
 #include "coterie/server/state/values/record.h"
 #include "coterie/server/state/values/stream_id.h"
 
@@ -20,7 +21,14 @@ struct StreamEntry;
 // Keeps its memory when it is cleared.
 class RecordFields {
  public:
-  void add(std::string_view name, std::string_view value) { add_word(name), add_word(value); }
+  RecordFields() = default;
+  RecordFields(const RecordFields&) = delete;
+  RecordFields& operator=(const RecordFields&) = delete;
+
+  // Inline, because most names are constants.
+  [[gnu::always_inline]] void add(std::string_view name, std::string_view value) {
+    add_word(name), add_word(value);
+  }
   void add_number(std::string_view name, int64_t value);
   // "+NAME" with its value, and "-NAME" with an empty one.
   void add_element(std::string_view name, std::string_view value);
@@ -30,19 +38,30 @@ class RecordFields {
   // The field `value`, with up to `count` bytes of a string of either kind, from an offset on.
   void add_string(const Value& string, uint64_t first, uint64_t count);
 
-  size_t words() const { return ends_.size(); }
+  size_t words() const { return words_.size(); }
   // Of the words, with an allowance for the framing of each.
-  uint64_t bytes() const { return text_.size() + 8 * uint64_t{ends_.size()}; }
+  uint64_t bytes() const { return used_ + 8 * uint64_t{words_.size()}; }
   void keep_words(size_t count);  // REQUIRES: count <= words()
   void clear() { keep_words(0); }
-  std::span<const std::string_view> views();  // valid until the next change
+  std::span<const std::string_view> views() const { return words_; }  // valid until the next change
 
  private:
-  void add_word(std::string_view word) { text_ += word, ends_.push_back(text_.size()); }
+  // Of the word that add_word() will end.
+  [[gnu::always_inline]] void add_piece(std::string_view piece) {
+    if (text_.size() - used_ < piece.size()) grow(used_ + piece.size());
+    copy_word(text_.data() + used_, piece);
+    used_ += piece.size();
+  }
+  [[gnu::always_inline]] void add_word(std::string_view last_piece) {
+    add_piece(last_piece);
+    words_.emplace_back(text_.data() + word_start_, used_ - word_start_);
+    word_start_ = used_;
+  }
+  void grow(size_t least_bytes);
 
-  std::string text_;
-  std::vector<size_t> ends_;
-  std::vector<std::string_view> views_;
+  std::vector<char> text_;
+  size_t used_ = 0, word_start_ = 0;
+  std::vector<std::string_view> words_;  // in text_, one after the other
 };
 
 // `key`, `type`, and `expires` if the key has a deadline.

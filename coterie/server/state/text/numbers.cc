@@ -9,14 +9,19 @@
 namespace coterie::state {
 
 std::optional<int64_t> parse_integer(std::string_view text) {
-  if (text.empty() || text.size() > 20) return std::nullopt;
-  if (text == "0") return 0;
-  const size_t first = text[0] == '-' ? 1 : 0;
-  if (first == text.size() || text[first] < '1' || text[first] > '9') return std::nullopt;
-  int64_t value = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (fault != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  if (text.empty()) return std::nullopt;
+  const bool negative = text[0] == '-';
+  if (negative) text.remove_prefix(1);
+  if (text.empty() || text.size() > 19) return std::nullopt;  // so the magnitude cannot overflow
+  if (text[0] == '0' && (negative || text.size() > 1)) return std::nullopt;
+  uint64_t magnitude = 0;
+  for (const char c : text) {
+    const auto digit = static_cast<unsigned>(c - '0');
+    if (digit > 9) return std::nullopt;
+    magnitude = magnitude * 10 + digit;
+  }
+  if (magnitude > uint64_t{INT64_MAX} + (negative ? 1 : 0)) return std::nullopt;
+  return static_cast<int64_t>(negative ? 0 - magnitude : magnitude);
 }
 
 bool parse_unsigned(std::string_view text, uint64_t& value, int base) {

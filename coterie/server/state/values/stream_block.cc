@@ -2,15 +2,21 @@
 #include "coterie/server/state/values/stream_block.h"
 
 #include <bit>
+#include <memory>
 #include <string>
+
+#include "coterie/server/state/text/short_copy.h"
 
 namespace coterie::state {
 
 namespace {
 
-inline void put_number(std::string& out, uint64_t number) {
-  for (; number >= 0x80; number >>= 7) out += static_cast<char>(number | 0x80);
-  out += static_cast<char>(number);
+constexpr size_t packed_number_bytes_max = 10;
+
+inline char* put_number(char* out, uint64_t number) {
+  for (; number >= 0x80; number >>= 7) *out++ = static_cast<char>(number | 0x80);
+  *out++ = static_cast<char>(number);
+  return out;
 }
 
 // The sizes of elements of a listpack, Redis' packed form.
@@ -24,30 +30,35 @@ size_t redis_bytes_of_number(uint64_t value) {
   return redis_bytes_of_integer(static_cast<int64_t>(value));
 }
 size_t redis_bytes_of_string(size_t size) {
-  const size_t with_header = size + (size < 64 ? 1 : size < 4096 ? 2 : 5);
+  if (size < 64) return size + 2;
+  const size_t with_header = size + (size < 4096 ? 2 : 5);
   return with_header + (std::bit_width(with_header) + 6) / 7;
 }
 
-// Packs every second word from `first` on. Returns the bytes that Redis would take.
-size_t put_texts(std::string& out, StreamFields fields, size_t first) {
+struct PackedTexts {
+  char* end;
+  size_t redis_bytes;  // that Redis would take
+};
+
+// Packs every second word from `first` on.
+PackedTexts put_texts(char* out, StreamFields fields, size_t first) {
   constexpr int64_t packed_integers_end = int64_t{1} << 62;
   size_t redis_bytes = 0;
   for (size_t i = first; i < fields.size(); i += 2) {
+    const std::string_view word = fields[i];
     // Most words are told from integers by their first byte.
-    const bool may_be_integer = !fields[i].empty() && fields[i][0] >= '-' && fields[i][0] <= '9';
-    const auto integer = may_be_integer ? parse_integer(fields[i]) : std::nullopt;
-    redis_bytes +=
-        integer ? redis_bytes_of_integer(*integer) : redis_bytes_of_string(fields[i].size());
+    const bool may_be_integer = !word.empty() && word[0] >= '-' && word[0] <= '9';
+    const auto integer = may_be_integer ? parse_integer(word) : std::nullopt;
+    redis_bytes += integer ? redis_bytes_of_integer(*integer) : redis_bytes_of_string(word.size());
     if (integer && *integer >= -packed_integers_end && *integer < packed_integers_end) {
       const bool negative = *integer < 0;
       const auto magnitude = static_cast<uint64_t>(negative ? ~*integer : *integer);
-      put_number(out, magnitude << 2 | (negative ? 3 : 1));
+      out = put_number(out, magnitude << 2 | (negative ? 3 : 1));
     } else {
-      put_number(out, fields[i].size() << 1);
-      out += fields[i];
+      out = copy_word(put_number(out, word.size() << 1), word);
     }
   }
-  return redis_bytes;
+  return {out, redis_bytes};
 }
 
 bool holds_texts(PackedReader in, uint64_t count) {
@@ -98,28 +109,35 @@ bool StreamBlockReader::next(StreamEntry& entry) {
 
 void StreamBlock::append(StreamId id, StreamFields fields) {
   const size_t pairs = fields.size() / 2;
-  std::string texts, head;
-  texts.reserve(256);
-  put_number(texts, pairs);
-  const size_t redis_names = redis_bytes_of_number(pairs) + put_texts(texts, fields, 0);
-  const size_t names_bytes = texts.size();
-  size_t redis_more = put_texts(texts, fields, 1);
-  const std::string_view names = std::string_view(texts).substr(0, names_bytes);
+  // The texts come first, and leave room in front for the head, which holds their sizes.
+  char head[4 * packed_number_bytes_max], small[1'024];
+  size_t room = sizeof head + packed_number_bytes_max * (fields.size() + 1);
+  for (const std::string_view word : fields) room += word.size();
+  const auto large = room > sizeof small ? std::make_unique_for_overwrite<char[]>(room) : nullptr;
+  char* const texts = (large != nullptr ? large.get() : small) + sizeof head;
+  const PackedTexts of_names = put_texts(put_number(texts, pairs), fields, 0);
+  const PackedTexts of_values = put_texts(of_names.end, fields, 1);
+  const std::string_view names(texts, of_names.end);
+  const size_t redis_names = redis_bytes_of_number(pairs) + of_names.redis_bytes;
+  size_t redis_more = of_values.redis_bytes;
 
   PackedReader in(packed.view());
   const bool shares_names = added == 0 || in.bytes(in.number()) == names;
+  std::string opening;
   if (added == 0) {
     constexpr size_t redis_empty_node_bytes = 13;
     redis_more += redis_empty_node_bytes + redis_names;
     base = id;
-    put_number(head, names_bytes);
-    head += names;
+    opening.assign(head, put_number(head, names.size())).append(names);
   }
-  put_number(head, id.ms - base.ms);
-  put_number(head, id.sequence - (id.ms == base.ms ? base.sequence : 0));
-  put_number(head, shares_names ? 0 : names_bytes);
-  put_number(head, texts.size() - names_bytes);
-  packed.append(texts.replace(0, shares_names ? names_bytes : 0, head));
+  char* head_end = put_number(head, id.ms - base.ms);
+  head_end = put_number(head_end, id.sequence - (id.ms == base.ms ? base.sequence : 0));
+  head_end = put_number(head_end, shares_names ? 0 : names.size());
+  head_end = put_number(head_end, static_cast<uint64_t>(of_values.end - of_names.end));
+  char* const start = (shares_names ? of_names.end : texts) - (head_end - head);
+  copy_word(start, {head, head_end});
+  const std::string_view entry(start, of_values.end);
+  packed.append(opening.empty() ? entry : opening.append(entry));
 
   // Redis keeps flags, the id, and behind the values the number of the entry's elements.
   redis_more += 2 + redis_bytes_of_number(id.ms - base.ms) +
