@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/state/format/slot_search.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
@@ -58,9 +59,9 @@ Payload encode_prefix_rules(const SharedPrefixRules& rules) {
     stored.partial = partial->prefix;
     stored.low = partial->low;
     stored.high = partial->high;
-    for (uint16_t slot = 0; slot < slots; ++slot) {
-      if (partial->plain_slots[slot] != (stored.edges.size() % 2 == 1))
-        stored.edges.push_back(slot);
+    for (unsigned slot = next_slot_with(true, partial->plain_slots, 0); slot < slots;) {
+      stored.edges.push_back(static_cast<uint16_t>(slot));
+      slot = next_slot_with(!partial->plain_slots[slot], partial->plain_slots, slot);
     }
   }
   return to_wire(stored);

@@ -2,26 +2,14 @@
 #include "coterie/server/state/sharding/slot_set.h"
 
 #include <algorithm>
-#include <cstring>
+
+#include "coterie/server/state/format/slot_search.h"
 
 namespace coterie::state {
 
 namespace {
 
 constexpr unsigned long_range_slots = 256;  // more are set quicker by shifting a whole set
-
-// Gives `slots` if there is none. A bitset has no search of its own, but its bytes show where 64 slots
-// in a row are all the same.
-unsigned next_slot_with(bool wanted, const SlotSet& set, unsigned slot) {
-  static_assert(sizeof(SlotSet) * 8 == slots);
-  const auto* bytes = reinterpret_cast<const char*>(&set);
-  while (slot < slots && set[slot] != wanted) {
-    uint64_t word = 0;
-    std::memcpy(&word, bytes + slot / 64 * sizeof word, sizeof word);
-    slot = word == (wanted ? 0 : UINT64_MAX) ? slot / 64 * 64 + 64 : slot + 1;
-  }
-  return slot;
-}
 
 }  // namespace
 
