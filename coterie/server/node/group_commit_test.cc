@@ -38,6 +38,15 @@ TEST_F(GroupCommitTest, WaitsForTheClientsThatWereAnsweredButNotForLong) {
   EXPECT_EQ(wait(1, 256u << 10), Duration());
 }
 
+TEST_F(GroupCommitTest, StopsWaitingForAWhileIfManyClientsKeepComingLate) {
+  for (int i = 0; i < 7; ++i) commit(25, sync_time, 25);
+  EXPECT_EQ(wait(25), sync_time);
+  commit(25, sync_time, 25);
+  EXPECT_EQ(wait(25), Duration());
+  for (int i = 0; i < 256; ++i) commit(25, sync_time, 25);
+  EXPECT_EQ(wait(25), sync_time);
+}
+
 TEST_F(GroupCommitTest, ASingleClientNeverWaits) {
   commit(1, sync_time);
   EXPECT_EQ(wait(1), Duration());

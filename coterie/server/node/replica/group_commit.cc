@@ -12,6 +12,9 @@ constexpr Instant at_once{0};
 constexpr uint64_t full_bytes = 256u << 10;
 constexpr Duration request_time = microseconds(15);  // about, from its receive to its reply
 constexpr unsigned overlap_remembered = 16;          // batches
+// After so many more waits that were in vain than were not, so many batches do without.
+constexpr unsigned vain_waits_max = 8, batches_without_wait = 256;
+constexpr uint64_t many_clients = 32;
 }  // namespace
 
 // SETs a second with this rule, as a multiple of those with a batch in every turn, for 50 and 500
@@ -29,13 +32,29 @@ Instant GroupCommit::closes_at(uint64_t requests, uint64_t bytes) const {
   const Duration patience = overlaps ? sync_time_ / 2 : sync_time_;
   // One batch at a time, unless the network takes much longer than the disk.
   if (!uncommitted_.empty()) return uncommitted_.back().closed_at + patience * 3;
+  if (impatient_batches_ > 0) return at_once;
   return requests >= requests_expected_ ? at_once : replied_at_ + patience;
 }
 
 void GroupCommit::closed(Index last, uint64_t requests, Instant now) {
   if (uncommitted_.size() == batches_max) uncommitted_.pop_front();
   ++batches_since_overlap_;
+  judge_wait(requests);
   uncommitted_.push_back({last, requests, now});
+}
+
+// A client that serves many connections with one slow thread, as redis-benchmark does, never brings them
+// all back in time. It is better kept busy with one half while the other half is synced.
+void GroupCommit::judge_wait(uint64_t requests) {
+  if (impatient_batches_ > 0) {
+    --impatient_batches_;
+  } else if (batches_since_overlap_ < overlap_remembered || requests_expected_ < many_clients ||
+             requests >= requests_expected_ / 4 * 3) {
+    vain_waits_ -= std::min(vain_waits_, 1u);
+  } else if (++vain_waits_ == vain_waits_max) {
+    vain_waits_ = 0;
+    impatient_batches_ = batches_without_wait;
+  }
 }
 
 void GroupCommit::begin_turn(Index durable, Instant now) {

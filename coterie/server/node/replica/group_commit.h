@@ -39,6 +39,8 @@ class GroupCommit {
     bool synced = false;
   };
 
+  void judge_wait(uint64_t requests);
+
   std::deque<Batch> uncommitted_;
   Duration last_sync_;
   Duration sync_time_;  // the shorter of the last two: one slow sync makes nobody wait
@@ -46,6 +48,7 @@ class GroupCommit {
   Instant replied_at_{0};
   // Since a turn began during a sync. None does where the loop syncs itself (server/net/files/sync_pace.h).
   uint64_t batches_since_overlap_ = 0;
+  unsigned vain_waits_ = 0, impatient_batches_ = 0;
   bool replying_ = false;
   uint64_t requests_expected_ = 0;  // those that waited then, and as many as were answered
 };
