@@ -19,7 +19,7 @@ using namespace std::string_literals;
 
 std::string compressed(std::string_view plain) {
   std::string body(compressed_snapshot_preamble);
-  compress_snapshot_piece(sim::run_length_codec(), plain, body);
+  SnapshotCompressor(sim::run_length_codec()).compress(plain, body);
   return body;
 }
 
@@ -160,6 +160,24 @@ TEST_F(CompressingCluster, AFollowerLoadsAChunkOverManyTurns) {
   ASSERT_TRUE(received);
   EXPECT_EQ(received->keys(), 1u);
   EXPECT_GT(snapshots.newest()->plain_bytes, 2u << 20);
+}
+
+TEST(SnapshotCompressor, PausesAfterBlocksThatDoNotShrinkAndThenTriesAgain) {
+  std::string noise(compressed_block_plain_bytes_max, 'a');
+  for (size_t i = 0; i < noise.size(); i += 2) noise[i] = 'b';
+  const std::string even(compressed_block_plain_bytes_max, 'a');
+  SnapshotCompressor compressor(sim::run_length_codec());
+  const auto shrinks = [&](const std::string& block) {
+    std::string out;
+    compressor.compress(block, out);
+    return out.size() < block.size();
+  };
+  for (int i = 0; i < 32; ++i) EXPECT_FALSE(shrinks(noise));
+  int skipped = 0;
+  while (skipped < 100 && !shrinks(even)) ++skipped;
+  EXPECT_EQ(skipped, 15);
+  EXPECT_FALSE(shrinks(noise));
+  EXPECT_TRUE(shrinks(even));
 }
 
 }  // namespace

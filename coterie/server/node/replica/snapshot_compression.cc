@@ -1,6 +1,7 @@
 // See snapshot_compression.h.
 #include "coterie/server/node/replica/snapshot_compression.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/base/codec.h"
@@ -8,6 +9,8 @@
 namespace coterie::node {
 
 namespace {
+
+constexpr uint64_t skipped_blocks_max = 15;
 
 // Equal sizes: the block is stored as it is.
 struct BlockSizes {
@@ -24,14 +27,22 @@ struct BlockSizes {
 
 }  // namespace
 
-void compress_snapshot_piece(const world::BlockCodec& codec, std::string_view plain,
-                             std::string& out) {
+void SnapshotCompressor::compress(std::string_view plain, std::string& out) {
   while (!plain.empty()) {
     const std::string_view block = plain.substr(0, compressed_block_plain_bytes_max);
     plain.remove_prefix(block.size());
     const size_t start = out.size();
     out.resize(start + BlockSizes::bytes);
-    if (!codec.compress(block, out)) out += block;
+    const bool tries = skipped_bytes_left_ == 0;
+    if (!tries || !codec_.compress(block, out)) out += block;
+    if (!tries) {
+      skipped_bytes_left_ -= std::min<uint64_t>(skipped_bytes_left_, block.size());
+    } else if (out.size() - start > block.size() - block.size() / 8) {
+      skipped_bytes_left_ = block.size() * next_skip_;
+      next_skip_ = std::min(next_skip_ * 2 + 1, skipped_blocks_max);
+    } else {
+      next_skip_ = 0;
+    }
     store_le(&out[start], static_cast<uint32_t>(out.size() - start - BlockSizes::bytes));
     store_le(&out[start + 4], static_cast<uint32_t>(block.size()));
   }

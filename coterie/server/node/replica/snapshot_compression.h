@@ -19,9 +19,20 @@ inline constexpr size_t compressed_block_plain_bytes_max = 64u << 10;
 // file instead of taking it for damaged.
 inline constexpr std::string_view compressed_snapshot_preamble{"\x05\0\0\0\x01ZSTD", 9};
 
-// Appends the blocks that hold `plain` to `out`.
-void compress_snapshot_piece(const world::BlockCodec& codec, std::string_view plain,
-                             std::string& out);
+// After blocks that have hardly become shorter, it stores more and more blocks without trying.
+class SnapshotCompressor {
+ public:
+  explicit SnapshotCompressor(const world::BlockCodec& codec)
+      : codec_(codec) {}  // which outlives it
+
+  // Appends the blocks that hold `plain` to `out`.
+  void compress(std::string_view plain, std::string& out);
+
+ private:
+  const world::BlockCodec& codec_;
+  uint64_t next_skip_ = 0;  // in blocks
+  uint64_t skipped_bytes_left_ = 0;
+};
 
 // Turns a body of either form, which arrives in pieces of any size, into plain bytes. The views that
 // it returns are valid until the next call.

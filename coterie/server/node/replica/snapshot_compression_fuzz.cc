@@ -47,7 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const size_t piece_bytes = size == 0 ? 1 : 1u + data[0];
   std::string body(node::compressed_snapshot_preamble);
   expanded(body + bytes, piece_bytes);
-  node::compress_snapshot_piece(TrimmingCodec(), bytes, body);
+  node::SnapshotCompressor(TrimmingCodec()).compress(bytes, body);
   COTERIE_ASSERT(expanded(body, piece_bytes) == bytes);
   return 0;
 }

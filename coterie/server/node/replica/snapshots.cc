@@ -42,6 +42,7 @@ struct Snapshots::Making {
   std::optional<state::SnapshotSource> source;  // none: it is finishing
   store::SnapshotWriter writer;
   bool compressed = false;
+  std::shared_ptr<SnapshotCompressor> compressor;  // only the disk's thread uses it
   state::ReadAhead values;
   uint64_t plain_bytes = 0, current_bytes = 0;  // as in SnapshotFile
   size_t compressing_bytes = 0;
@@ -162,7 +163,10 @@ void Snapshots::make(state::State frozen, const raft::Membership& membership, bo
   making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys(),
                                      values_ != nullptr ? values_->begin_checkpoint() : 0);
   making_->compressed = compressed;
-  if (compressed) making_->writer.append(Payload::copy_of(compressed_snapshot_preamble));
+  if (compressed) {
+    making_->compressor = std::make_shared<SnapshotCompressor>(*codec_);
+    making_->writer.append(Payload::copy_of(compressed_snapshot_preamble));
+  }
   consider_increment(std::move(changes));
 }
 
@@ -241,7 +245,9 @@ void Snapshots::compress(Payload piece) {
   making_->compressing_bytes += piece.size();
   const auto job = std::make_shared<Job>(Job{std::move(piece), {}});
   disk_.compute(
-      [job, codec = codec_] { compress_snapshot_piece(*codec, job->plain.view(), job->blocks); },
+      [job, compressor = making_->compressor] {
+        compressor->compress(job->plain.view(), job->blocks);
+      },
       [this, alive = alive_, job] {
         if (!*alive) return;
         making_->compressing_bytes -= job->plain.size();
