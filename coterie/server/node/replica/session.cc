@@ -178,9 +178,9 @@ void Session::drop_answered() {
   }
 }
 
-// With room for as much as the last turn brought, so that the slab is seldom copied to grow.
+// With room for as much as recent turns brought, so that the slab is seldom copied to grow.
 void Session::begin_turn() {
-  turn_.extend(std::min(last_turn_bytes_, block_bytes_max));
+  turn_.extend(std::min(usual_turn_bytes_, block_bytes_max));
   turn_.clear();
   turn_.extend(state::block_header_bytes);
   turn_first_ = requests_.size();
@@ -197,7 +197,7 @@ Payload Session::seal_turn() {
     offset += request->size_bytes;
   }
   COTERIE_ASSERT(offset == slab.size());
-  last_turn_bytes_ = slab.size();
+  usual_turn_bytes_ = std::max(slab.size(), std::min(usual_turn_bytes_, block_bytes_max) / 8 * 7);
   return slab;
 }
 

@@ -184,7 +184,7 @@ class Session {
   uint64_t sent_bytes_ = 0;  // of requests sent and not answered
   PayloadBuilder turn_;      // this turn's commands behind room for a block header
   size_t turn_first_ = 0;    // position of the first request that is in turn_
-  size_t last_turn_bytes_ = 0;
+  size_t usual_turn_bytes_ = 0;
   Ticket last_ticket_ = 0;
   Instant progress_{0};        // when something was last sent or applied
   unsigned resends_ = 0;       // in a row, without progress
