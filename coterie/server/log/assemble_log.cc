@@ -353,7 +353,7 @@ void LogAssembler::list_live() {
   for (const Link& link : chain_) {
     const SegmentScan& scan = *link.scan;
     if (scan.sequence > log_.end.sequence) break;
-    LiveSegment live{scan.sequence, scan.file_bytes, Index(UINT64_MAX), scan.key};
+    LiveSegment live{scan.sequence, scan.file_bytes, Index(UINT64_MAX), scan.key, scan.secret};
     const uint64_t limit =
         scan.sequence == log_.end.sequence ? log_.end.offset : link.limit.value_or(UINT64_MAX);
     for (const Record& record : scan.records) {
@@ -382,7 +382,8 @@ void LogAssembler::sort_segments() {
     if (is_live) continue;
     if (scan.sequence > std::max(written, state_.cut_segment) &&
         scan.sequence >= state_.newest_segment && scan.whole && !log_.spare) {
-      log_.spare = LiveSegment{scan.sequence, scan.file_bytes, Index(UINT64_MAX), scan.key};
+      log_.spare =
+          LiveSegment{scan.sequence, scan.file_bytes, Index(UINT64_MAX), scan.key, scan.secret};
     } else {
       log_.dead.push_back(scan.sequence);
     }

@@ -26,6 +26,7 @@ struct LiveSegment {
   uint64_t size_bytes = 0;
   Index low = Index(UINT64_MAX);  // lowest index among its durable entries and resets
   DataKey key = {};
+  uint32_t secret = 0;  // as in its header
 };
 
 struct AssembledLog {
@@ -35,7 +36,7 @@ struct AssembledLog {
   bool damaged = false;            // entries that may have been acknowledged are lost
   bool reanchor = false;           // before the next entry a reset to `next` must be written
   LogEnd end;                      // what is written next follows this place
-  bool continue_in_place = false;  // in the same segment: behind `end` all is zeros
+  bool continue_in_place = false;  // in the same segment: nothing was written behind `end`
   uint32_t cut_segment = 0;        // otherwise what lies behind `end` is void up to this segment
   std::vector<LiveSegment> live;   // oldest first; those up to `end`
   std::optional<uint32_t> prefix_crc;  // CRC32C of the last live one's bytes up to `end`

@@ -14,9 +14,10 @@ namespace coterie::store {
 
 EntryReader::EntryReader(const EntryRun& run, Index first, const std::vector<LiveSegment>& live,
                          const ReplicaId& replica)
-    : run_(run), first_(first), seed_(record_seed(run.sequence, replica)) {
+    : run_(run), first_(first) {
   const auto segment = std::ranges::find(live, run.sequence, &LiveSegment::sequence);
   COTERIE_ASSERT(segment != live.end());
+  seed_ = record_seed(run.sequence, replica, segment->secret);
   key_ = segment->key;
   run_.end = std::min(run_.end, segment->size_bytes);  // a file may have lost its last padding
 }

@@ -53,6 +53,11 @@ void Log::compact(Index keep_from) {
   if (impl_->phase != Impl::Phase::ended) impl_->compact(keep_from);
 }
 
+void Log::reuse_segments() {
+  if (impl_->options.fsync == FsyncMode::always)
+    impl_->segments.allow_reuse(impl_->options.reuse_secret);
+}
+
 void Log::reset(Index next) {
   Impl& log = *impl_;
   if (log.phase == Impl::Phase::ended) return;

@@ -3,12 +3,12 @@
 //
 //   identity        written once and synced: format version, cluster, node, replica
 //   state           term, vote and damage flag, in two preallocated slots, always synced
-//   N.log           segments (N: 10 digits), zero-filled before use; a record counts only in the
+//   N.log           segments (N: 10 digits), zero-filled or reused; a record counts only in the
 //                   segment and at the place where it was written
 //   N.snap          snapshots (N: the index, 20 digits), checksummed by block; one counts when its
 //                   footer is durable
 //
-// Recovery tells three ends apart. Good records up to zeros: whole. A bad last batch with nothing
+// Recovery tells three ends apart. Only good records: whole. A bad last batch with nothing
 // good behind it: torn (or rotted after its acknowledgement, which cannot be told apart): it is
 // cut. Bad with good behind it, or before a place that is known to have been durable: damage;
 // nothing from there on is served, and the replica says so (HardState::damaged) until it has been
@@ -55,6 +55,8 @@ struct LogOptions {
   // The log stops growing before less than this is free, so that a start after a crash can copy a
   // segment. It may always have two segments, or none could ever go. 0: it fills the disk.
   uint64_t reserve_bytes = 0;
+  // For Log::reuse_segments(): a random number that no client can learn. 0: no file is reused.
+  uint32_t reuse_secret = 0;
 };
 
 // A reserve that is enough for segments of this size, and for the small files.
@@ -200,8 +202,11 @@ class Log {
   // and syncs under FsyncMode::interval.
   void flush(Now now);
   // Entries below `keep_from` are no longer needed (a durable snapshot covers them). Whole segments
-  // are removed.
+  // are removed, or reused.
   void compact(Index keep_from);
+  // From now on a log that grows quickly reuses old files, which versions without
+  // Feature::reused_segments cannot read. Only under FsyncMode::always.
+  void reuse_segments();
   // A snapshot from elsewhere replaces the log: all entries go; the next one is at `next`.
   // REQUIRES: the snapshot at next - 1 is durable.
   void reset(Index next);
@@ -237,7 +242,8 @@ class Log {
   uint64_t synced_number() const;
   // Has flush() sync the writes up to durable_number(), whatever the FsyncMode.
   void sync();
-  uint64_t bytes_on_disk() const;  // of the segments, the prepared one included
+  uint64_t bytes_on_disk()
+      const;  // of the segments, also those that are prepared or kept for reuse
 
   const Keyring* keys() const;  // valid until set_keys(); null: LogOptions had none
   // New segments use the current one of these keys, and the log moves on to such a segment with one

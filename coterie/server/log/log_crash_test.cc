@@ -82,6 +82,7 @@ class Replica {
     }
     if (!open_log_->log().recovered_is_durable()) return stop();
     begin_anew(*open_log_->recovery);
+    open_log_->log().reuse_segments();
     for (int step = 0; step < steps; ++step) {
       if (random_.chance(failures_)) fail_soon();
       act();
@@ -384,6 +385,16 @@ TEST(LogCrash, NorBehindFailedSyncs) {
   }
   EXPECT_GT(recovered, 10'000u);
   EXPECT_GT(failed, 1'000u);
+}
+
+TEST(LogCrash, NorInReusedSegments) {
+  const uint64_t before = reached("file of an old segment reused");
+  for (uint64_t seed = 1; seed <= 150 && !HasFatalFailure(); ++seed) {
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
+    Replica(seed, {.segment_bytes = 8192, .reuse_secret = 77}, seed % 2 == 0 ? 0.004 : 0)
+        .run(8, 500);
+  }
+  EXPECT_GT(reached("file of an old segment reused") - before, 1'000u);
 }
 
 // Under the weaker modes an unclean stop is reported, and what is found is still one of the

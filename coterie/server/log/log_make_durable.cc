@@ -39,8 +39,8 @@ void Log::Impl::make_recovered_durable() {
   if (spare && spare->sequence != found.state.newest_segment) {
     // Its header was being written. There is nothing else in it, so it is written where it is.
     COTERIE_COVERAGE_MARK("header of a prepared segment written again");
-    const SegmentHeader header{spare->sequence, identity->cluster, identity->replica,
-                               spare->size_bytes, spare->key.wrapped};
+    const SegmentHeader header{spare->sequence,   identity->cluster,  identity->replica,
+                               spare->size_bytes, spare->key.wrapped, spare->secret};
     steps.push_back([this, header](world::Disk::Done done) {
       disk.write(segment_name(header.sequence), 0, {encode_segment_header(header)},
                  world::Sync::yes, std::move(done));

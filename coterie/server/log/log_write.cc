@@ -77,6 +77,7 @@ void Log::Impl::flush(Now now) {
 
 void Log::Impl::submit(Instant now) {
   if (options.keys) segments.renew_spare();
+  segments.tend_reusable(now, blocked());
   became_idle();
   try_again(now);
   if (!in_round) begin_round();
@@ -168,7 +169,7 @@ uint64_t Log::Impl::encrypted_round_bytes() const {
 // One write: as many records as the segment takes.
 void Log::Impl::write_chunk() {
   BatchBuilder batch(segments.sequence(), identity->replica, segments.offset(), &segments.key(),
-                     encrypted_round_bytes());
+                     encrypted_round_bytes(), segments.live().back().secret);
   const uint64_t limit = segments.offset() + segments.room();
   if (!segments.begun()) batch.add(RecordKind::opening, encode_opening(segments.end()));
   Index low(UINT64_MAX);

@@ -205,7 +205,10 @@ Result<std::vector<SegmentScan>> scan_segments(const std::vector<world::FileInfo
     const world::FileInfo& file = files[i];
     const auto sequence = segment_sequence(file.name);
     if (!sequence) continue;
-    auto bytes = load_whole(file, load);
+    // Many may have been waiting to be reused, and only their keys are of interest.
+    auto bytes = *sequence < state.first_segment
+                     ? load(file.name, 0, std::min(file.size_bytes, 2 * segment_header_bytes))
+                     : load_whole(file, load);
     if (!bytes) {
       COTERIE_COVERAGE_MARK("segment that cannot be read");
       SegmentScan& scan = scans.emplace_back();

@@ -17,6 +17,9 @@ namespace {
 constexpr uint64_t few_free_segments = 64;
 constexpr Duration free_space_interval = milliseconds(500);
 constexpr Duration little_space_interval = milliseconds(10);
+// If a segment lasts longer, its zeros hardly matter.
+constexpr Duration reuse_patience = seconds(5);
+constexpr uint64_t free_segments_for_reuse = 16;
 }  // namespace
 
 struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
@@ -28,11 +31,15 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   bool needs_segment() const;
   void prepare(uint64_t size_bytes);
   void write_header(const LiveSegment& made);
+  Payload header_of(const LiveSegment& made);
+  void reuse_for(LiveSegment made);
+  void drop_reusable();
   void name_in_state(const LiveSegment& made);
   void became_ready(const LiveSegment& made);
   void found_no_space(uint64_t size_bytes);
   void sweep();
-  void remove_for_good(std::vector<uint32_t> sequences);
+  void retire(std::vector<LiveSegment> segments);
+  void remove_in_turn(const std::vector<uint32_t>& sequences);
   void remove(uint32_t sequence, std::function<void()> done);
   world::Disk::Done step(const LiveSegment& made, void (Impl::*next)(const LiveSegment&));
   KeyId current_key() const { return keys == nullptr ? 0 : keys->current(); }
@@ -47,9 +54,16 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   std::vector<LiveSegment> live;
   std::optional<LiveSegment> spare;
   std::vector<uint32_t> dead;
+  // Of the usual size and under the current key. The durable state says that they are not needed.
+  std::vector<uint32_t> reusable;
+  uint32_t secret = 0;  // 0: no file is reused
+  bool reuse_pays = false;
+  uint32_t timed_sequence = 0;  // sequence_max, when it was last seen to rise
+  Instant reuse_until{INT64_MIN};
   const Keyring* keys = nullptr;
   std::map<uint32_t, KeyId> masters;  // of each file, from its creation until its removal completes
   uint32_t sequence_max = 0;
+  uint32_t found_sequence_max = 0;
   LogEnd end;
   bool is_open = false;     // the last one of `live` takes records
   bool begun = false;       // and has got its opening
@@ -66,7 +80,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
 };
 
 uint64_t SegmentFiles::Impl::bytes_on_disk() const {
-  uint64_t bytes = spare ? spare->size_bytes : 0;
+  uint64_t bytes = (spare ? spare->size_bytes : 0) + reusable.size() * segment_bytes;
   for (const LiveSegment& segment : live) bytes += segment.size_bytes;
   return bytes;
 }
@@ -115,16 +129,45 @@ void SegmentFiles::Impl::prepare(uint64_t size_bytes) {
   LiveSegment made{++sequence_max, size_bytes, Index(UINT64_MAX)};
   if (keys != nullptr) made.key = keys->make_key(segment_identity(made.sequence, header.replica));
   masters[made.sequence] = made.key.master();
+  if (!reusable.empty() && size_bytes == segment_bytes) return reuse_for(std::move(made));
   disk.create(segment_name(made.sequence), size_bytes, step(made, &Impl::write_header));
 }
 
-void SegmentFiles::Impl::write_header(const LiveSegment& made) {
+Payload SegmentFiles::Impl::header_of(const LiveSegment& made) {
   header.sequence = made.sequence;
   header.size_bytes = made.size_bytes;
   header.wrapped_key = made.key.wrapped;
-  disk.write(segment_name(made.sequence), 0, {encode_segment_header(header)}, world::Sync::yes,
+  header.secret = made.secret;
+  return encode_segment_header(header);
+}
+
+void SegmentFiles::Impl::write_header(const LiveSegment& made) {
+  disk.write(segment_name(made.sequence), 0, {header_of(made)}, world::Sync::yes,
              step(made, &Impl::name_in_state));
 }
+
+// The header comes first: under its old name, the file counts for nothing whatever it holds.
+void SegmentFiles::Impl::reuse_for(LiveSegment made) {
+  COTERIE_COVERAGE_MARK("file of an old segment reused");
+  made.secret = secret;
+  const uint32_t old = reusable.back();
+  reusable.pop_back();
+  const Step write = [this, old, page = header_of(made)](world::Disk::Done done) {
+    disk.write(segment_name(old), 0, {page}, world::Sync::yes, std::move(done));
+  };
+  run_steps(weak_from_this(),
+            {write, renaming(disk, segment_name(old), segment_name(made.sequence))},
+            [this, old, next = step(made, &Impl::name_in_state)](Result<void> result) {
+              if (result) {
+                masters.erase(old);
+              } else {
+                reusable.push_back(old);
+              }
+              next(std::move(result));
+            });
+}
+
+void SegmentFiles::Impl::drop_reusable() { remove_in_turn(std::exchange(reusable, {})); }
 
 // From now on a start that does not find this segment knows that something is lost.
 void SegmentFiles::Impl::name_in_state(const LiveSegment& made) {
@@ -168,21 +211,38 @@ void SegmentFiles::Impl::remove(uint32_t sequence, std::function<void()> done) {
 }
 
 // The state says first that they are not needed: whoever misses one later knows why.
-void SegmentFiles::Impl::remove_for_good(std::vector<uint32_t> sequences) {
+void SegmentFiles::Impl::retire(std::vector<LiveSegment> segments) {
   state.wanted().first_segment = live.front().sequence;
-  state.put([weak = weak_from_this(), sequences = std::move(sequences)] {
+  state.put([weak = weak_from_this(), segments = std::move(segments)] {
     const auto self = weak.lock();
     if (!self) return;
-    // One at a time: the preparation of the next segment must not wait behind all of them.
-    std::vector<Step> steps;
-    steps.reserve(sequences.size());
-    for (const uint32_t sequence : sequences) {
-      steps.emplace_back([files = self.get(), sequence](world::Disk::Done done) {
-        files->remove(sequence, [done = std::move(done)] { done({}); });
-      });
+    // Those that are left over from a much longer log would never be used up.
+    std::vector<uint32_t> useless;
+    while (self->reusable.size() > segments.size()) {
+      useless.push_back(self->reusable.back());
+      self->reusable.pop_back();
     }
-    run_steps(weak, std::move(steps), [](Result<void>) {});
+    for (const LiveSegment& segment : segments) {
+      // A file that was found at the start may have a sector that cannot be read.
+      const bool fits = segment.sequence > self->found_sequence_max &&
+                        segment.size_bytes == self->segment_bytes && !self->is_old(segment);
+      (self->reuse_pays && fits ? self->reusable : useless).push_back(segment.sequence);
+    }
+    self->remove_in_turn(useless);
   });
+}
+
+// One at a time: the preparation of the next segment must not wait behind all of them.
+void SegmentFiles::Impl::remove_in_turn(const std::vector<uint32_t>& sequences) {
+  if (sequences.empty()) return;
+  std::vector<Step> steps;
+  steps.reserve(sequences.size());
+  for (const uint32_t sequence : sequences) {
+    steps.emplace_back([this, sequence](world::Disk::Done done) {
+      remove(sequence, [done = std::move(done)] { done({}); });
+    });
+  }
+  run_steps(weak_from_this(), std::move(steps), [](Result<void>) {});
 }
 
 SegmentFiles::SegmentFiles(world::Disk& disk, StateFile& state, uint64_t segment_bytes,
@@ -202,6 +262,8 @@ void SegmentFiles::adopt(const ReplicaIdentity& identity, const AssembledLog& lo
   impl_->live = log.live;
   impl_->spare = log.spare;
   impl_->dead = log.dead;
+  impl_->reusable.clear();
+  impl_->found_sequence_max = impl_->timed_sequence = sequence_max;
   impl_->masters = log.masters;
   impl_->sequence_max = sequence_max;
   impl_->end = log.end;
@@ -212,7 +274,10 @@ void SegmentFiles::adopt(const ReplicaIdentity& identity, const AssembledLog& lo
 
 void SegmentFiles::set_cluster(const ClusterId& cluster) { impl_->header.cluster = cluster; }
 
-void SegmentFiles::set_keys(const Keyring* keys) { impl_->keys = keys; }
+void SegmentFiles::set_keys(const Keyring* keys) {
+  impl_->keys = keys;
+  impl_->drop_reusable();
+}
 
 void SegmentFiles::renew_spare() {
   std::optional<LiveSegment>& spare = impl_->spare;
@@ -337,13 +402,24 @@ void SegmentFiles::compact(Index keep_from) {
   for (size_t i = live.size(); i-- > 1;) {
     low = std::min(low, live[i].low);
     if (low > keep_from) continue;
-    std::vector<uint32_t> gone;
-    gone.reserve(i);
-    for (size_t j = 0; j < i; ++j) gone.push_back(live[j].sequence);
-    live.erase(live.begin(), live.begin() + static_cast<ptrdiff_t>(i));
-    impl_->remove_for_good(std::move(gone));
+    const auto first_kept = live.begin() + static_cast<ptrdiff_t>(i);
+    std::vector<LiveSegment> gone(live.begin(), first_kept);
+    live.erase(live.begin(), first_kept);
+    impl_->retire(std::move(gone));
     return;
   }
+}
+
+void SegmentFiles::allow_reuse(uint32_t secret) { impl_->secret = secret; }
+
+void SegmentFiles::tend_reusable(Instant now, bool disk_is_full) {
+  Impl& files = *impl_;
+  if (files.secret == 0) return;
+  if (std::exchange(files.timed_sequence, files.sequence_max) != files.sequence_max)
+    files.reuse_until = now + reuse_patience;
+  files.reuse_pays = now < files.reuse_until && !disk_is_full &&
+                     files.growth_allowed() >= free_segments_for_reuse * files.segment_bytes;
+  if (!files.reuse_pays && !files.reusable.empty()) files.drop_reusable();
 }
 
 uint64_t SegmentFiles::bytes_on_disk() const { return impl_->bytes_on_disk(); }
@@ -354,6 +430,7 @@ const std::vector<LiveSegment>& SegmentFiles::live() const { return impl_->live;
 
 std::vector<uint32_t> SegmentFiles::sequences() const {
   std::vector<uint32_t> all = impl_->dead;
+  all.insert(all.end(), impl_->reusable.begin(), impl_->reusable.end());
   for (const LiveSegment& segment : impl_->live) all.push_back(segment.sequence);
   if (impl_->spare) all.push_back(impl_->spare->sequence);
   return all;

@@ -1,5 +1,7 @@
 // The segment files of a running log: the one in use, those before it, and one that is prepared so
-// that a write never waits for zeros to be written. Segments of no use any more are removed.
+// that a write never waits for zeros to be written. Segments of no use any more are removed. While
+// the log grows quickly and the disk has plenty of room, their files are reused instead, which saves
+// writing the zeros (docs/decisions/0094-reused-segments.md).
 #pragma once
 
 #include <cstdint>
@@ -68,6 +70,9 @@ class SegmentFiles {
 
   // Entries below are not needed: removes the segments that hold nothing else, never the last.
   void compact(Index keep_from);
+  void allow_reuse(uint32_t secret);  // as in LogOptions
+  // In each turn. Removes the files that are kept for reuse, once that does not pay any more.
+  void tend_reusable(Instant now, bool disk_is_full);
   uint64_t bytes_on_disk() const;
   uint64_t segment_bytes() const;  // of a usual one
   const std::vector<LiveSegment>& live() const;

@@ -34,6 +34,12 @@ size_t trailer_bytes(const char* record) {
   return load_le<uint16_t>(record + 12) == opening ? wrapped_key_bytes : 0;
 }
 
+uint32_t format_version_of(const SegmentHeader& header) {
+  if (header.wrapped_key.empty())
+    return header.secret == 0 ? log_format_version : reused_log_format_version;
+  return header.secret == 0 ? encrypted_log_format_version : reused_encrypted_log_format_version;
+}
+
 }  // namespace
 
 std::string segment_name(uint32_t sequence) {
@@ -74,7 +80,7 @@ Payload encode_segment_header(const SegmentHeader& header) {
   std::fill_n(at, segment_header_bytes, '\0');
   segment_magic.copy(at, segment_magic.size());
   const std::string& wrapped = header.wrapped_key;
-  store_le(at + 8, wrapped.empty() ? log_format_version : encrypted_log_format_version);
+  store_le(at + 8, format_version_of(header));
   store_le(at + 16, header.sequence);
   if (!wrapped.empty()) store_le(at + 20, crc32c(wrapped));
   wrapped.copy(at + header_used_bytes, wrapped_key_bytes);
@@ -82,7 +88,8 @@ Payload encode_segment_header(const SegmentHeader& header) {
   store_le(at + 32, header.cluster.low);
   store_le(at + 40, header.replica.high);
   store_le(at + 48, header.replica.low);
-  store_le(at + 56, header.size_bytes);
+  store_le(at + 56, static_cast<uint32_t>(header.size_bytes));
+  store_le(at + 60, header.secret);
   store_le(at + 12, crc32c({at + 16, header_used_bytes - 16}, crc32c({at, 12})));
   return out.take();
 }
@@ -97,14 +104,14 @@ Result<SegmentHeader> decode_segment_header(std::string_view bytes) {
     return fail(Fault::corrupt, "segment header fails its CRC");
   }
   const auto version = load_le<uint32_t>(at + 8);
-  if (version != log_format_version && version != encrypted_log_format_version) {
+  if (version < log_format_version || version > reused_encrypted_log_format_version) {
     return fail(Fault::invalid,
                 fmt::format("log segment of format {}, this program knows {}: use the program that "
                             "wrote it",
-                            version, encrypted_log_format_version));
+                            version, reused_encrypted_log_format_version));
   }
   SegmentHeader header;
-  if (version == encrypted_log_format_version) {
+  if (version == encrypted_log_format_version || version == reused_encrypted_log_format_version) {
     header.wrapped_key = bytes.substr(header_used_bytes, wrapped_key_bytes);
     if (load_le<uint32_t>(at + 20) != crc32c(header.wrapped_key) &&
         !COTERIE_MUTANT("damaged-key-taken-for-wrong-key")) {
@@ -116,7 +123,8 @@ Result<SegmentHeader> decode_segment_header(std::string_view bytes) {
   header.cluster.low = load_le<uint64_t>(at + 32);
   header.replica.high = load_le<uint64_t>(at + 40);
   header.replica.low = load_le<uint64_t>(at + 48);
-  header.size_bytes = load_le<uint64_t>(at + 56);
+  header.size_bytes = load_le<uint32_t>(at + 56);
+  header.secret = load_le<uint32_t>(at + 60);
   return header;
 }
 
@@ -133,12 +141,13 @@ Payload encode_reset(Index next) {
   return Payload::copy_of({body, sizeof body});
 }
 
-uint32_t record_seed(uint32_t sequence, const ReplicaId& replica) {
+uint32_t record_seed(uint32_t sequence, const ReplicaId& replica, uint32_t secret) {
   char bytes[20];
   store_le(bytes, sequence);
   store_le(bytes + 4, replica.high);
   store_le(bytes + 12, replica.low);
-  return crc32c({bytes, sizeof bytes});
+  return crc32c({bytes, sizeof bytes},
+                COTERIE_MUTANT("reused-segment-without-secret") ? 0 : secret);
 }
 
 uint32_t record_crc(std::string_view header, std::string_view body, uint32_t seed) {
@@ -165,10 +174,10 @@ std::optional<Payload> decrypt_record(std::string_view record, const DataKey& ke
 }
 
 BatchBuilder::BatchBuilder(uint32_t sequence, const ReplicaId& replica, uint64_t start,
-                           const DataKey* key, uint64_t expected_bytes)
+                           const DataKey* key, uint64_t expected_bytes, uint32_t secret)
     : key_(key != nullptr && *key ? key : nullptr),
       sequence_(sequence),
-      seed_(record_seed(sequence, replica)),
+      seed_(record_seed(sequence, replica, secret)),
       start_(start),
       end_(start),
       frame_(key_ != nullptr ? batch_border(expected_bytes)

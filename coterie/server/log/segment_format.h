@@ -1,5 +1,5 @@
 // The bytes of a log segment (docs/formats/log.md): a header page, then records back to back, then
-// zeros to the end of the file, which was filled with them before its first use.
+// zeros to the end of the file or, if the file is reused, what it has held before.
 //
 //   record   0 u32 length of the body        12 u16 kind, u16 flags: 1 the last of its batch
 //            4 u32 segment sequence          16 u32 offset of this record in the file
@@ -9,7 +9,8 @@
 // The CRC is seeded by the segment's sequence number and the replica's identity, so that a record
 // counts only where it was written: not in a recycled, renamed or copied file, and not inside the
 // body of another record. It covers the record's header and the first 40 bytes of the body: of an
-// entry that is its own header with the CRC of the rest, so that no byte is summed twice.
+// entry that is its own header with the CRC of the rest, so that no byte is summed twice. In a reused
+// file the seed also has a secret part, because clients have chosen the bytes behind the log's end.
 //
 // A batch is what one write to the disk holds. It says where it began, which is how recovery knows
 // whether a good record behind a bad one belongs to the same, perhaps unfinished, write. It begins
@@ -37,6 +38,8 @@ namespace coterie::store {
 
 inline constexpr uint32_t log_format_version = 1;
 inline constexpr uint32_t encrypted_log_format_version = 2;
+inline constexpr uint32_t reused_log_format_version = 3;
+inline constexpr uint32_t reused_encrypted_log_format_version = 4;
 inline constexpr uint64_t segment_header_bytes = 4096;
 inline constexpr uint64_t record_header_bytes = 24;
 inline constexpr uint64_t segment_bytes_max = uint64_t{1} << 30;
@@ -48,6 +51,7 @@ struct SegmentHeader {
   ReplicaId replica;
   uint64_t size_bytes = 0;       // of the whole file
   std::string wrapped_key = {};  // empty: the segment is not encrypted
+  uint32_t secret = 0;           // 0: the file is not reused
 };
 
 // What a segment's data key is bound to (Keyring::make_key).
@@ -103,7 +107,7 @@ struct LogEnd {
 Payload encode_opening(const LogEnd& predecessor);
 Payload encode_reset(Index next);
 
-uint32_t record_seed(uint32_t sequence, const ReplicaId& replica);
+uint32_t record_seed(uint32_t sequence, const ReplicaId& replica, uint32_t secret = 0);
 // Of the record whose header is at the front of `header`; its own CRC is left out.
 uint32_t record_crc(std::string_view header, std::string_view body, uint32_t seed);
 
@@ -120,7 +124,7 @@ class BatchBuilder {
   // `start`: where in the file the batch is to be written. `key`, if given, is the segment's
   // and outlives the builder; it then reserves `expected_bytes` for the records.
   BatchBuilder(uint32_t sequence, const ReplicaId& replica, uint64_t start,
-               const DataKey* key = nullptr, uint64_t expected_bytes = 0);
+               const DataKey* key = nullptr, uint64_t expected_bytes = 0, uint32_t secret = 0);
   void add(RecordKind kind, Payload body);
   // Where the batch would end with one more body of this size.
   uint64_t end_with(uint64_t body_bytes) const {
@@ -159,7 +163,7 @@ struct Record {
 };
 
 enum class SegmentTail : uint8_t {
-  zeros,  // nothing was written behind the last record
+  zeros,  // nothing of this segment was written behind the last record
   bad,    // something is there, but no good record of a later batch
   lost,   // what followed is not known: the file is shorter than it was made, cannot be read, or
           // a write went to another place than it was meant for
@@ -170,8 +174,9 @@ struct SegmentScan {
   uint32_t sequence = 0;
   uint64_t file_bytes = 0;
   bool header_good = false;
-  bool whole = false;  // the header is good and the file is as long as it says
-  ClusterId cluster;   // of a good header
+  bool whole = false;   // the header is good and the file is as long as it says
+  ClusterId cluster;    // of a good header
+  uint32_t secret = 0;  // likewise
   DataKey key;
   std::vector<Record> records;  // all good ones, by offset. Between two that do not adjoin: a hole
   uint64_t end = segment_header_bytes;  // behind the last record

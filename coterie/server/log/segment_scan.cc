@@ -36,7 +36,7 @@ struct Scanner {
   const Payload& file;
   uint32_t sequence;
   uint32_t seed;
-  uint64_t used;       // behind it all is zeros
+  uint64_t used;       // behind it is nothing of this segment
   const DataKey& key;  // of the segment; empty: it has none, or it is lost
 
   const char* at(uint64_t offset) const { return file.data() + offset; }
@@ -67,6 +67,7 @@ struct Scanner {
   bool good_header(uint64_t offset) const;
   bool misplaced_in(uint64_t from, uint64_t to) const;
   uint64_t find_later(uint64_t bad) const;
+  uint64_t end_of_last_header() const;
 };
 
 bool decode_body(const Payload& body, Record& record) {
@@ -170,10 +171,19 @@ uint64_t Scanner::find_later(uint64_t bad) const {
   return 0;
 }
 
+// In a reused file, this takes the place of the zeros. A torn write that has left no whole header can
+// never count, so it need not be told from the older contents.
+uint64_t Scanner::end_of_last_header() const {
+  for (uint64_t end = used / 8 * 8; end > segment_header_bytes; end -= 8) {
+    if (good_header(end - 8)) return end - 8 + record_header_bytes;
+  }
+  return segment_header_bytes;
+}
+
 // Fills in what the header says, and the key, which `scanner` refers to. If both copies of the key
 // are damaged, no record is good and the segment is not whole: what it held is lost.
-Result<void> read_segment_header(const Scanner& scanner, const ReplicaId& replica,
-                                 const Keyring* keys, SegmentScan& scan) {
+Result<void> read_segment_header(Scanner& scanner, const ReplicaId& replica, const Keyring* keys,
+                                 SegmentScan& scan) {
   const uint32_t sequence = scan.sequence;
   std::string wrapped;
   if (auto header = decode_segment_header(scanner.file.view())) {
@@ -187,6 +197,8 @@ Result<void> read_segment_header(const Scanner& scanner, const ReplicaId& replic
     scan.cluster = header->cluster;
     scan.whole = scan.header_good && scanner.file.size() == header->size_bytes;
     wrapped = std::move(header->wrapped_key);
+    scan.secret = header->secret;
+    scanner.seed = record_seed(sequence, replica, scan.secret);
   } else if (header.error().fault == Fault::invalid) {
     return tl::unexpected(std::move(header).error());
   }
@@ -212,12 +224,14 @@ Result<SegmentScan> scan_segment(const Payload& file, uint32_t sequence, const R
   SegmentScan scan;
   scan.sequence = sequence;
   scan.file_bytes = file.size();
-  const Scanner scanner{file, sequence, record_seed(sequence, replica), used_bytes(file.view()),
-                        scan.key};
+  Scanner scanner{file, sequence, record_seed(sequence, replica), used_bytes(file.view()),
+                  scan.key};
   COTERIE_CHECK(read_segment_header(scanner, replica, keys, scan));
   const bool header_hit =
       scanner.misplaced_in(0, std::min<size_t>(file.size(), segment_header_bytes));
   scan.whole = scan.whole && !header_hit;
+  if (scan.secret != 0 && scan.whole && !COTERIE_MUTANT("reused-segment-needs-zeros"))
+    scanner.used = scanner.end_of_last_header();
   uint64_t offset = segment_header_bytes;
   uint64_t summed_bytes = 0;
   uint32_t prefix_crc = 0;
@@ -240,6 +254,8 @@ Result<SegmentScan> scan_segment(const Payload& file, uint32_t sequence, const R
     if (offset + 8 > file.size()) break;
     if (scanner.is_of_another(offset)) COTERIE_COVERAGE_MARK("record of another segment ignored");
     if (offset >= scanner.used) {
+      // The next write must not touch a sector that holds records.
+      if (scan.secret != 0 && offset != batch_border(offset)) scan.tail = SegmentTail::bad;
       if (header_hit) scan.tail = SegmentTail::lost;
       return scan;
     }
