@@ -43,7 +43,7 @@ struct MemberOrder {
   std::vector<uint64_t> nodes;
   std::string address;
   std::map<NodeId, world::HostPort> wanted;  // for set
-  bool read_replica = false, dry_run = false, wait = false, before_restart = false;
+  bool read_replica = false, witness = false, dry_run = false, wait = false, before_restart = false;
   Duration timeout;
 };
 
@@ -87,6 +87,8 @@ Result<void> parse_member_operands(std::vector<std::string> operands, MemberOrde
     order.nodes.push_back(*id);
   }
   if (order.read_replica && order.action != "add") return wrong("--read-replica is only for add");
+  if (order.witness && (order.action != "add" || order.read_replica))
+    return wrong("--witness is only for add, and not with --read-replica");
   if (order.before_restart && order.action != "set")
     return wrong("--before-restart is only for set");
   if (order.nodes.size() == 2 && order.nodes[0] == order.nodes[1]) {
@@ -158,7 +160,7 @@ class MemberRun {
         COTERIE_CHECK(await_log(node, before.commit));
       return change({"PROMOTE"}, node, "promoted");
     }
-    COTERIE_CHECK(add(node, order_.read_replica));
+    COTERIE_CHECK(add(node, order_.read_replica, order_.witness));
     return order_.wait ? await_caught_up(node, before.commit) : Result<void>();
   }
 
@@ -194,14 +196,19 @@ class MemberRun {
     return {};
   }
 
-  Result<void> add(uint64_t node, bool read_replica) {
+  Result<void> add(uint64_t node, bool read_replica, bool witness = false) {
     std::vector<std::string> words{"ADD", order_.address};
     if (read_replica) words.emplace_back("READREPLICA");
-    COTERIE_CHECK(change(words, node, read_replica ? "added as a read replica" : "added"));
+    if (witness) words.emplace_back("WITNESS");
+    COTERIE_CHECK(change(words, node,
+                         read_replica ? "added as a read replica"
+                         : witness    ? "added as a witness"
+                                      : "added"));
     const Result<MemberList> list = link_.list();
     if (const ListedMember* added = list ? list->find(node) : nullptr;
         added != nullptr && added->state == "awaited")
-      say(fmt::format("start it with an empty --data: coterie serve --node {} --join URL", node));
+      say(fmt::format("start it with an empty --data: coterie serve --node {} --join URL{}", node,
+                      witness ? " --witness" : ""));
     return {};
   }
 
@@ -249,7 +256,9 @@ class MemberRun {
                     fmt::format("node {} is not a member: use `coterie member add`", old_node));
       }
     }
-    COTERIE_CHECK(add(new_node, (old != nullptr ? old : successor)->role == "read-replica"));
+    const std::string& role = (old != nullptr ? old : successor)->role;
+    if (role == "witness") return replace_witness(before, old_node, new_node);
+    COTERIE_CHECK(add(new_node, role == "read-replica"));
     COTERIE_CHECK(await(new_node, [](const ListedMember&) { return true; }));
     COTERIE_TRY(now, link_.list());
     old = now.find(old_node);
@@ -263,6 +272,23 @@ class MemberRun {
     }
     COTERIE_CHECK(change({"REMOVE"}, old_node, "removed"));
     return old_runs ? Result<void>() : await_caught_up(new_node, now.commit);
+  }
+
+  // A cluster has only one witness, so the old one goes first.
+  Result<void> replace_witness(const MemberList& before, uint64_t old_node, uint64_t new_node) {
+    if (const ListedMember* taken = before.find(new_node);
+        taken != nullptr && taken->role != "witness")
+      return fail(
+          Fault::invalid,
+          fmt::format("node {} is already a member, and is not a witness: choose another id",
+                      new_node));
+    COTERIE_CHECK(change({"REMOVE"}, old_node, "removed"));
+    if (order_.dry_run) {
+      say(fmt::format("node {} would then be added as a witness", new_node));
+      return {};
+    }
+    COTERIE_CHECK(add(new_node, false, true));
+    return await_caught_up(new_node, before.commit);
   }
 
   // The cluster judges one removal at a time, so it would refuse only when the first nodes are gone.
@@ -406,6 +432,7 @@ int manage_members(Arguments arguments) {
   flags.argument("THIRD", operands[2], "likewise", false);
   const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.on("--read-replica", order.read_replica, "add: the node gets the data, but does not vote");
+  flags.on("--witness", order.witness, "add: the node votes and stores the log, but holds no data");
   flags.on("--wait", order.wait, "add: wait until the node has started and caught up");
   flags.on("--before-restart", order.before_restart,
            "set: refuse if a restart from the highest id down would stop a node while another is "

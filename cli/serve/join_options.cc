@@ -111,6 +111,28 @@ Result<void> check_set_aside(const std::string& value, bool joins) {
                                           readable(value)));
 }
 
+Result<bool> parse_member_switch(std::string_view name, const std::string& text) {
+  const std::string value = in_lower_case(without_blanks(text));
+  if (value == "true" || value == "false") return value == "true";
+  return fail(Fault::invalid,
+              fmt::format("--{}: '{}' is not one of true|false", name, readable(value)));
+}
+
+Result<void> parse_kind_of_member(const ServeSettings& settings, bool joins,
+                                  server::ServeOptions& options) {
+  COTERIE_TRY(read_replica, parse_member_switch("read-replica", settings.read_replica));
+  COTERIE_TRY(witness, parse_member_switch("witness", settings.witness));
+  if (read_replica && !joins)
+    return fail(Fault::invalid, "--read-replica needs --join URL, the cluster that it copies");
+  if (witness && read_replica)
+    return fail(Fault::invalid, "a node cannot be both --witness and --read-replica: choose one");
+  if (witness && !joins && options.cluster.size() < 3)
+    return fail(Fault::invalid, "--witness needs --join URL, or two other nodes in --cluster");
+  options.read_replica = read_replica;
+  options.witness = witness;
+  return {};
+}
+
 }  // namespace
 
 bool expects_peers(const ServeSettings& settings) {
@@ -150,15 +172,8 @@ Result<void> parse_peer_address(const ServeSettings& settings, server::ServeOpti
 }
 
 Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& options) {
-  const std::string read_replica = in_lower_case(without_blanks(settings.read_replica));
-  if (read_replica != "true" && read_replica != "false") {
-    return fail(Fault::invalid, fmt::format("--read-replica: '{}' is not one of true|false",
-                                            readable(read_replica)));
-  }
-  options.read_replica = read_replica == "true";
   COTERIE_TRY(urls, parse_join_urls(settings, options));
-  if (options.read_replica && urls.empty())
-    return fail(Fault::invalid, "--read-replica needs --join URL, the cluster that it copies");
+  COTERIE_CHECK(parse_kind_of_member(settings, !urls.empty(), options));
   const bool joins = !urls.empty();
   COTERIE_CHECK(check_set_aside(settings.set_aside_when_removed, joins));
   if (joins) options.join = std::make_shared<JoinByClientPort>(std::move(urls));

@@ -46,6 +46,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"join-key-file", &ServeSettings::join_key_file, "FILE", "the private key of that certificate"},
     {"read-replica", &ServeSettings::read_replica, "",
      "with --join: the node gets all data and serves clients, but does not vote"},
+    {"witness", &ServeSettings::witness, "",
+     "the node votes and stores the log, but holds no data and serves no clients"},
     {"set-aside-when-removed", &ServeSettings::set_aside_when_removed, "",
      "a node that was removed renames --data before it exits, so that it can be added again"},
     {"listen", &ServeSettings::listen, "HOST:PORT", "the address for clients"},

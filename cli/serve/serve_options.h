@@ -28,6 +28,7 @@ struct ServeSettings {
   std::string join_cert_file;
   std::string join_key_file;
   std::string read_replica = "false";
+  std::string witness = "false";
   std::string set_aside_when_removed = "false";
   std::string listen = "127.0.0.1:7379";
   std::string http = "127.0.0.1:7479";

@@ -88,7 +88,7 @@ struct SimFlags {
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
-  bool governor = false, tiering = false;
+  bool governor = false, tiering = false, witness = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -132,6 +132,8 @@ struct SimFlags {
     flags.on("--governor", governor, "each node is short of memory at times, and defragments");
     flags.on("--tiering", tiering,
              "nodes keep values on their disks, with caches of random size, and some are damaged");
+    flags.on("--witness", witness,
+             "the last node is a witness, and at times holds the only copy of entries");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
     flags.on("--search", search,
              "some clients create indexes, search them and change their keys, and the others send "
@@ -191,7 +193,8 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
        "--recipes",   "--feeds",          "--shards",      "--workload",   "--duration",
        "--pause",     "--faults",         "--limits",      "--everything", "--quotas",
        "--documents", "--search",         "--members",     "--encryption", "--sites",
-       "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering"},
+       "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering",
+       "--witness"},
       "with --scenario");
 }
 
@@ -263,6 +266,9 @@ const char* plan_flags_error(const SimFlags& given) {
       (given.recipes + given.eventual + given.restricted > 0 || given.zones))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
   if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
+  if (given.witness && given.nodes < 3) return "--witness needs 3 nodes or more";
+  if (given.witness && (given.shards > 0 || given.members || given.zones))
+    return "--witness does not go with --shards, --members or --sites";
   if (given.shards > 16) return "--shards takes 0 to 16";
   if (!given.workload.empty() &&
       (given.everything || given.feeds > 0 || given.quotas || given.documents || given.search))
@@ -307,6 +313,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.leases = given.leases;
   plan.governor = given.governor;
   plan.tiering = given.tiering;
+  plan.witness = given.witness;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -368,6 +375,7 @@ int sim(Arguments arguments) {
   if (given.leases) campaign.flags += " --leases";
   if (given.governor) campaign.flags += " --governor";
   if (given.tiering) campaign.flags += " --tiering";
+  if (given.witness) campaign.flags += " --witness";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

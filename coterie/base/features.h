@@ -112,6 +112,9 @@ enum class Feature : uint16_t {
   bloom_filters = 16,
   search = 16,
   vector_sets = 16,
+
+  reused_segments = 17,
+  witnesses = 17,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

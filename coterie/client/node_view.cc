@@ -49,6 +49,7 @@ NodeView view_from(const json::object& object) {
   view.ready = flag(object, "ready");
   view.voter = flag(object, "voter");
   view.standby = flag(object, "standby");
+  view.witness = flag(object, "witness");
   view.counts = view.voter || (!view.standby && !object.contains("read_replica"));
   view.not_ready_reason = text(object, "not_ready_reason");
   view.divergence = text(object, "divergence");

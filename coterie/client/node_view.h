@@ -39,6 +39,7 @@ struct NodeView {
   bool connected = true;  // of a member: the node that was asked has a link to it
   std::string shards{};   // the object `shards` of its status, as JSON; empty: it is not sharded
   bool standby = false;   // of a member: it holds data groups, but has no vote in the control group
+  bool witness = false;   // of a member: it votes, but serves no clients
 };
 
 struct ClusterView {

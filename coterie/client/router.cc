@@ -204,7 +204,7 @@ void Router::learn_member(const RedisUrl& source, const NodeView& member, bool i
     is_listed |= is_there(route);
     is_given |= route.given && !route.suspect && route.member == member.id;
   }
-  if (url && !is_listed && !is_given && options_.discover &&
+  if (url && !is_listed && !is_given && !member.witness && options_.discover &&
       routes_.size() < options_.urls.size() + learnt_max)
     routes_.at(add(*url, now)).member = member.id;
   for (auto& [id, route] : routes_) {
@@ -212,7 +212,7 @@ void Router::learn_member(const RedisUrl& source, const NodeView& member, bool i
     // A node that has not heard from a peer knows neither its address nor its zone.
     if (!member.resp.empty()) route.own_zone = !member.zone.empty() && member.zone == options_.zone;
     route.read_replica = !member.counts && !member.standby;
-    route.draining = member.draining;
+    route.draining = member.draining || member.witness;
     route.reported_down = !member.connected;
     route.retired |= !route.given && (is_given || (url && !is_there(route)));
   }

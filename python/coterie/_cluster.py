@@ -40,7 +40,7 @@ def backoff(failures: int, first: float, longest: float) -> float:
 class Member(NamedTuple):
     address: Address | None = None
     zone: str = ""
-    avoided: bool = False  # drained, or reported as down
+    avoided: bool = False  # drained, a witness, or reported as down
     leads: bool = False
 
 
@@ -62,7 +62,8 @@ def _members_in_status(source: Address, status: dict[str, Any]) -> dict[int, Mem
     for member in status["members"]:
         host, _, port = member["resp"].rpartition(":")
         address = _reachable(source, int(port or 0), host, member["peer"].rpartition(":")[0])
-        members[member["id"]] = Member(address, member.get("zone", ""), member.get("draining", False), member["id"] == status["leader"])
+        avoided = member.get("draining", False) or member.get("witness", False)
+        members[member["id"]] = Member(address, member.get("zone", ""), avoided, member["id"] == status["leader"])
     return members
 
 

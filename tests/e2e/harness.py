@@ -190,6 +190,10 @@ class Node:
         return json.loads(self.client().execute_command("COTERIE", "SHARD", "LIST"))
 
     def ready(self):
+        if "--witness" in self.flags:  # its /readyz keeps clients away
+            with contextlib.suppress(redis.RedisError, OSError):
+                return self.status()["ready"]
+            return False
         scheme = "https" if self.cluster.https else "http"
         try:
             with urllib.request.urlopen(f"{scheme}://127.0.0.1:{self.http_port}/readyz", timeout=2, context=self.cluster.https) as answer:
@@ -239,7 +243,7 @@ class Cluster:
     def wait_joined(self, node):
         wait_until(node.ready, f"node {node.number} to be ready")
         if not node.read_replica:
-            wait_until(lambda: node.status()["role"] in ("follower", "leader"), f"node {node.number} to vote")
+            wait_until(lambda: node.status()["role"] in ("follower", "leader", "witness"), f"node {node.number} to vote")
         return node
 
     def member(self, *words, at=None):

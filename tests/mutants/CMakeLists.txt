@@ -48,6 +48,7 @@ coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} L
 coterie_test(copy_mutants_test SOURCES copy_mutants_test.cc USES ${all_bugs})
 coterie_test(tiering_mutants_test SOURCES tiering_mutants_test.cc USES ${all_bugs} coterie_encryption TIMEOUT 900)
 coterie_test(search_mutants_test SOURCES search_mutants_test.cc USES ${all_bugs} TIMEOUT 900)
+coterie_test(witness_mutants_test SOURCES witness_mutants_test.cc USES ${all_bugs} TIMEOUT 900)
 coterie_test(zones_mutants_test SOURCES zones_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 coterie_test(offer_mutants_test SOURCES offer_mutants_test.cc USES ${all_bugs})

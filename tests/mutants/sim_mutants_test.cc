@@ -122,10 +122,11 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("disk-"); });
   // These need memory to be short: copy_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("copy-"); });
-  // These have tests of their own: tiering_mutants_test.cc and search_mutants_test.cc.
+  // These have tests of their own: see tiering_bugs.cmake, and the files that are named after them.
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("tiering-") || name.starts_with("increment-") ||
-           name.starts_with("search-");
+           name.starts_with("search-") || name.starts_with("witness-") ||
+           name.starts_with("reused-");
   });
   // These need an import: import_mutants_test.cc.
   for (const char* name :

@@ -1,4 +1,4 @@
-# The planted bugs of tiering, increments and search that a unit test finds, as in shard_bugs.cmake.
+# The planted bugs of tiering, increments, search and reused segments that a unit test finds, as in shard_bugs.cmake.
 function(storage_bug name test)
   add_test(NAME storage_bug.${name} COMMAND shard_tests_with_bugs --gtest_filter=${test})
   set_tests_properties(storage_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=${name}
@@ -16,6 +16,8 @@ storage_bug(tiering-slot-fills-memory StoredState.ASlotMovesWithinTheLimitsAndIt
 storage_bug(tiering-space-never-returns Tiering.DeletionsGiveSpaceBackAndPowerCutsLoseNothing)
 storage_bug(increment-misses-flush Increments.MissNoKindOfChange)
 storage_bug(increment-on-too-old-base NodeIncrements.AReturningFollowerReceivesOnlyWhatHasChanged)
+storage_bug(reused-segment-needs-zeros LogReuse.OldContentsAreNeitherEntriesNorDamage)
+storage_bug(reused-segment-without-secret LogReuse.AClientCannotLeaveARecordBehind)
 storage_bug(search-finds-expired-keys Search.ExpiredKeysAreNotFoundWhileTheyWaitToBeRemoved)
 storage_bug(search-forgets-its-moment Search.AGroupThatPutsOffItsAnswerGivesThatOfTheMomentOfTheQuestion)
 storage_bug(search-keeps-old-sketch Search.TheNearestAreExactWhileVectorsChange)

@@ -70,6 +70,22 @@ class Snapshots(Log):
             self.saved[node] = applied
 
 
+class Reuse(Log):
+    """The log grows quickly until all nodes write into reused segment files."""
+
+    def plan(self, nodes):
+        def newest_are_reused():
+            nodes.machine.run(f"coterie bench --url {url(1)} --command 'SET ballast {{value}}' --value-bytes 1000000 --clients 4 --requests 17 --timeout 60s")
+            for node in self.members:
+                nodes.client(node).save()
+            versions = (f"for f in $(ls {self.data(node)}/*.log | tail -2); do od -An -tu4 -j8 -N4 $f; done" for node in self.members)
+            return set(nodes.machine.run("; ".join(versions)).split()) == {"3"}
+
+        if not any(newest_are_reused() for _ in range(12)):
+            raise TimeoutError("this machine is too slow for segments to be reused")
+        return super().plan(nodes)
+
+
 class Tiering(Snapshots):
     """Every value is on the disk, and most keys never change, so most snapshots are increments. Before each, one more of those keys is deleted."""
 
@@ -268,4 +284,4 @@ class Restore(Log):
         self.restoring = False
 
 
-SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Tiering, Encryption, Members, Groups, Restore)}
+SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Reuse, Tiering, Encryption, Members, Groups, Restore)}

@@ -73,6 +73,9 @@ set_tests_properties(sim.governor sim.governor_and_shards sim.tiering sim.tierin
 add_test(NAME sim.search COMMAND coterie sim --seeds 1..10 --duration 3 --search --tiering)
 add_test(NAME sim.search_and_shards COMMAND coterie sim --seeds 1..10 --search --everything --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
 set_tests_properties(sim.search sim.search_and_shards PROPERTIES TIMEOUT 300)
+add_test(NAME sim.witness COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --witness)
+add_test(NAME sim.witness_and_features COMMAND coterie sim --seeds 1..12 --everything --witness)
+set_tests_properties(sim.witness sim.witness_and_features PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)
 add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --documents)
 add_test(NAME sim.feeds COMMAND coterie sim --seeds 1..20 --duration 5 --feeds 3)
@@ -83,7 +86,7 @@ set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.quick, and the campaigns that mix features.
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything sim.governor sim.governor_and_shards
-                     sim.shards_and_features sim.pipelines_at_first_map sim.standbys sim.tiering_and_shards)
+                     sim.shards_and_features sim.pipelines_at_first_map sim.standbys sim.tiering_and_shards sim.witness_and_features)
 
 # Runs that once failed, as they were written down: docs/formats/scenario.md.
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/golden/sim/*.txt)

@@ -87,6 +87,11 @@ bool writes(Services& services, const CommandDefinition& command, Words args) {
   return state == nullptr || !state::is_read_only_script(*state, command, args);
 }
 
+bool needs_data(const CommandDefinition& command) {
+  return !is_local(command) || command.has(flag_write) || command.has(flag_readonly) ||
+         command.has(flag_pubsub);
+}
+
 // REQUIRES: a pause is active
 bool is_paused(Services& services, const Client& client, const CommandDefinition& command,
                Words args) {
@@ -226,6 +231,8 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
   if (client.subscriptions().any() && info.protocol == resp::Protocol::resp2 &&
       !command.has(flag_runs_subscribed))
     return rejected(services, client, command, subscriber_error(command.name));
+  if (services.settings().witness && needs_data(command))
+    return rejected(services, client, command, node::witness_error);
   if (info.monitor && !is_local(command))
     return rejected(services, client, command, "ERR Replica can't interact with the keyspace");
   const Words args = words.subspan(command.name_words);

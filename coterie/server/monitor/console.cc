@@ -45,6 +45,7 @@ std::string json_microseconds(std::optional<Duration> duration) {
 // Of the others a node knows only who leads and who votes.
 std::string_view role_of(const node::MemberStatus& member, const node::NodeStatus& status) {
   if (member.node == status.leader) return "leader";
+  if (member.witness) return "witness";
   if (member.read_replica) return "read replica";
   if (member.standby) return "standby";
   if (member.node == status.node) return status.role;

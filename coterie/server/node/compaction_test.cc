@@ -55,6 +55,47 @@ TEST_F(Growing, EachDoublingOfTheDataCostsAsManySnapshots) {
   }
 }
 
+// The rule alone, for a node with little data.
+class ReplayTime : public ::testing::Test {
+ protected:
+  // Applies such an entry every 10 ms. Returns how many it takes until a snapshot is due.
+  uint64_t entries_until_due(uint64_t bytes, Duration work, uint64_t most = 100'000) {
+    uint64_t count = 0;
+    while (count < most && !compaction.due(0, false, now)) {
+      ++count;
+      now = now + milliseconds(10);
+      compaction.advance(Index(count), count * bytes, work, now);
+    }
+    return count;
+  }
+  static raft::Options some_replica() {
+    raft::Options options;
+    options.node = NodeId(1);
+    options.replica.low = 1;
+    return options;
+  }
+
+  const raft::Raft machine{some_replica(), {}, {}};
+  Compaction compaction{machine, {64'000'000, 50, 0, seconds(1)}};
+  Instant now{0};
+};
+
+TEST_F(ReplayTime, ABurstOfLargeValuesPutsASnapshotOff) {
+  EXPECT_EQ(entries_until_due(1'000'000, {}), 500u);
+}
+
+TEST_F(ReplayTime, OnlyUntilTheBurstEnds) {
+  EXPECT_EQ(entries_until_due(1'000'000, {}, 100), 100u);
+  EXPECT_TRUE(compaction.due(0, true, now));
+  EXPECT_TRUE(compaction.due(0, false, now + seconds(1)));
+}
+
+TEST_F(ReplayTime, SlowWritesPutNothingOff) { EXPECT_EQ(entries_until_due(50'000, {}), 1'280u); }
+
+TEST_F(ReplayTime, LongScriptsBringItForward) {
+  EXPECT_EQ(entries_until_due(100, milliseconds(500)), 20u);
+}
+
 TEST_F(Growing, DataThatShrinkShortenTheLog) {
   grow_to_a_large_snapshot();
   const uint64_t before = made();

@@ -126,7 +126,8 @@ NodeStatus Node::status() const {
 
 std::optional<uint64_t> Node::state_digest() const {
   const state::State* state = local_state();
-  return state == nullptr || state->keys_dropped() ? std::nullopt : std::optional(state->digest());
+  if (state == nullptr || state->keys_dropped() || control_.is_witness()) return std::nullopt;
+  return state->digest();
 }
 
 std::vector<GroupDigest> Node::group_digests() const {

@@ -20,7 +20,7 @@ void Raft::expect_leader_until(Instant from, Duration low, Duration high) {
 
 void Raft::election_timeout(Turn& turn) {
   COTERIE_ASSERT(!leads());
-  if (!may_vote()) {
+  if (!may_vote() || (is_witness() && COTERIE_MUTANT("witness-never-stands"))) {
     leader_ = Member();
     refuse_reads(turn);
     return expect_leader_until(turn.now.monotonic, options_.election_timeout_min,
@@ -161,7 +161,8 @@ void Raft::on(TransferLeadership&& input, Turn& turn) {
   if (!leads() || transfer_) return;
   const Progress* best = nullptr;
   for (const auto& [node, peer] : progress_) {
-    if (!peer.member.voter || peer.damaged || (input.to && node != input.to)) continue;
+    if (!peer.member.voter || peer.member.witness || peer.damaged || (input.to && node != input.to))
+      continue;
     if (!input.to && !peer.recently_active) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }

@@ -140,6 +140,7 @@ uint64_t Raft::digest() const {
   add(digest, heard_leader_at_);
   add(digest, leader_down_);
   if (told_removed_) add(digest, told_removed_);
+  if (is_witness()) digest.add(held_with_data_.value);
   for (const auto& [node, granted] : votes_) {
     digest.add(node.value);
     add(digest, granted);

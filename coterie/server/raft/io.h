@@ -37,6 +37,7 @@ struct Options {
   Duration pacing_interval;
   // Timeouts adapt to disks whose syncs take up to this long; see slow_disks.cc. 0: they are fixed.
   Duration sync_time_max;
+  bool witness = false;  // it must agree with Member::witness
 };
 
 // What the machine starts from: what its disk has kept.

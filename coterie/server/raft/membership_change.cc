@@ -33,12 +33,27 @@ ChangeVerdict verdict_of(ChangeOutcome outcome, fmt::format_string<Args...> text
   return {outcome, Index(), fmt::format(text, std::forward<Args>(args)...)};
 }
 
+std::string objection_about_witness(const Membership& members, const MembershipChange& change) {
+  const NodeId witness = members.witness();
+  if (change.kind == ChangeKind::remove && witness && witness != change.node &&
+      std::ranges::none_of(members.members, [&](const Member& one) {
+        return one.voter && !one.witness && one.node != change.node;
+      }))
+    return fmt::format("node {} is the last voter with data: add another voter first", change.node);
+  if (change.kind != ChangeKind::add_witness || witness == change.node) return {};
+  if (witness)
+    return fmt::format("a cluster has one witness at most: remove node {} first", witness);
+  return members.voters() < 2 ? "a witness needs two voters with data: add another voter first"
+                              : "";
+}
+
 // Why the change makes no sense for these members, whoever of them is reachable. Empty: it does.
 std::string objection(const Membership& members, const MembershipChange& change) {
   if (change.context && change.context->size() > context_bytes_max)
     return fmt::format("the members' description takes more than {} bytes", context_bytes_max);
   if (change.kind == ChangeKind::set_context) return {};
   if (!change.node) return "0 is not a node id";
+  if (std::string why = objection_about_witness(members, change); !why.empty()) return why;
   const Member* member = members.find(change.node);
   if (change.kind == ChangeKind::promote || change.kind == ChangeKind::demote)
     return member != nullptr ? "" : fmt::format("node {} is not a member", change.node);
@@ -71,9 +86,13 @@ Membership changed(Membership next, const MembershipChange& change) {
   switch (change.kind) {
     case ChangeKind::add_learner:
     case ChangeKind::add_read_replica:
+    case ChangeKind::add_witness:
       if (is_member) break;  // another replica on that node is replaced as after a wipe
-      next.members.insert(
-          at, {change.node, change.replica, false, change.kind == ChangeKind::add_read_replica});
+      next.members.insert(at, {.node = change.node,
+                               .replica = change.replica,
+                               .voter = false,
+                               .read_replica = change.kind == ChangeKind::add_read_replica,
+                               .witness = change.kind == ChangeKind::add_witness});
       break;
     case ChangeKind::promote:
       at->voter = true;
@@ -101,6 +120,8 @@ std::string change_text(const MembershipChange& change) {
       return fmt::format("node {} is added as a learner", change.node);
     case ChangeKind::add_read_replica:
       return fmt::format("node {} is added as a read replica", change.node);
+    case ChangeKind::add_witness:
+      return fmt::format("node {} is added as a witness", change.node);
     case ChangeKind::promote:
       return fmt::format("node {} is promoted: it votes from now on", change.node);
     case ChangeKind::demote:
@@ -130,7 +151,7 @@ const char* Raft::why_changes_wait() const {
     return "the leader is new and has not committed an entry yet";
   if (commit_ < memberships_.latest_index() && !COTERIE_MUTANT("member-two-changes-at-once"))
     return "an earlier change of the members is not committed yet";
-  if (transfer_) return "the leader is handing over to another node";
+  if (transfer_ || is_witness()) return "the leader is handing over to another node";
   return nullptr;
 }
 

@@ -20,6 +20,7 @@ struct MembershipChange {
     remove,
     set_context,  // nothing else changes
     demote,       // a voter other than the leader becomes a standby
+    add_witness,  // as add_learner
   };
   Kind kind = Kind::set_context;
   NodeId node = {};

@@ -32,6 +32,11 @@ bool Membership::was_removed(NodeId node) const {
                      [&](const RemovedMember& one) { return one.node == node; });
 }
 
+NodeId Membership::witness() const {
+  const auto found = std::ranges::find(members, true, &Member::witness);
+  return found == members.end() ? NodeId() : found->node;
+}
+
 size_t Membership::voters() const {
   return static_cast<size_t>(std::count_if(members.begin(), members.end(),
                                            [](const Member& member) { return member.voter; }));

@@ -23,6 +23,7 @@ struct Member {
   bool voter = true;          // a learner receives the log and counts for nothing
   bool read_replica = false;  // a learner that is promoted only on request
   bool standby = false;  // likewise, but it has caught up, and was a voter until it was demoted
+  bool witness = false;  // it stores the log and holds no data; see witness.cc
 
   static constexpr size_t wire_fields_min = 3;
   bool operator==(const Member&) const = default;
@@ -55,6 +56,7 @@ struct Membership {
   bool was_removed(NodeId node) const;  // and is no member now
   const Member* find(ReplicaId replica) const;
   const Member* find(NodeId node) const;
+  NodeId witness() const;  // there is one at most; 0: none
   size_t voters() const;
   size_t majority() const { return voters() / 2 + 1; }
   bool operator==(const Membership&) const = default;
@@ -124,6 +126,9 @@ struct AppendReply {
 struct Heartbeat {
   Index commit;  // not above what this follower is known to hold
   uint64_t round = 0;
+  Index held_with_data = {};  // for a witness: the members with data have the log up to here
+
+  static constexpr size_t wire_fields_min = 2;
 };
 
 struct HeartbeatReply {

@@ -97,7 +97,8 @@ Raft::Raft(const Options& options, Recovered recovered, Now now)
   if (self != nullptr && self->voter && membership().voters() == 1) {
     election_deadline_ = now.monotonic;  // nobody else could lead
   } else {
-    expect_leader_until(now.monotonic, options_.election_timeout_min,
+    const Duration head_start = is_witness() ? options_.election_timeout_max : Duration();
+    expect_leader_until(now.monotonic + head_start, options_.election_timeout_min,
                         options_.election_timeout_max);
   }
 }
@@ -132,6 +133,7 @@ void Raft::flush_leader(Turn& turn) {
     replicate_to(peer, turn);
     if (peer.round_wanted) send_heartbeat(peer, turn);
   }
+  if (is_witness()) hand_over_to_data(turn);
   drive_transfer(turn);
 }
 
@@ -397,7 +399,7 @@ void Raft::hear_leader(const Message& message, Turn& turn) {
   COTERIE_ASSERT(leader_.replica == message.from);
   heard_leader_at_ = turn.now.monotonic;
   leader_down_ = false;
-  lets_others_stand_ = reluctant_ && !COTERIE_MUTANT("drained-node-stands-first");
+  lets_others_stand_ = is_witness() || (reluctant_ && !COTERIE_MUTANT("drained-node-stands-first"));
   expect_leader_until(heard_leader_at_, options_.election_timeout_min,
                       options_.election_timeout_max);
 }

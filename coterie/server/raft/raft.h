@@ -83,6 +83,10 @@ class Raft {
   void send_unloaded(NodeId to, std::span<const Entry> entries, Now now, Effects& out);
   Index first_stored() const { return log_.stored_base().next(); }  // in memory or unloaded
 
+  bool is_witness() const { return options_.witness; }
+  // How far the owner may apply the log, and then compact it. Only for a witness is that below commit().
+  Index apply_limit() const { return is_witness() ? witness_limit() : commit_; }
+
   Role role() const;
   Term term() const;
   NodeId leader() const;  // 0: not known
@@ -326,6 +330,12 @@ class Raft {
   void stand_if_asked(Turn& turn);
   bool holds_back() const { return transfer_ && transfer_->sent; }
 
+  // witness.cc
+  Index held_with_data() const;
+  Index witness_limit() const;
+  bool may_send_snapshot(const Progress& peer) const;
+  void hand_over_to_data(Turn& turn);
+
   // inspect.cc: the digest.
   void add_durable_state(Digest& digest) const;
   void add_follower_state(Digest& digest) const;
@@ -364,6 +374,7 @@ class Raft {
   bool reluctant_ = false;
   bool lets_others_stand_ = false;  // it was reluctant when it last heard its leader
   bool told_removed_ = false;
+  Index held_with_data_;     // as leaders have told this witness
   Duration slow_write_;      // what the last write took; 0 if that was too short to matter
   unsigned votes_cast_ = 0;  // since the last commit
 

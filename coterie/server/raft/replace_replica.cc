@@ -83,11 +83,12 @@ bool Raft::replace_member(NodeId node, ReplicaId replica, Turn& turn) {
       COTERIE_COVERAGE_MARK("replacement waits for a majority");
       return false;
     }
-    // An owner that describes the members must find each of them in every membership.
-    if (next.context.empty()) {
+    // An owner that describes the members must find each of them in every membership. With a
+    // witness, the membership is also the only record of who holds data.
+    if (next.context.empty() && !next.witness()) {
       next.members.erase(at);
     } else {
-      *at = {node, replica, false};
+      *at = {.node = node, .replica = replica, .voter = false, .witness = at->witness};
     }
     note(turn, true, fmt::format("node {} holds a new replica: the old one is taken out", node));
   }

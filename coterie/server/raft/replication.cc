@@ -150,7 +150,8 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
 
 void Raft::send_heartbeat(Progress& peer, Turn& turn) {
   peer.round_wanted = false;
-  send(peer.member, term(), Heartbeat{std::min(commit_, peer.match), round_}, turn);
+  const Index held = peer.member.witness ? held_with_data() : Index();
+  send(peer.member, term(), Heartbeat{std::min(commit_, peer.match), round_, held}, turn);
 }
 
 void Raft::heartbeat(Turn& turn) {
@@ -172,6 +173,8 @@ void Raft::heartbeat(Turn& turn) {
     if (peer.snapshotting) retry_snapshot(peer, turn);
     // Otherwise it gets the log, unless a snapshot is due: flush starts it.
     const bool fed = !peer.snapshotting && peer.next.previous() >= log_.stored_base();
+    // A witness with a full disk acknowledges nothing until a heartbeat lets it make room.
+    if (peer.member.witness) send_heartbeat(peer, turn);
     if (fed && peer.probing && peer.probe_sent) {
       send_append(peer, false, turn);  // asked again, without its entries
     } else if (fed && !peer.probing && peer.match.next() < peer.next &&
@@ -181,7 +184,7 @@ void Raft::heartbeat(Turn& turn) {
       COTERIE_COVERAGE_MARK("appends in flight asked about");
       peer.round_wanted = true;
       send_append(peer, false, turn);
-    } else {
+    } else if (!peer.member.witness) {
       send_heartbeat(peer, turn);
     }
   }
@@ -373,6 +376,7 @@ void Raft::learn_commit(Index commit) {
 
 void Raft::handle(const Message&, Heartbeat& heartbeat, Turn& turn) {
   learn_commit(heartbeat.commit);
+  held_with_data_ = std::max(held_with_data_, heartbeat.held_with_data);
   send(leader_, term(), HeartbeatReply{heartbeat.round, hard_state_.damaged, incarnation_}, turn);
 }
 

@@ -40,7 +40,7 @@ void Raft::start_snapshot(Progress& peer, Turn& turn) {
   peer.snapshotting = true;
   peer.snapshot = Progress::Snapshot();
   peer.snapshot.moved_at = peer.snapshot.acked_at = turn.now.monotonic;
-  if (snapshot_.index < log_.stored_base()) {
+  if (snapshot_.index < log_.stored_base() || !may_send_snapshot(peer)) {
     COTERIE_COVERAGE_MARK("follower waits for a newer snapshot");
     return probe_first_entry(peer, turn);
   }
@@ -53,6 +53,7 @@ void Raft::start_snapshot(Progress& peer, Turn& turn) {
 
 void Raft::read_snapshot(Progress& peer, Turn& turn) {
   Progress::Snapshot& sending = peer.snapshot;
+  if (!may_send_snapshot(peer)) return;
   if (!sending.point.index) {
     if (snapshot_.index >= log_.stored_base()) start_snapshot(peer, turn);
     return;

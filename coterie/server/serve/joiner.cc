@@ -123,6 +123,7 @@ void Joiner::on_list(const ListedCluster& listed) {
   std::vector<std::string> words{has_seat ? "UPDATE" : "ADD", std::to_string(options_.node.value),
                                  seat_address};
   if (!has_seat && options_.read_replica) words.emplace_back("READREPLICA");
+  if (!has_seat && options_.witness) words.emplace_back("WITNESS");
   call(
       [words](JoinTarget& target) -> Result<ListedCluster> {
         COTERIE_CHECK(target.change(words));

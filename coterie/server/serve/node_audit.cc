@@ -96,7 +96,7 @@ void NodeAudit::watch_members(const node::ControlGroup& node) {
   members.reserve(raft.membership().members.size());
   for (const raft::Member& member : raft.membership().members) {
     members.push_back(fmt::format("{} {} {}", member.node,
-                                  member.voter          ? "voter"
+                                  member.voter          ? (member.witness ? "witness" : "voter")
                                   : member.standby      ? "standby"
                                   : member.read_replica ? "read-replica"
                                                         : "learner",

@@ -100,7 +100,7 @@ world::NetOptions net_options(const ServeOptions& options, const world::Descript
   return net;
 }
 
-node::NodeOptions node_options(const ServeOptions& options) {
+node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node::NodeOptions node;
   node.node = options.node;
   for (const auto& [id, address] : options.cluster) node.named[id] = address.text();
@@ -113,6 +113,7 @@ node::NodeOptions node_options(const ServeOptions& options) {
   node.fingerprint = state::behaviour_fingerprint();
   node.log.fsync = options.fsync;
   node.log.keys = options.keys;
+  node.log.reuse_secret = static_cast<uint32_t>(entropy) | 1;
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.tiering.on = options.tiering;
@@ -122,6 +123,8 @@ node::NodeOptions node_options(const ServeOptions& options) {
     std::_Exit(exit_input_output);
   };
   node.replica.may_have_promised_leases = true;
+  node.replica.snapshot_replay_time = seconds(1);
+  node.replica.raft.witness = options.witness;
   node.replica.request_timeout = options.request_timeout;
   node::set_election_timeout(node.replica.raft, options.election_timeout);
   return node;
@@ -152,7 +155,7 @@ class Server {
     tls_.emplace(*world_, options_, shares_);
     process_ = std::make_unique<ThisProcess>(*world_, [this] { begin_end(); });
     COTERIE_CHECK(open_hub());
-    node::NodeOptions node_settings = node_options(options_);
+    node::NodeOptions node_settings = node_options(options_, world_->entropy());
     node_settings.memory_use = [this] { return memory_.use(); };
     node_settings.allocator = &guard_.allocator();
     node_settings.on_removed = [this] {
@@ -281,6 +284,7 @@ class Server {
       return table;
     };
     settings.tls_info = [this] { return tls_->info() + world_->peer_tls_info(); };
+    settings.witness = options_.witness;
     guard_.fit(settings);
     return settings;
   }
@@ -290,6 +294,9 @@ class Server {
         {.not_ready_reason = [this]() -> std::optional<std::string> {
            std::string reason = node_->not_ready_reason();
            if (reason.empty()) reason = node_->control().drain_reason();
+           // Load balancers choose by this page.
+           if (reason.empty() && options_.witness)
+             reason = "this node is a witness, and serves no clients";
            if (reason.empty()) return {};
            return reason;
          },

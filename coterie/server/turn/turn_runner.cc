@@ -29,7 +29,7 @@ void TurnRunner::announce_parameters() {
   const state::State* state = node_.local_state();
   const auto& command = *state::command_by_number(state::number::configure_at_start);
   if (state == nullptr || !state::is_known_at(command, state->feature_level()) ||
-      !node_.control().not_ready_reason().empty())
+      node_.control().is_witness() || !node_.control().not_ready_reason().empty())
     return;
   announce_at_ = turn_time_ + announce_interval;
   const auto& started_with = state->settings().started_with;

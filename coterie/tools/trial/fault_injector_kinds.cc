@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/log/segment_format.h"
 #include "coterie/tools/trial/fault_injector.h"
 #include "coterie/tools/trial/key_changes.h"
 
@@ -13,6 +15,20 @@ namespace {
 // A write that went astray is noticed as damage only when good ones follow it: a bad last one
 // cannot be told from one that was being written, and is cut (docs/internals/promises.md).
 constexpr uint64_t writes_behind_astray = 4;
+
+// Of a reused file, only up to the start of its last batch.
+uint64_t written_part_of(std::string_view segment) {
+  const auto header = store::decode_segment_header(segment);
+  if (!header || header->secret == 0) return segment.find_last_not_of('\0') + 1;
+  uint64_t last = 0;
+  for (uint64_t at = store::segment_header_bytes; at + store::record_header_bytes <= segment.size();
+       at += store::batch_alignment_bytes) {
+    const char* record = segment.data() + at;
+    if (load_le<uint32_t>(record + 4) == header->sequence && load_le<uint32_t>(record + 20) == at)
+      last = at;
+  }
+  return last;
+}
 }  // namespace
 
 bool FaultInjector::may_crash(NodeId node) {
@@ -237,8 +253,7 @@ std::optional<std::pair<std::string, uint64_t>> FaultInjector::damageable(
   bool followed = false;
   for (const std::string& name : files_for(fault)) {
     if (!name.ends_with(".log")) continue;
-    const size_t last = disk.content(name).find_last_not_of('\0');
-    const uint64_t used = last == std::string::npos ? 0 : last + 1;
+    const uint64_t used = written_part_of(disk.content(name));
     if (!oldest) {
       oldest = {name, used};
     } else {

@@ -140,6 +140,9 @@ struct NodeWords {
   MessageName operator()(const node::ValuesSent& sent) const {
     return {"values", fmt::format("{} values", sent.contents.size()), false};
   }
+  MessageName operator()(const node::WitnessRules&) const {
+    return {"rules", "users and settings", false};
+  }
   MessageName operator()(const node::MemberReply& reply) const {
     return {"member change reply", fmt::format("roster is {}", reply.version), false};
   }

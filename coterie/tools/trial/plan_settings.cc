@@ -10,6 +10,7 @@
 #include "coterie/tools/sim/run_length_codec.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/long_work.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/zone_clients.h"
 
 namespace coterie::trial {
@@ -93,6 +94,9 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   options.log.segment_bytes = usual_segment_bytes;
   set(options.log.segment_bytes, knobs.segment_kib << 10);
   options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
+  if (plan.reuse)
+    options.log.reuse_secret = static_cast<uint32_t>(mix_seed(plan.seed, node.value)) | 1;
+  options.replica.raft.witness = node == witness_of(plan);
   set(options.replica.snapshot_log_bytes, knobs.snapshot_log_kib << 10);
   // The next snapshot is always due, whatever the size of the data.
   if (knobs.snapshot_log_kib == 1) options.replica.snapshot_log_percent = 0;

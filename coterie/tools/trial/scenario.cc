@@ -122,6 +122,8 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.replays) text += "replays yes\n";
   if (plan.many_names) text += "many-names yes\n";
   if (plan.ambushes) text += "ambushes yes\n";
+  if (plan.witness) text += "witness yes\n";
+  if (plan.reuse) text += "reuse yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

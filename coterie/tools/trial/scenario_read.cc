@@ -149,6 +149,8 @@ const std::vector<Setting>& scenario_settings() {
       {"leases", "yes or no", read_plan_switch<&Plan::leases>},
       {"governor", "yes or no", read_plan_switch<&Plan::governor>},
       {"tiering", "yes or no", read_plan_switch<&Plan::tiering>},
+      {"witness", "yes or no", read_plan_switch<&Plan::witness>},
+      {"reuse", "yes or no", read_plan_switch<&Plan::reuse>},
       {"value-damage", "yes or no", read_plan_switch<&Plan::value_damage>},
       {"readers", "yes or no", read_plan_switch<&Plan::readers>},
       {"logins", "yes or no", read_plan_switch<&Plan::logins>},
@@ -289,6 +291,8 @@ class Reader {
   Result<void> finish_changes() {
     Plan& plan = scenario.plan;
     if (plan.spares >= plan.nodes) return bad("`spares` must be less than `nodes`");
+    if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.shards > 0 || plan.zones))
+      return bad("`witness` needs three nodes or more, and no shards, zones or changes of members");
     for (const PlannedChange& one : plan.changes) {
       if (std::max(one.node, one.peer).value > plan.nodes)
         return bad(describe(one) + ": there is no such node");

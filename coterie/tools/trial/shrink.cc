@@ -189,7 +189,7 @@ bool Shrinker::fewer_conversations() {
 
 bool Shrinker::fewer_nodes() {
   bool any = false;
-  while (best_.plan.nodes > 1 && !stopped_) {
+  while (best_.plan.nodes > (best_.plan.witness ? 3 : 1) && !stopped_) {
     Plan plan = best_.plan;
     plan.nodes -= 1;
     if (plan.spares > 0) plan.spares -= 1;
@@ -222,6 +222,8 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.zones = false; });
   any |= try_with([](Plan& plan) { plan.leases = false; });
   any |= try_with([](Plan& plan) { plan.governor = false; });
+  any |= try_with([](Plan& plan) { plan.witness = false; });
+  any |= try_with([](Plan& plan) { plan.reuse = false; });
   any |= try_with([](Plan& plan) { plan.value_damage = false; });
   any |= try_with([](Plan& plan) { plan.tiering = plan.value_damage = false; });
   any |= try_with([](Plan& plan) { plan.readers = false; });

@@ -14,6 +14,7 @@
 #include "coterie/tools/trial/checks/clock_check.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
+#include "coterie/tools/trial/cluster/at_rest.h"
 #include "coterie/tools/trial/cluster/script_runner.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
@@ -28,6 +29,7 @@
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
 #include "coterie/tools/trial/recipe_clients.h"
@@ -65,7 +67,7 @@ class Trial {
     }
     faults_.emplace(simulation_, plan_, simulation_.options().link);
     if (plan.changes_members()) faults_->follow(members_);
-    groups_.set_members(nodes_);
+    groups_.set_members(serving());
     if (plan.shards > 0) add_sharding();
     if (options_.decisions) faults_->record(*options_.decisions);
     for (const auto& [number, client] : plan.clients) add_runner(number, client);
@@ -113,7 +115,7 @@ class Trial {
     std::shared_ptr<SimClient>& connection = connections_[number];
     if (client.shares && connections_.contains(*client.shares))
       connection = connections_.at(*client.shares);
-    if (connection == nullptr) connection = connect(number, nodes_, mix_seed(script.seed, 1));
+    if (connection == nullptr) connection = connect(number, serving(), mix_seed(script.seed, 1));
     return std::make_unique<ScriptRunner>(
         simulation_, seen_,
         client.across ? shards_->lists().script(script) : workload::make_script(script), number,
@@ -311,7 +313,7 @@ class Trial {
     // A majority of the nodes need not be one of each data group.
     const std::set<NodeId> chosen = faults_->heal_majority(bootstrapped && !changing && !shards_);
     if (changing && !members_settle()) return false;
-    std::vector<NodeId> healed = nodes_;
+    std::vector<NodeId> healed = serving();
     // A read replica that was added with its removed data serves nobody until it gets an empty disk.
     std::erase_if(healed, [&](NodeId node) {
       return !chosen.contains(node) || members_.holds_removed_data(node);
@@ -406,8 +408,8 @@ class Trial {
 
   bool all_come_to_one_state() {
     faults_->heal_all();
-    if (!members_settle() || !await([&] { return tiered_.unsettled(nodes_); })) return false;
-    for (auto& runner : runners_) runner->move_to(nodes_);
+    if (!members_settle() || !await([&] { return tiered_.unsettled(serving()); })) return false;
+    for (auto& runner : runners_) runner->move_to(serving());
     if (shards_) shards_->move_to(nodes_);
     if (shards_ && !shards_->settle()) return false;
     // What nodes report of themselves must have reached the state too, and so must evictions.
@@ -415,6 +417,7 @@ class Trial {
       auto reason = miscounted_subscribers(simulation_, nodes_);
       if (!reason) reason = eventual_.unfinished();
       if (shards_) return reason;  // the rest is about one group with all keys
+      if (!reason) reason = outdated_witness(simulation_, witness_of(plan_), nodes_[0]);
       if (!reason) reason = wrong_ceiling(plan_, members_.voters(), state_of(nodes_[0]));
       for (NodeId node : nodes_) reason = reason ? reason : miscounted_quota(state_of(node), true);
       return reason ? reason : eviction_stands_still(state_of(nodes_[0]));
@@ -468,17 +471,12 @@ class Trial {
       if (applied != raft->commit() || raft->commit() != raft->last_index()) return false;
       if (applied != state_of(nodes_[0]).applied()) return false;
     }
-    // Digests cost a walk over the state: only now.
-    const state::State& first = state_of(nodes_[0]);
-    for (NodeId node : nodes_) {
-      if (state_of(node).digest() == first.digest()) continue;
-      broken(Failure::differ, fmt::format("nodes {} and {} hold different states at index {}",
-                                          nodes_[0], node, first.applied()));
-      return true;
-    }
+    if (const auto reason = differing_states(simulation_, serving()))
+      broken(Failure::differ, *reason);
     return true;
   }
 
+  std::vector<NodeId> serving() const { return without_witness(plan_, nodes_); }
   const state::State& state_of(NodeId node) {
     return node_of(simulation_, node)->replica()->state();
   }
@@ -489,7 +487,7 @@ class Trial {
     std::set<workload::Kind> present;
     for (const auto& [number, client] : plan_.clients) present.insert(client.kind);
     const auto read = [&](std::unique_ptr<workload::Script> reads) {
-      auto closing = late_runner(std::move(reads), closing_client, nodes_, script.seed);
+      auto closing = late_runner(std::move(reads), closing_client, serving(), script.seed);
       const bool ended = all_end(closing, nodes_);
       probers_.push_back(std::move(closing[0]));
       return ended;

@@ -374,7 +374,7 @@ Outcome run_sentinel_address(LocalCall& call) {
 Outcome run_sentinel_ckquorum(LocalCall& call) {
   const Topology topology(call.services, &call.client);
   size_t usable = 1;
-  for (const Endpoint& node : topology.all())
+  for (const Endpoint& node : topology.members)
     usable += (node.online || node.draining) && node.node != topology.self.node ? 1 : 0;
   if (usable < topology.majority) {
     return call.refuse(

@@ -182,8 +182,8 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .summary =
          "List the nodes of the cluster, or change them while it serves. An address is a\n"
          "peer address, as <host>:<port>. DRYRUN only checks whether the change is possible.",
-     .arguments = "LIST | ADD <node> <address> [READREPLICA] | REMOVE <node> | PROMOTE <node> | "
-                  "UPDATE <node> <address> [DRYRUN]",
+     .arguments = "LIST | ADD <node> <address> [READREPLICA | WITNESS] | REMOVE <node> | "
+                  "PROMOTE <node> | UPDATE <node> <address> [DRYRUN]",
      .local = &local_member},
     {.name = "coterie|shard",
      .arity = -3,

@@ -48,6 +48,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
   if (state::shard_map(state->data()) != nullptr)
     return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
+  if (call.services.settings().witness) return call.refuse(node::witness_error);
   if (state->keys_dropped()) return call.refuse(node::loading_snapshot_error);
   const auto keys = state->keys_in_slot(call.client.info().db, static_cast<uint16_t>(*slot),
                                         static_cast<uint64_t>(*count));

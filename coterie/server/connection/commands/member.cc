@@ -17,6 +17,7 @@ namespace {
 
 std::string_view member_role(const node::MemberStatus& member, NodeId leader) {
   if (member.node == leader) return "leader";
+  if (member.witness) return "witness";
   if (member.voter) return "voter";
   if (member.standby) return "standby";
   return member.read_replica ? "read-replica" : "learner";
@@ -88,8 +89,11 @@ Result<node::MemberChange> parse_member_change(Words words) {
     change.address = words[2];
   }
   for (const std::string_view option : words.subspan(options_at)) {
-    if (change.kind == add && same_word(option, "readreplica") && !change.dry_run) {
+    const bool takes_kind = change.kind == add && !change.dry_run;
+    if (takes_kind && same_word(option, "readreplica") && !change.witness) {
       change.read_replica = true;
+    } else if (takes_kind && same_word(option, "witness") && !change.read_replica) {
+      change.witness = true;
     } else if (same_word(option, "dryrun")) {
       change.dry_run = true;
     } else {

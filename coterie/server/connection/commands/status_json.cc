@@ -118,6 +118,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
     if (status.roster_version != 0)
       members.back().as_object()["read_replica"] = member.read_replica;
     if (member.standby) members.back().as_object()["standby"] = true;
+    if (member.witness) members.back().as_object()["witness"] = true;
     if (member.node == status.node) own = &member;
   }
   boost::json::object out{

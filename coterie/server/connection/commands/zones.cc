@@ -52,7 +52,7 @@ std::string drain_target_error(const node::NodeStatus& status, std::string_view 
   for (const node::MemberStatus& member : status.members) {
     const bool meant = member.zone == target || std::to_string(member.node.value) == target;
     found |= meant;
-    voter_left |= (member.voter || member.standby) && !meant && !member.draining;
+    voter_left |= (member.voter || member.standby) && !member.witness && !meant && !member.draining;
     if (!member.zone.empty()) zones.insert(member.zone);
   }
   if (found && voter_left) return {};

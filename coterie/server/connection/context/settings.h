@@ -137,6 +137,7 @@ struct Settings {
   bool failed_login_rate_given = false;        // false: that rate holds only once there are users
   Personality personality = Personality::any;
   bool has_cluster_port = false;
+  bool witness = false;  // this node is one, and refuses the commands that need data
   std::string sentinel_name = "mymaster";
   // A node that has known no leader for this long says that the primary is down.
   Duration election_patience = seconds(2);

@@ -53,7 +53,9 @@ void Drain::move_clients(Duration grace, Instant now) {
   }
   if (since_.empty()) return;
   const node::NodeStatus status = context_.view().status();
-  const auto takes_clients = [](const auto& member) { return member.healthy && !member.draining; };
+  const auto takes_clients = [](const auto& member) {
+    return member.healthy && !member.draining && !member.witness;
+  };
   if (std::ranges::none_of(status.members, takes_clients)) return;
   failovers_.move_clients();
   for (const auto& [id, since] : since_) {

@@ -115,7 +115,7 @@ Topology::Topology(const NodeContext& context, const Client* asker) {
     if (leader ? member.node == leader : own) {
       primary = endpoint;
       primary.online = bool{leader};
-    } else {
+    } else if (!member.witness) {
       replicas.push_back(endpoint);
     }
   }
@@ -136,6 +136,7 @@ std::string_view mode_name(const NodeContext& context, const Client& asker) {
 }
 
 bool appears_as_replica(const NodeContext& context, const Client& asker) {
+  if (context.settings().witness) return true;
   if (!shows_roles(context, asker)) return false;
   const node::NodeStatus status = context.view().status();
   return status.leader != status.node;

@@ -63,7 +63,9 @@ bool Zones::end_turn(Replica& replica, ClusterId cluster, bool unfit) {
 }
 
 void Zones::follow_settings(Replica& replica, ClusterId cluster) {
-  if (std::exchange(followed_at_, replica.state().applied()) == replica.state().applied()) return;
+  if (std::exchange(followed_at_, replica.state().applied()) == replica.state().applied() &&
+      !replica.raft().is_witness())
+    return;
   const state::ClusterSettings& settings = replica.state().settings();
   if (settings.drains == drains_ && settings.prefer_zone == preferred_zone_) return;
   const bool own_drains = !settings.drains.empty() && settings.drains.cluster == cluster.text();
@@ -127,8 +129,8 @@ void Zones::watch_followers(const raft::Raft& raft, Instant now) {
   for (const auto& [node, follower] : raft.progress()) {
     const auto peer = peers_.find(node);
     if (peer != peers_.end() && peer->second.healthy && follower.member.voter &&
-        follower.recently_active && !follower.damaged && !follower.snapshotting &&
-        follower.match >= older_commit_) {
+        !follower.member.witness && follower.recently_active && !follower.damaged &&
+        !follower.snapshotting && follower.match >= older_commit_) {
       healthy_since_.emplace(node, now);
     } else {
       healthy_since_.erase(node);

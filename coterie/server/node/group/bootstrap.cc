@@ -24,18 +24,32 @@ bool Bootstrap::may_bootstrap() const {
   });
 }
 
-BootstrapRecord Bootstrap::found(ClusterId cluster, uint16_t own_level) const {
+BootstrapRecord Bootstrap::found(ClusterId cluster, uint16_t own_level, bool is_witness) const {
   COTERIE_ASSERT(may_bootstrap());
   BootstrapRecord record{cluster, {}, own_level};
   for (NodeId node : named_) {
     const ReplicaId replica = node == self_ ? replica_ : heard_.at(node).replica;
-    record.membership.members.push_back({node, replica, true});
+    record.membership.members.push_back(
+        {.node = node,
+         .replica = replica,
+         .witness = node == self_ ? is_witness : heard_.at(node).witness});
     if (node == self_) continue;
     const Hello& hello = heard_.at(node);
     record.feature_level =
         std::min(record.feature_level, allowed_level(hello.feature_level, hello.feature_level_max));
   }
   return record;
+}
+
+std::string why_not_founded(const BootstrapRecord& record) {
+  const std::vector<raft::Member>& members = record.membership.members;
+  const auto witnesses = std::ranges::count(members, true, &raft::Member::witness);
+  if (witnesses == 0) return {};
+  if (witnesses > 1) return "a cluster has one witness at most: give --witness to only one node";
+  if (members.size() < 3)
+    return "a witness needs two voters with data: name three nodes in --cluster";
+  return level_has(record.feature_level, Feature::witnesses) ? ""
+                                                             : std::string(witness_needs_upgrade);
 }
 
 std::optional<BootstrapRecord> Bootstrap::record_of(NodeId peer) const {

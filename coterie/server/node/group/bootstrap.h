@@ -34,7 +34,8 @@ class Bootstrap {
   // True: this node is to make the record now.
   bool may_bootstrap() const;
   // The record, with this identity. REQUIRES: may_bootstrap()
-  BootstrapRecord found(ClusterId cluster, uint16_t own_level = feature_level_known) const;
+  BootstrapRecord found(ClusterId cluster, uint16_t own_level = feature_level_known,
+                        bool is_witness = false) const;
 
   // The record of a cluster that has this replica in it, heard from a peer.
   std::optional<BootstrapRecord> invitation() const;
@@ -51,5 +52,11 @@ class Bootstrap {
   bool given_up_;
   std::map<NodeId, Hello> heard_;
 };
+
+inline constexpr std::string_view witness_needs_upgrade =
+    "a witness needs feature level 17: run this version on all nodes, without feature-level-max";
+
+// Why the nodes must not found this cluster, and what to do. Empty: they may.
+std::string why_not_founded(const BootstrapRecord& record);
 
 }  // namespace coterie::node

@@ -67,7 +67,8 @@ NodeId DiskWatch::successor_with_room(const Replica& replica,
   for (const auto& [node, follower] : replica.raft().progress()) {
     const auto peer = peers_.find(node);
     if (peer == peers_.end() || peer->second.hello.disk_full || is_drained(node) ||
-        !follower.member.voter || !follower.recently_active || follower.damaged)
+        !follower.member.voter || follower.member.witness || !follower.recently_active ||
+        follower.damaged)
       continue;
     if (best == nullptr || follower.match > best->match) best = &follower;
   }

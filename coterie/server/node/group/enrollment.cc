@@ -36,6 +36,14 @@ Result<std::optional<BootstrapRecord>> Enrollment::open(const store::Recovery& r
   if (identity_.cluster) members_.belong_to(identity_.cluster, record ? record->generation : 0);
   if (members_.removed())
     return std::nullopt;  // it starts no replica, and leaves in its first turn
+  if (record && record->witness != options_.replica.raft.witness) {
+    return fail(Fault::invalid,
+                record->witness
+                    ? "the data directory is that of a witness, and holds no data: start this node "
+                      "with --witness"
+                    : "the data directory is that of a node with data: leave out --witness, or "
+                      "remove this node and add it again with an empty --data");
+  }
   if (!recovery.identity) {
     give_up(identity_.cluster, "its term and vote are lost");
     return std::nullopt;
@@ -138,9 +146,16 @@ void Enrollment::try_bootstrap(uint16_t level_max) {
     ClusterId cluster;
     cluster.high = io_.entropy();
     cluster.low = io_.entropy();
+    const BootstrapRecord founded =
+        bootstrap_->found(cluster, allowed_level(options_.replica.feature_level, level_max),
+                          options_.replica.raft.witness);
+    if (const std::string why = why_not_founded(founded); !why.empty()) {
+      if (std::exchange(objection_, why) != why) io_.log(world::LogLevel::error, why);
+      return;
+    }
     io_.log(world::LogLevel::info, "bootstrapping cluster " + cluster.text() + " of " +
                                        std::to_string(options_.named.size()) + " nodes");
-    adopt(bootstrap_->found(cluster, allowed_level(options_.replica.feature_level, level_max)));
+    adopt(founded);
   }
 }
 
@@ -153,6 +168,7 @@ void Enrollment::adopt(const BootstrapRecord& record) {
   io_.set_identity(record.cluster);
   BootstrapRecord own = record;
   own.generation = members_.generation();
+  own.witness = options_.replica.raft.witness;
   identity_.bootstrap = to_wire(own).text();
   log_.write_identity(identity_, [this, own](Result<void> written) {
     if (!written)
@@ -166,6 +182,7 @@ void Enrollment::adopt(const BootstrapRecord& record) {
 
 std::string Enrollment::waiting_for() const {
   if (!bootstrap_) return "the data directory is being prepared";
+  if (!objection_.empty()) return objection_;
   const Roster& known = members_.committed();
   const bool may_found = !options_.joins || options_.named.size() > 1;
   if (phase_ == Phase::given_up || (known.version == 0 && may_found))

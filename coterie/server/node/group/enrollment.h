@@ -81,6 +81,7 @@ class Enrollment {
   ClusterId former_;  // whose data the files hold, if they were given up
   std::vector<ClusterId> replaces_;
   std::unique_ptr<Bootstrap> bootstrap_;
+  std::string objection_;  // why this node does not found the cluster
 };
 
 }  // namespace coterie::node

@@ -83,6 +83,12 @@ Result<DirectoryReport> ForceNewCluster::look() {
   identity_ = recovery_.identity ? *recovery_.identity : *recovery_.former;
   if (!identity_.cluster)
     return fail(Fault::not_found, "this replica has never been in a cluster: start it as usual");
+  if (const auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
+      record && record->witness) {
+    return fail(Fault::not_found,
+                "this is the directory of a witness, which holds no data: start it together with a "
+                "node that has data, or recover from such a node or a backup");
+  }
   report.node = identity_.node;
   report.cluster = identity_.cluster;
   report.replica = identity_.replica;

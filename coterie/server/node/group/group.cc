@@ -101,9 +101,8 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
                              options_.default_peer_address, options_.replica.request_timeout,
                              in_proportion(member_change_patience, election_timeout()),
                              [this](NodeId node) { return is_ready_to_leave(node); }});
-  for (const auto& [node, peer] : peers_) {
-    if (peer.heard && same_cluster(node))
-      replica_->on_hello(peer.hello, members_->admits(peer.hello));
+  for (auto& [node, peer] : peers_) {
+    if (peer.heard && same_cluster(node)) replica_->on_hello(peer.hello, admits(peer));
   }
   ask_early_requests();
 }
@@ -140,6 +139,7 @@ Ticket Group::refuse(std::string_view error) {
 }
 
 Ticket Group::refuse_unless_serving() {
+  if (is_witness()) return refuse(witness_error);
   if (has_diverged()) return refuse("CLUSTERDOWN not executed: " + divergence_.refusal());
   return removed_ ? refuse(refusal_of_removed) : 0;
 }
@@ -221,7 +221,7 @@ Ticket Group::change_members(const MemberChange& change) {
 
 bool Group::transfer_leadership(NodeId to) {
   if (!replica_ || replica_->raft().role() != raft::Role::leader) return false;
-  if (to && is_drained(to)) return false;
+  if (to && (is_drained(to) || to == replica_->raft().membership().witness())) return false;
   replica_->transfer_leadership(to ? to : successor());
   return true;
 }
@@ -248,6 +248,7 @@ void Group::run_replica(uint16_t level_limit) {
     if (const NodeId heir = disks_.successor_with_room(*replica_, drained))
       transfer_leadership(heir);
   }
+  stop_if_of_wrong_kind();
   member_changes_->end_turn();
   replica_->levels().limit_to(level_limit);
   replica_->end_turn();

@@ -92,6 +92,7 @@ class Group {
   void stop_as_misplaced(const std::string& reason);
   // It knows that the group has removed this node, and serves nobody.
   bool removed() const { return removed_; }
+  bool is_witness() const { return options_.replica.raft.witness; }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
   bool disk_is_full() const { return disks_.room().full; }
   Duration recent_sync() const { return log_.recent_sync(); }
@@ -182,6 +183,8 @@ class Group {
   }
   void stop_if_misplaced();
   bool stops_for(const std::optional<std::string>& conflict);
+  bool admits(Peer& peer);
+  void stop_if_of_wrong_kind();
   bool welcomes(NodeId from, const Hello& hello);
   void on_notice(NodeId from, const Roster& roster);
   void send_notice(NodeId to);

@@ -18,6 +18,14 @@ constexpr Duration follow_patience = seconds(30);  // for a peer to join a recov
 
 std::string name(NodeId node) { return "node " + std::to_string(node.value); }
 
+std::string wrong_kind_advice(NodeId node, bool place_of_witness) {
+  return fmt::format(
+      "node {0} has the place of {1}: start it {2} --witness, or run `coterie member remove {0}` "
+      "first",
+      node, place_of_witness ? "the witness" : "a node with data",
+      place_of_witness ? "with" : "without");
+}
+
 // The record of the sender's group, if that replaces the group with this identity.
 std::optional<BootstrapRecord> successor_in(const Hello& hello, ClusterId identity) {
   auto record = from_wire<BootstrapRecord>(Payload::copy_of(hello.bootstrap));
@@ -58,6 +66,7 @@ void Group::on_message(NodeId from, NodeMessage&& message) {
   if (auto* reply = std::get_if<MemberReply>(&message)) return member_changes_->on_reply(*reply);
   if (auto* lease = std::get_if<LeaseMessage>(&message)) return replica_->on_lease(from, *lease);
   if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
+  if (auto* rules = std::get_if<WitnessRules>(&message)) return replica_->on_rules(from, *rules);
   if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));
   if (auto* wanted = std::get_if<ProgressWanted>(&message))
@@ -115,7 +124,7 @@ void Group::on_hello(NodeId from, const Hello& hello) {
   if (replica_) history_->heard(hello, replica_->raft());
   if (awake() && stops_for(history_->conflict(hello, replica_->raft()))) return;
   members_->heard(hello);
-  if (replica_) replica_->on_hello(hello, members_->admits(hello));
+  if (replica_) replica_->on_hello(hello, admits(peer));
   if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
 }
 
@@ -206,6 +215,8 @@ Hello Group::own_hello() const {
   hello.memory_ceiling = options_.replica.memory_ceiling;
   hello.ceiling_percent = options_.replica.ceiling_percent;
   if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
+  hello.witness = is_witness();
+  if (replica_) hello.rules_digest = replica_->rules_digest();
   hello.tiering = options_.replica.tiering.on;
   hello.feature_level_max = parameters_.feature_level_max;
   hello.roster_version = members_->committed().version;
@@ -253,6 +264,24 @@ bool Group::welcomes(NodeId from, const Hello& hello) {
   peer->second.heard = false;
   if (io_.links() != nullptr) io_.links()->turn_away(from);
   return false;
+}
+
+// Whether its replica may take its node's place. REQUIRES: replica_
+bool Group::admits(Peer& peer) {
+  const Hello& hello = peer.hello;
+  const raft::Member* member = replica_->raft().membership().find(hello.node);
+  if (hello.witness == (member != nullptr && member->witness)) return members_->admits(hello);
+  if (member != nullptr && replica_->proposing() && !std::exchange(peer.warned_of_kind, true))
+    io_.log(world::LogLevel::error, wrong_kind_advice(hello.node, member->witness));
+  return false;
+}
+
+// It was restarted with other flags just when it was being taken in.
+void Group::stop_if_of_wrong_kind() {
+  const raft::Raft& raft = replica_->raft();
+  const raft::Member* own = raft.membership().find(raft.replica());
+  if (own != nullptr && own->witness != is_witness())
+    stop_as_misplaced(wrong_kind_advice(own->node, own->witness) + ". It needs an empty --data");
 }
 
 void Group::send_notice(NodeId to) {
@@ -310,7 +339,7 @@ void Group::update_peers() {
       say_hello_soon();
     } else if (replica_ && peer.heard && !silent(peer) && same_cluster(node) &&
                replica_->raft().membership().find(peer.hello.replica) == nullptr) {
-      replica_->on_hello(peer.hello, members_->admits(peer.hello));  // it may have a seat now
+      replica_->on_hello(peer.hello, admits(peer));  // it may have a seat now
     }
   }
 }
@@ -336,8 +365,9 @@ void Group::tend_members() {
     return enrollment_->begin_empty();
   if (!awake()) return;
   const std::vector<raft::Member>& members = replica_->raft().membership().members;
-  divergence_.set_nodes(static_cast<size_t>(std::count_if(
-      members.begin(), members.end(), [](const raft::Member& one) { return bool{one.replica}; })));
+  divergence_.set_nodes(static_cast<size_t>(
+      std::count_if(members.begin(), members.end(),
+                    [](const raft::Member& one) { return one.replica && !one.witness; })));
   member_changes_->tend(own_hello());
   io_.want_turn();
 }

@@ -9,7 +9,7 @@ constexpr Duration ready_within = seconds(1);  // a read index was granted this 
 
 void add_replica_status(Replica& replica, NodeStatus& status) {
   const raft::Raft& raft = replica.raft();
-  status.leader = raft.leader();
+  status.leader = replica.leader();
   status.term = raft.term();
   status.commit = raft.commit();
   status.first = raft.first_stored();
@@ -21,7 +21,8 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   if (backups.verified_ms > 0) status.backups.last_verified = WallTime{backups.verified_ms};
   status.waiting = replica.session().waiting() + replica.copies().waiting();
   status.log_bytes = raft.log_bytes();
-  status.applied = replica.state().applied();
+  // A witness has nothing to apply, so it does not lag while it keeps entries for an absent node.
+  status.applied = raft.is_witness() ? raft.commit() : replica.state().applied();
   status.loads_snapshot = replica.state().keys_dropped();
   status.keys = replica.state().keys();
   for (uint8_t db = 0; db < state::databases; ++db) {
@@ -34,7 +35,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
 
 NodeId Group::leader() const {
   if (!replica_ || replica_->raft().hands_over()) return {};
-  const NodeId leader = replica_->raft().leader();
+  const NodeId leader = replica_->leader();
   const auto peer = peers_.find(leader);
   return peer == peers_.end() || peer->second.linked ? leader : NodeId{};
 }
@@ -44,6 +45,7 @@ std::string Group::role_text() const {
   if (!replica_) return "starting";
   const raft::Raft& raft = replica_->raft();
   if (raft.hard_state().damaged) return "damaged";
+  if (is_witness()) return raft.may_vote() ? "witness" : "learner";
   if (raft.role() == raft::Role::leader) return "leader";
   const raft::Member* self = raft.membership().find(enrollment_->identity().replica);
   if (self == nullptr || (!self->voter && !self->standby)) return "learner";
@@ -65,6 +67,8 @@ std::string Group::not_ready_reason() const {
   if (!reason.empty()) return reason;
   if (!replica_->raft().leader()) {
     reason = "no leader is known: a majority may be unreachable";
+  } else if (!replica_->leader()) {
+    reason = "the witness leads until a node with data has caught up with its log";
   } else if (io_.now().monotonic - replica_->last_read_granted() >
              in_proportion(ready_within, election_timeout())) {
     reason = "the leader has not confirmed a read lately";
@@ -106,6 +110,7 @@ NodeStatus Group::status() const {
     const raft::Member* known = raft == nullptr ? nullptr : raft->membership().find(node);
     member.voter = known != nullptr && known->voter;
     member.standby = known != nullptr && known->standby;
+    member.witness = known != nullptr ? known->witness : node == options_.node && is_witness();
     member.awaited = known == nullptr || !known->replica;
     const Seat* seat = members_->newest().find(node);
     member.read_replica = seat != nullptr && seat->read_replica;

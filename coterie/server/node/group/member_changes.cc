@@ -7,6 +7,8 @@
 
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/group/bootstrap.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::node {
@@ -78,6 +80,9 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
   const uint16_t level = replica_.state().feature_level();
   if (!level_has(level, Feature::rosters) && too_old_.contains(leader))
     return answer(reply_error("ERR " + members_need_upgrade(level)));
+  // An older leader would add an ordinary node.
+  if (change.witness && !level_has(replica_.levels().agreed(), Feature::witnesses))
+    return answer(reply_error("ERR " + std::string(witness_needs_upgrade)));
   const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
   if (now >= open.ask_at) {
     open.ask_at = now + member_ask_interval;
@@ -289,12 +294,20 @@ Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, 
                       "has moved",
                       change.node, seat->address.empty() ? "" : ", at ", seat->address));
     }
+    if (change.witness != (replica_.raft().membership().witness() == change.node)) {
+      return refuse(fmt::format("node {} is already a member, and is {}a witness: remove it first",
+                                change.node, change.witness ? "not " : ""));
+    }
     if (seat->read_replica == change.read_replica) return Plan();
     return refuse(fmt::format("node {} is already {}", change.node,
                               seat->read_replica
                                   ? "a read replica: `coterie member promote` lets it vote"
                                   : "a member, and not a read replica: remove it first"));
   }
+  if (change.witness && !replica_.state().has(Feature::witnesses))
+    return refuse(std::string(witness_needs_upgrade));
+  if (change.witness && replica_.state().data().shard != nullptr)
+    return refuse("a sharded cluster cannot have a witness: add a node with data instead");
   if (next.seats.size() >= seats_allowed()) {
     return refuse(fmt::format("a cluster has {} members at most{}: remove one first",
                               seats_allowed(),
@@ -307,6 +320,7 @@ Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, 
   }
   next.add({change.node, change.address, "", change.read_replica});
   using enum RaftChange::Kind;
+  if (change.witness) return Plan(with_roster(add_witness, change.node, next));
   return Plan(with_roster(change.read_replica ? add_read_replica : add_learner, change.node, next));
 }
 
@@ -349,7 +363,7 @@ void MemberChanges::tend(const Hello& hello) {
     return;
   }
   const auto named = members_.named().find(hello.node);
-  if (named == members_.named().end() || roster.was_removed(hello.node) ||
+  if (named == members_.named().end() || hello.witness || roster.was_removed(hello.node) ||
       roster.seats.size() >= seats_allowed() || !level_has(hello.feature_level, Feature::rosters))
     return;
   Roster next = next_roster();

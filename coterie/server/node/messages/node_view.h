@@ -21,6 +21,9 @@ namespace coterie::node {
 inline constexpr std::string_view loading_snapshot_error =
     "LOADING not executed: this node is loading a snapshot. Try again, or use another node";
 
+inline constexpr std::string_view witness_error =
+    "CLUSTERDOWN not executed: this node is a witness, and holds no data. Use another node";
+
 // How far this node is known to have caught up. Its rounds of reads (reads.h) are numbered, and an idle
 // node has a few every second. Once `applied_round` has reached what `next_round` was at some moment,
 // the local state holds all that the cluster had acknowledged by that moment.

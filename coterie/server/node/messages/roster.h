@@ -71,6 +71,9 @@ struct MemberChange {
   std::string address = {};   // for add and update
   bool read_replica = false;  // for add
   bool dry_run = false;
+  bool witness = false;  // for add
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 }  // namespace coterie::node

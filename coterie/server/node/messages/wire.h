@@ -33,6 +33,7 @@ struct BootstrapRecord {
   uint64_t generation = 0;     // of the directory that holds this copy: see Seat
   // The identities that this group of a sharded cluster had before each `coterie recover`.
   std::vector<ClusterId> replaces = {};
+  bool witness = false;  // the directory that holds this copy is that of a witness
 
   static constexpr size_t wire_fields_min = 3;
 };
@@ -106,6 +107,8 @@ struct Hello {
   uint64_t log_room = 0;         // DiskRoom::told()
   uint16_t ceiling_percent = 0;  // NodeCeiling::percent, for both ceilings above
   bool tiering = false;
+  bool witness = false;
+  uint64_t rules_digest = 0;  // of a witness; 0: it has got no WitnessRules since its start
 
   static constexpr size_t wire_fields_min = 19;
 
@@ -224,10 +227,15 @@ struct ValuesSent {
   bool has_damage = false;
 };
 
+// The answer to a witness's Hello with another digest. See replica/witness.h.
+struct WitnessRules {
+  Payload snapshot;  // of a state that holds nothing else
+};
+
 using NodeMessage =
     std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted,
                  KeysRead, Busy, RosterNotice, MemberRequest, MemberReply, LeaseMessage,
-                 RemovalNotice, ValuesWanted, ValuesSent>;
+                 RemovalNotice, ValuesWanted, ValuesSent, WitnessRules>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

@@ -13,6 +13,12 @@ constexpr Duration retry = seconds(10);
 constexpr Duration retry_for_follower = seconds(1);
 // About what an entry takes on the disk besides its bytes.
 constexpr uint64_t entry_overhead_bytes = 256;
+// A start reads and checks the log, and loads a snapshot, at about these speeds.
+constexpr int64_t replay_ns_per_byte = 2, load_ns_per_byte = 20;
+constexpr int64_t slow_replay_factor = 10;
+// A burst lasts while the log grows by 10 MB a second, and for a moment after that.
+constexpr int64_t burst_ns_per_byte = 100;
+constexpr Duration burst_pause_max = milliseconds(500);
 
 constexpr uint64_t step_bytes_min = 64u << 10;
 constexpr uint64_t step_bytes_max = 1u << 20;
@@ -21,14 +27,19 @@ constexpr Duration step_pause = milliseconds(1);
 constexpr Duration busy_after_write = milliseconds(10);
 }  // namespace
 
-uint64_t Compaction::advance(Index applied, uint64_t applied_bytes) {
+uint64_t Compaction::advance(Index applied, uint64_t applied_bytes, Duration work, Instant now) {
   if (applied <= applied_) return 0;
   const Growth added{applied_bytes - applied_bytes_, applied.value - applied_.value};
   applied_ = applied;
   applied_bytes_ = applied_bytes;
+  const auto bytes = static_cast<int64_t>(added.bytes);
+  burst_ends_at_ = std::min(
+      std::max(burst_ends_at_, now - burst_pause_max) + nanoseconds(bytes * burst_ns_per_byte),
+      now + burst_pause_max);
   for (Growth* growth : {&since_snapshot_, &since_begun_}) {
     growth->bytes += added.bytes;
     growth->entries += added.entries;
+    growth->replay_time = growth->replay_time + work + nanoseconds(bytes * replay_ns_per_byte);
   }
   return added.bytes;
 }
@@ -54,7 +65,17 @@ bool Compaction::due(uint64_t data_bytes, bool asked, Instant now) const {
   // stopped making progress (catch_up.h) is waited for, within bounds.
   if (raft_.sends_snapshot())
     return log_bytes >= 4 * limits_.snapshot_log_bytes && cost >= 2 * share;
-  return asked || (log_bytes >= limits_.snapshot_log_bytes && cost >= share);
+  if (asked || is_slow_to_replay(data_bytes)) return true;
+  // Large values fill the log quickly, but are cheap to replay.
+  if (now < burst_ends_at_ && since_snapshot_.replay_time < limits_.replay_time) return false;
+  return log_bytes >= limits_.snapshot_log_bytes && cost >= share;
+}
+
+// A few bytes of a script, or of SUNIONSTORE, can stand for seconds of work.
+bool Compaction::is_slow_to_replay(uint64_t data_bytes) const {
+  const Duration load_time = nanoseconds(static_cast<int64_t>(data_bytes) * load_ns_per_byte);
+  return limits_.replay_time.ns > 0 &&
+         since_snapshot_.replay_time >= limits_.replay_time * slow_replay_factor + load_time;
 }
 
 void SnapshotPace::hurry() {

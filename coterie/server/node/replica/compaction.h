@@ -1,7 +1,8 @@
 // When a replica makes a snapshot, and how fast. A snapshot is due
 // when the log has grown by a share of the last one's size, so the bytes written for each byte of
 // log do not grow with the data (Ongaro's dissertation, 2014, section 5.1.2;
-// docs/decisions/0026-snapshots-in-proportion.md).
+// docs/decisions/0026-snapshots-in-proportion.md). The time that a replay of the log would take moves
+// that point in both directions.
 #pragma once
 
 #include <cstddef>
@@ -19,15 +20,16 @@ class Compaction {
     uint64_t snapshot_log_bytes = 0;
     uint64_t snapshot_log_percent = 0;
     uint64_t keep_log_bytes = 0;
+    Duration replay_time = {};
   };
 
   // `raft` outlives it.
   Compaction(const raft::Raft& raft, const Limits& limits)
       : raft_(raft), limits_(limits), applied_(raft.snapshot().index) {}
 
-  // The state has come up to `applied`, by entries of `applied_bytes` since the start. Returns the
-  // bytes since the last call.
-  uint64_t advance(Index applied, uint64_t applied_bytes);
+  // The state has come up to `applied`, by entries of `applied_bytes` since the start. Applying has
+  // taken `work` since the last call. Returns the bytes since then.
+  uint64_t advance(Index applied, uint64_t applied_bytes, Duration work, Instant now);
 
   // Whether to begin a snapshot of about `data_bytes`. `asked`: a client wants one.
   bool due(uint64_t data_bytes, bool asked, Instant now) const;
@@ -48,13 +50,17 @@ class Compaction {
   struct Growth {
     uint64_t bytes = 0;
     uint64_t entries = 0;
+    Duration replay_time = {};
   };
+
+  bool is_slow_to_replay(uint64_t data_bytes) const;
 
   const raft::Raft& raft_;
   Limits limits_;
   Index applied_;
   uint64_t applied_bytes_ = 0;
   Growth since_snapshot_, since_begun_;
+  Instant burst_ends_at_{INT64_MIN};
   int64_t failures_ = 0;  // in a row
   Instant failed_at_{INT64_MIN / 2};
 };

@@ -56,7 +56,7 @@ void KeyReports::after_reads(const raft::Membership& membership, NodeId self) {
   }
   const std::vector<Payload> frame = encode_frame(NodeMessage{std::move(report)});
   for (const raft::Member& member : membership.members) {
-    if (member.node != self && io_.queued_bytes(member.node) < busy_link_bytes)
+    if (member.node != self && !member.witness && io_.queued_bytes(member.node) < busy_link_bytes)
       io_.send(member.node, frame);
   }
 }

@@ -128,10 +128,10 @@ void LogWindow::read_for_follower(const std::shared_ptr<Feed>& feed, Index first
 void LogWindow::queue_committed() {
   const raft::Raft& raft = core_.raft;
   queued_ = std::max(queued_, raft.snapshot().index);
-  if (queued_ >= raft.commit()) return;
+  if (queued_ >= raft.apply_limit()) return;
   uint64_t bytes = 0;
   for (const Entry& entry : to_apply_) bytes += entry.bytes.size();
-  while (queued_ < raft.commit() && bytes < core_.options.apply_bytes_a_turn) {
+  while (queued_ < raft.apply_limit() && bytes < core_.options.apply_bytes_a_turn) {
     const Entry* entry = raft.entry_at(queued_.next());
     if (entry == nullptr) return read_to_apply();
     to_apply_.push_back(*entry);
@@ -157,8 +157,8 @@ void LogWindow::read_to_apply() {
     queued_ = read->back().index;
     std::ranges::move(*read, std::back_inserter(to_apply_));
   };
-  core_.log.read(first, std::min(core_.raft.commit(), core_.raft.durable_index()), read_bytes(),
-                 done);
+  core_.log.read(first, std::min(core_.raft.apply_limit(), core_.raft.durable_index()),
+                 read_bytes(), done);
 }
 
 }  // namespace coterie::node

@@ -10,6 +10,12 @@
 
 namespace coterie::node {
 
+namespace {
+bool bounds_the_data(const raft::Member& member) {
+  return (member.voter || member.standby) && !member.witness;
+}
+}  // namespace
+
 uint64_t NodeCeiling::at_level(uint16_t feature_level) const {
   if (percent == 0 || !level_has(feature_level, Feature::true_estimate)) return cautious;
   return cautious / 100 * percent + cautious % 100 * percent / 100;
@@ -51,7 +57,7 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
   for (const raft::Member& member : raft.membership().members) {
     const auto known = ceilings_.find(member.node);
     const bool ignored =
-        (!member.voter && !member.standby) ||
+        !bounds_the_data(member) ||
         (COTERIE_MUTANT("ceiling-of-first-node-only") && member.node != ceilings_.begin()->first);
     if (!ignored)
       smallest = std::min(smallest, known == ceilings_.end()
@@ -67,8 +73,7 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
   const bool current = state.settings().tiering;
   const auto agrees = [&](const raft::Member& member) {
     const auto known = tiering_.find(member.node);
-    return (!member.voter && !member.standby) ||
-           (known == tiering_.end() ? current : known->second);
+    return !bounds_the_data(member) || (known == tiering_.end() ? current : known->second);
   };
   const bool wanted = COTERIE_MUTANT("tiering-if-any-node-has-it")
                           ? std::ranges::any_of(raft.membership().members, agrees)

@@ -29,7 +29,7 @@ int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
 }  // namespace
 
 void Proposer::follow_role() {
-  const bool leads = core_.raft.role() == raft::Role::leader;
+  const bool leads = core_.raft.role() == raft::Role::leader && !core_.raft.is_witness();
   if (leads != leads_ || core_.raft.term() != term_) {
     proposals_.reset();
     group_commit_ = {};

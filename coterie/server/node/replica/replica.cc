@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/witness.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/revision_skip.h"
@@ -63,7 +64,7 @@ std::unique_ptr<Replica> Replica::start(GroupIo& io, store::Log& log, store::Rec
   std::unique_ptr<Replica> replica(new Replica(io, log, std::move(recovered), std::move(state),
                                                recovery.snapshot, options, std::move(callbacks),
                                                std::move(tiering)));
-  if (recovery.outline.last_sought > replica->state().applied())
+  if (!options.raft.witness && recovery.outline.last_sought > replica->state().applied())
     replica->users_changed_at_ = recovery.outline.last_sought;
   return replica;
 }
@@ -171,6 +172,7 @@ void Replica::on_hello(const Hello& hello, bool admitted) {
   }
   proposer_.log_time().heard(hello.node, hello.wall, core_.io.now());
   if (admitted) core_.step(raft::PeerReplica{hello.node, hello.replica});
+  if (admitted && hello.witness) send_rules(hello);
 }
 
 void Replica::forget(NodeId peer) {
@@ -205,14 +207,20 @@ void Replica::on_durable(uint64_t number) {
 
 void Replica::transfer_leadership(NodeId to) { core_.step(raft::TransferLeadership{to}); }
 
+NodeId Replica::leader() const {
+  const NodeId node = core_.raft.leader();
+  return node == core_.raft.membership().witness() ? NodeId() : node;
+}
+
 // Notices changes of leader: what is under way is sent to the new one.
 void Replica::lead_or_follow() {
   proposer_.follow_role();
-  if (core_.raft.leader() != last_leader_ || core_.raft.term() != last_term_) {
+  const NodeId current = leader();
+  if (current != last_leader_ || core_.raft.term() != last_term_) {
     session_.send_again();
     reads_.ask_again();
   }
-  last_leader_ = core_.raft.leader();
+  last_leader_ = current;
   last_term_ = core_.raft.term();
 }
 
@@ -285,6 +293,7 @@ void Replica::apply_committed() {
   uint64_t bytes = 0;
   bool any = false;
   const Duration enough_work = core_.io.long_work() + apply_time_a_turn;
+  const Instant began = to_apply_.empty() ? Instant() : core_.io.now().monotonic;
   while (!to_apply_.empty() && bytes < core_.options.apply_bytes_a_turn &&
          core_.io.long_work() < enough_work && may_apply_entry() &&
          core_.tiering->is_ready_for(to_apply_, core_.state,
@@ -298,13 +307,23 @@ void Replica::apply_committed() {
     if (core_.options.after_apply) core_.options.after_apply(entry);
     any = true;
   }
-  if (any) return session_.advanced(core_.state, core_.io.now());
+  if (any) {
+    const Now now = core_.io.now();
+    core_.apply_time = core_.apply_time + (now.monotonic - began);
+    return session_.advanced(core_.state, now);
+  }
   if (state::reclaim_backlog() == 0) return;
   COTERIE_COVERAGE_MARK("replica: something freed while idle");
   state::reclaim_some();
 }
 
 void Replica::apply(const Entry& entry) {
+  core_.applied_bytes += entry.bytes.size();
+  if (entry.kind == EntryKind::membership) {
+    if (auto membership = from_wire<raft::Membership>(entry.body()))
+      core_.applied_membership = *membership;
+  }
+  if (core_.raft.is_witness()) return pass_over(core_.state, entry);
   applied_.clear();
   if (core_.options.remote_sessions == nullptr) applied_.replies_of = session_.id();
   if (state::Observer* observer = core_.state.observer()) observer->own_session = session_.id();
@@ -322,7 +341,6 @@ void Replica::apply(const Entry& entry) {
   core_.state.apply(entry, applied_, serving_pipelined_reads());
   if (applying != nullptr) applying->index = 0;
   if (core_.pressure != MemoryPressure::critical) state_checks_.applied(core_.state, before_ms);
-  core_.applied_bytes += entry.bytes.size();
   backup_readers_.committed(entry);
   if (core_.options.remote_sessions == nullptr) key_reports_.after_apply(session_);
   const uint64_t revisions = core_.state.revision().value - revision_before.value;
@@ -331,10 +349,6 @@ void Replica::apply(const Entry& entry) {
   } else if (revisions > entry.bytes.size() && core_.state.data().shard != nullptr) {
     snapshotter_.saves().skipped(revisions -
                                  1);  // a transaction has brought the revision of another group
-  }
-  if (entry.kind == EntryKind::membership) {
-    if (auto membership = from_wire<raft::Membership>(entry.body()))
-      core_.applied_membership = *membership;
   }
   proposer_.applied(entry);
   if (core_.options.remote_sessions != nullptr)

@@ -70,6 +70,8 @@ class Replica {
   }
   void on_keys_read(const KeysRead& report) { key_reports_.on_report(report, core_.state); }
   void on_values(NodeId from, NodeMessage&& message);  // ValuesWanted or ValuesSent
+  void on_rules(NodeId from, const WitnessRules& rules);
+  uint64_t rules_digest() const;  // as in Hello
   // `admitted`: its replica may take its node's place in the group.
   void on_hello(const Hello& hello, bool admitted = true);
   void forget(NodeId peer);  // it has left the cluster
@@ -111,7 +113,7 @@ class Replica {
   void set_parameters(const NodeParameters& parameters) {
     levels_.hold(core_.options.raft.node, parameters.feature_level_max);
     snapshotter_.set_compression(parameters.snapshot_compression);
-    leases_.set_mode(parameters.read_leases);
+    if (!core_.raft.is_witness()) leases_.set_mode(parameters.read_leases);
   }
   // The state has applied a change of users that its newest snapshot lacks.
   bool has_unsaved_users() const {
@@ -131,6 +133,7 @@ class Replica {
 
   const store::Log& log() const { return core_.log; }
   const raft::Raft& raft() const { return core_.raft; }
+  NodeId leader() const;  // that can serve clients; 0: none is known, or the witness leads
   const state::State& state() const { return core_.state; }
   // Only for moving its pieces in memory, which changes nothing that can be observed.
   state::State& state_to_defragment() { return core_.state; }
@@ -144,9 +147,10 @@ class Replica {
   uint64_t read_activity() const { return reads_.next_round() + read_messages_; }
   uint64_t leased_rounds() const { return leases_.rounds_saved(); }
   Freshness freshness() const {
-    return {reads_.next_round(), reads_.applied_round(),
-            reads_.applied_round() == 0 && core_.state.applied() < users_changed_at_,
-            reads_.complete_at()};
+    return {
+        reads_.next_round(), reads_.applied_round(),
+        awaits_rules_ || (reads_.applied_round() == 0 && core_.state.applied() < users_changed_at_),
+        reads_.complete_at()};
   }
 
  private:
@@ -175,6 +179,8 @@ class Replica {
   // replica_tiering.cc
   void tend_values(Now now);
   void exchange_values(Now now);
+  // replica_witness.cc
+  void send_rules(const Hello& witness);
   // replica_pressure.cc
   void drop_copies();
   bool may_apply_entry() const;
@@ -190,7 +196,9 @@ class Replica {
   void carry_out();
   bool defers_applying();
   void apply(const Entry& entry);
-  bool sends_own_writes() const { return last_leader_ && core_.options.remote_sessions == nullptr; }
+  bool sends_own_writes() const {
+    return last_leader_ && core_.options.remote_sessions == nullptr && !core_.raft.is_witness();
+  }
   void watch_followers(Now now);
   bool excuse_held_writes(Now now);
 
@@ -230,6 +238,7 @@ class Replica {
   std::vector<std::pair<NodeId, Forward>> forwards_;  // arrived in this turn
   NodeId last_leader_;
   Term last_term_;
+  bool awaits_rules_ = core_.raft.is_witness();
   bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};

@@ -50,6 +50,9 @@ struct ReplicaOptions {
   // A snapshot is due when the log has this size, and has grown by this share of the last one's.
   uint64_t snapshot_log_bytes = 64u << 20;
   uint64_t snapshot_log_percent = 50;
+  // During a burst of writes it waits until a replay would take this long. It is due at any size when
+  // a replay would take ten times as long. 0: only sizes count.
+  Duration snapshot_replay_time = {};
   IncrementPolicy increments = {};
   // Of the log kept behind a snapshot, for followers a little behind
   uint64_t keep_log_bytes = 8u << 20;
@@ -88,6 +91,7 @@ struct ReplicaCore {
   raft::Membership applied_membership;
   raft::Effects effects = {};  // that have not been carried out yet
   uint64_t applied_bytes = 0;  // of all entries since the start
+  Duration apply_time = {};    // since the snapshotter last looked
   uint64_t replicas_of_node = 1;
   DiskRoom majority_room = {};
   MemoryPressure pressure = MemoryPressure::none;

@@ -33,8 +33,10 @@ void Replica::ask_for_reads(Now now) {
 
 void Replica::grant_read(uint64_t round, Index index, Now now) {
   // A new cluster would answer like an old version until its feature level is raised.
-  if (core_.state.feature_level() < level_of_next_write()) return reads_.refused(round, now);
-  reads_.granted(round, index, now);
+  if (awaits_rules_ || core_.state.feature_level() < level_of_next_write())
+    return reads_.refused(round, now);
+  // A witness asks only to know that it is in touch.
+  reads_.granted(round, core_.raft.is_witness() ? core_.state.applied() : index, now);
 }
 
 void Replica::keep_leases(Now now) {

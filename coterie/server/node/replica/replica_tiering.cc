@@ -73,7 +73,7 @@ void Replica::exchange_values(Now now) {
   for (const auto& [peer, refusal] : exchange.refusals()) {
     const auto progress = core_.raft.progress().find(peer);
     if (refusal.may_vote && !refusal.has_damage && progress != core_.raft.progress().end() &&
-        progress->second.match > successor.first)
+        !progress->second.member.witness && progress->second.match > successor.first)
       successor = {progress->second.match, peer};
   }
   if (successor.second) transfer_leadership(successor.second);

@@ -105,7 +105,8 @@ void Replica::carry_out() {
   if (core_.effects.empty()) return core_.log.flush(now);
   raft::Effects effects = std::exchange(core_.effects, {});
   for (raft::Message& message : effects.messages) {
-    if (auto* reply = std::get_if<raft::ReadIndexReply>(&message.body); reply && reply->granted)
+    if (auto* reply = std::get_if<raft::ReadIndexReply>(&message.body);
+        reply && reply->granted && !core_.raft.is_witness())
       reply->log_time_ms = proposer_.log_time().reading_ms(now);
     core_.io.send(message.to_node, encode_frame(message));
   }

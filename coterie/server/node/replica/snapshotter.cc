@@ -6,6 +6,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/witness.h"
 #include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
@@ -95,9 +96,16 @@ void Snapshotter::give_chunk_to_raft() {
 
 void Snapshotter::carry_out(raft::Effects& effects) {
   if (distrusted_) effects.snapshot_reads.clear();
-  for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
+  for (const raft::SnapshotRead& wanted : effects.snapshot_reads) {
+    if (core_.raft.membership().witness() == wanted.to) {
+      core_.step(snapshot_for_witness(wanted));
+    } else {
+      snapshots_.read(wanted);
+    }
+  }
   for (raft::SnapshotWrite& chunk : effects.snapshot_writes) {
     using enum Snapshots::Loading;
+    if (core_.raft.is_witness()) fill_in_snapshot(core_.state, chunk);
     const uint64_t spare_bytes =
         core_.pressure == MemoryPressure::none
             ? std::min(negligible_data_bytes, core_.options.increments.data_bytes_least)
@@ -113,9 +121,12 @@ Instant Snapshotter::next_deadline() const {
 }
 
 bool Snapshotter::compact(Now now) {
+  if (core_.state.has(Feature::reused_segments)) core_.log.reuse_segments();
   if (log_needed_from_ && log_needed_from_ <= catch_up_.first_needed())
     core_.log.compact(std::exchange(log_needed_from_, {}));
-  const uint64_t applied_bytes = compaction_.advance(core_.state.applied(), core_.applied_bytes);
+  const uint64_t applied_bytes =
+      compaction_.advance(core_.state.applied(), core_.applied_bytes,
+                          std::exchange(core_.apply_time, {}), now.monotonic);
   if (snapshots_.receiving()) snapshots_.expand();
   // The rest of a snapshot never comes to a leader, or to one that has got there by the log.
   if (snapshots_.receiving())

@@ -74,7 +74,7 @@ class Snapshotter {
   Instant chunks_from_{0};            // none are taken before
   Compaction compaction_{core_.raft,
                          {core_.options.snapshot_log_bytes, core_.options.snapshot_log_percent,
-                          core_.options.keep_log_bytes}};
+                          core_.options.keep_log_bytes, core_.options.snapshot_replay_time}};
   Index log_needed_from_;  // not 0: the disk keeps older entries only for a follower
   SnapshotPace snapshot_pace_;
   ApplyPace::Handle frozen_;                     // while a snapshot holds a frozen state

@@ -40,6 +40,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.replica.ceiling_of_node = control.replica.memory_ceiling;
   options.replica.catch_up_log_bytes = share_of_log(control.replica.catch_up_log_bytes);
   options.replica.snapshot_log_bytes = share_of_log(control.replica.snapshot_log_bytes);
+  options.replica.snapshot_replay_time = control.replica.snapshot_replay_time / 2;
   options.replica.keep_log_bytes = share_of_log(control.replica.keep_log_bytes);
   return options;
 }

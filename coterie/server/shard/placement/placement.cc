@@ -103,7 +103,7 @@ ClusterFacts Placement::facts() const {
          .machine = member.peer_address.substr(0, member.peer_address.rfind(':')),
          .up = member.connected && !member.silent && !member.awaited && !member.diverged,
          .drained = member.draining,
-         .read_replica = member.read_replica,
+         .read_replica = member.read_replica || member.witness,
          .memory_ceiling = control_.memory_ceiling_of(member.node)});
   }
   if (const state::State* own = control_.local_state()) {
@@ -162,7 +162,11 @@ node::Ticket Placement::change(const node::ShardChange& change) {
   const node::Ticket ticket = control_.take_ticket();
   requests_.emplace(ticket, Request{change, groups_.now().monotonic});
   const uint16_t level = std::max(replica->state().feature_level(), replica->level_of_next_write());
-  if (level_has(level, Feature::shards)) {
+  if (const NodeId witness = replica->raft().membership().witness(); witness && map() == nullptr) {
+    answer(ticket, reply_error(fmt::format("ERR a cluster with a witness cannot be sharded: add a "
+                                           "node with data, and remove node {}",
+                                           witness)));
+  } else if (level_has(level, Feature::shards)) {
     store(ticket, {}, {});  // it is refused, and then this node knows the newest map
   } else {
     answer(ticket, reply_error(fmt::format(

@@ -10,6 +10,7 @@
 #include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
 
 namespace coterie::trial {
 
@@ -46,7 +47,8 @@ uint64_t planned_ceiling(const Plan& plan, NodeId node) {
 std::optional<std::string> wrong_ceiling(const Plan& plan, const std::vector<NodeId>& voters,
                                          const state::State& state) {
   uint64_t smallest = UINT64_MAX;
-  for (NodeId node : voters) smallest = std::min(smallest, planned_ceiling(plan, node));
+  for (NodeId node : without_witness(plan, voters))
+    smallest = std::min(smallest, planned_ceiling(plan, node));
   if (state.settings().memory_ceiling == smallest) return {};
   return fmt::format("the cluster's memory ceiling is {} bytes, but its smallest voter's is {}",
                      state.settings().memory_ceiling, smallest);

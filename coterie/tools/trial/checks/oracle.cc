@@ -139,6 +139,10 @@ void Oracle::look(const raft::Raft& machine, const state::State& state) {
     apply(entry->second);
     proposed_.erase(proposed_.begin(), std::next(entry));
   }
+  if (machine.is_witness()) {
+    if (state.keys() > 0 || state.revision()) fail("the witness holds data", true);
+    return;
+  }
   Progress& progress = progress_[machine.node()];
   if (progress.incarnation != machine.incarnation() || state.applied() < progress.applied)
     progress = {machine.incarnation(), {}, {}};

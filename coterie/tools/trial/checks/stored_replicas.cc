@@ -62,6 +62,7 @@ void StoredReplicas::took_effect(NodeId node, const sim::SimDisk& disk, const st
       }
       return;
     case sim::DiskOperation::rename:
+      if (store::segment_sequence(effect.name)) return reused(directory, effect.name, effect.to);
       return renamed(directory, effect.to);
     case sim::DiskOperation::remove:
       return removed(directory, effect.name);
@@ -79,7 +80,7 @@ void StoredReplicas::wrote(Directory& directory, const sim::DiskEffect& effect) 
   const auto segment = store::segment_sequence(effect.name);
   // A loss of power can bring a removed segment back, and a start may then use it.
   if (segment) replicas_[directory.replica].removed_segments.erase(*segment);
-  if (segment && effect.offset == 0) return read_key(directory, *segment, effect.parts[0].view());
+  if (segment && effect.offset == 0) return read_key(directory, effect.parts[0].view());
   if (!directory.replica) return;
   if (effect.name == store::state_file && effect.durable) return read_state(directory);
   if (!segment || effect.offset < store::segment_header_bytes) return;
@@ -91,11 +92,13 @@ void StoredReplicas::wrote(Directory& directory, const sim::DiskEffect& effect) 
     read_records(replicas_[directory.replica], *segment, directory.segment_keys[*segment], written);
 }
 
-void StoredReplicas::read_key(Directory& directory, uint32_t segment,
-                              std::string_view header) const {
-  directory.segment_keys.erase(segment);
+// A file that is reused gets its new header under its old name.
+void StoredReplicas::read_key(Directory& directory, std::string_view header) const {
   const auto said = store::decode_segment_header(header);
-  if (!said || said->wrapped_key.empty()) return;
+  if (!said) return;
+  const uint32_t segment = said->sequence;
+  directory.segment_keys.erase(segment);
+  if (said->wrapped_key.empty()) return;
   const std::string file = store::segment_identity(segment, said->replica);
   if (auto key = store::Keyring::unwrap(keys_, said->wrapped_key, file))
     directory.segment_keys[segment] = *std::move(key);
@@ -122,6 +125,11 @@ void StoredReplicas::renamed(Directory& directory, std::string_view to) {
     if (anew.first + anew.entries.size() <= stored.snapshot().next()) return;
     for (size_t i = 0; i < anew.entries.size(); ++i) put(stored, anew.first + i, anew.entries[i]);
   }
+}
+
+void StoredReplicas::reused(Directory& directory, std::string_view from, std::string_view to) {
+  removed(directory, from);
+  replicas_[directory.replica].removed_segments.erase(store::segment_sequence(to).value_or(0));
 }
 
 // Several may go at once, in any order; and one may go of which nothing counts any more.

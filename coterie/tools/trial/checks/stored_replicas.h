@@ -84,13 +84,14 @@ class StoredReplicas {
 
   void wrote(Directory& directory, const sim::DiskEffect& effect);
   void renamed(Directory& directory, std::string_view to);
+  void reused(Directory& directory, std::string_view from, std::string_view to);
   void removed(Directory& directory, std::string_view name);
   void read_identity(Directory& directory);
   void read_state(Directory& directory);
   void read_up_to_cut(Directory& directory, const store::LogEnd& cut);
   void read_snapshot(const Directory& directory, std::string_view name);
   static void put(Stored& stored, Index index, const Slot& entry);
-  void read_key(Directory& directory, uint32_t segment, std::string_view header) const;
+  void read_key(Directory& directory, std::string_view header) const;
   static void read_records(Stored& stored, uint32_t segment, const store::DataKey& key,
                            const Written& written);
 

@@ -120,9 +120,11 @@ void Promises::observe(const std::vector<const raft::Raft*>& machines) {
     look_at_acknowledged(*machine);
     look_at_commit(*machine);
     Index& seen = snapshots_[machine->replica()];
-    if (std::exchange(seen, machine->snapshot().index) != machine->snapshot().index)
+    if (std::exchange(seen, machine->snapshot().index) != machine->snapshot().index) {
       look_at_snapshot(machine->node(), machine->snapshot());
-    look_at_state(*machine);
+      if (machine->is_witness()) look_at_witness(*machine);
+    }
+    if (!machine->is_witness()) look_at_state(*machine);
     for (const raft::SnapshotPoint& made : stored_.take_snapshots(machine->replica()))
       look_at_snapshot(machine->node(), made);
   }
@@ -191,6 +193,23 @@ bool Promises::on_majority(const raft::Membership& members, Place place) const {
     count += member.voter && (holds || (kept && kept->damaged)) ? 1 : 0;
   }
   return count >= members.majority();
+}
+
+// A witness cannot pass on what its snapshot covers. So each majority must include a node with data
+// whose disk has all of that.
+void Promises::look_at_witness(const raft::Raft& machine) {
+  const raft::SnapshotPoint& point = machine.snapshot();
+  const raft::Membership& members = members_.empty() ? point.membership : members_.rbegin()->second;
+  size_t lacking = 0;
+  for (const raft::Member& member : members.members) {
+    const auto kept = stored_.hard_state(member.replica);
+    const bool holds =
+        stored_.holds(member.replica, point.index, point.term) || (kept && kept->damaged);
+    if (member.voter && !member.witness && !holds) ++lacking;
+  }
+  if (lacking > 0 && lacking + 1 >= members.majority())
+    broken("the witness has given up entry {}, and would form a majority with nodes that lack it",
+           point.index);
 }
 
 void Promises::look_at_snapshot(NodeId node, const raft::SnapshotPoint& point) {

@@ -85,6 +85,7 @@ class Promises {
   void look_at_commit(const raft::Raft& machine);
   bool on_majority(const raft::Membership& members, Place place) const;
   void look_at_snapshot(NodeId node, const raft::SnapshotPoint& point);
+  void look_at_witness(const raft::Raft& machine);
   void look_at_state(const raft::Raft& machine);
   void look_at_sessions(NodeId node, const state::State& state);
 

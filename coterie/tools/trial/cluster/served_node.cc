@@ -9,11 +9,12 @@
 namespace coterie::trial {
 
 namespace {
-server::Settings settings(world::World& world, const server::ConnectionLimits& limits,
-                          bool leases) {
+server::Settings settings(world::World& world, const server::ConnectionLimits& limits, bool leases,
+                          bool witness) {
   server::Settings settings;
   if (leases) settings.read_leases = static_cast<uint8_t>(node::NodeParameters::ReadLeases::all);
   settings.limits = limits;
+  settings.witness = witness;
   settings.protected_mode = false;
   settings.want_turn = [&world] { world.want_turn(); };
   return settings;
@@ -22,7 +23,7 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 
 ServedNode::ServedNode(world::World& world, node::NodeOptions options,
                        const server::ConnectionLimits& limits, bool leases, bool governor)
-    : hub_(settings(world, limits, leases)) {
+    : hub_(settings(world, limits, leases, options.replica.raft.witness)) {
   if (governor) options.allocator = &allocator_.emplace(world);
   auto started = node::Node::start(world, options, hub_);
   if (!started) {

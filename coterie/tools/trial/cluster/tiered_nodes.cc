@@ -107,7 +107,7 @@ TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& rep
   const node::TieringStatus status = replica.tiering_status();
   Start& start = starts_.at(node);
   const auto lacks_it = [&](const raft::Member& member) {
-    return (member.voter || member.standby) && !starts_[member.node].options.on;
+    return (member.voter || member.standby) && !member.witness && !starts_[member.node].options.on;
   };
   if (status.in_force == std::ranges::any_of(replica.raft().membership().members, lacks_it))
     return "has the wrong opinion of whether all voters have tiering";

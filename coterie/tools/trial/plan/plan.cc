@@ -6,6 +6,7 @@
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_tiering.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
 
 namespace coterie::trial {
 
@@ -242,6 +243,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
+  if (options.witness) return draw_with_witness(options);
   if (options.tiering) return draw_with_tiering(options);
   if (options.shards > 0) {
     PlanOptions one_group = options;

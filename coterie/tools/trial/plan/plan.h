@@ -133,6 +133,8 @@ struct Plan {
   bool ambushes = false;        // nodes lose power just after rare steps: ambushes.h
   bool dependent_jobs = false;  // the clients of `recipes` also add jobs that wait for others
   bool shard_first = false;     // the cluster is sharded before clients and faults begin
+  bool witness = false;         // the last node is one: plan_witness.h
+  bool reuse = false;           // logs reuse their old segments
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -166,6 +168,7 @@ struct PlanOptions {
   bool everything = false;  // the seed adds further features: plan_everything.h
   bool dependent_jobs = false;
   bool shard_first = false;
+  bool witness = false;
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

@@ -87,6 +87,7 @@ Plan draw_everything(const PlanOptions& options) {
   Plan plan = draw_ordinary_part(random, options);
   draw_further_clients(random, options, plan);
   fit_knobs_to_state(plan);
+  plan.reuse = Random(mix_seed(options.seed, 4'031)).chance(0.5);
   if (!options.faults || !options.only.empty()) return plan;
   // Under all its faults a cluster is down for much of the time. Some situations take a majority that
   // works for seconds.
