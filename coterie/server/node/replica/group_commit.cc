@@ -39,7 +39,7 @@ Instant GroupCommit::closes_at(uint64_t requests, uint64_t bytes) const {
 void GroupCommit::closed(Index last, uint64_t requests, Instant now) {
   if (uncommitted_.size() == batches_max) uncommitted_.pop_front();
   ++batches_since_overlap_;
-  judge_wait(requests);
+  if (uncommitted_.empty()) judge_wait(requests);  // otherwise it has waited for a commit
   uncommitted_.push_back({last, requests, now});
 }
 
