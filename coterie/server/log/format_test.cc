@@ -223,7 +223,7 @@ TEST(Format, Names) {
 
 TEST(Format, OtherVersionsAreRefusedWithAHint) {
   const auto with_version = [](std::string bytes, auto fix) {
-    bytes[8] = 3;
+    bytes[8] = 5;
     fix(bytes);
     return bytes;
   };

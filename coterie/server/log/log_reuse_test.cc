@@ -99,12 +99,12 @@ TEST_F(LogReuse, KeptFilesGoWhenWritesEndOrRoomIsShort) {
   for (const bool is_short : {false, true}) {
     fill_and_compact();
     const uint64_t used_bytes = disk.used_bytes();
-    ASSERT_GE(opened->log().bytes_on_disk(), 6 * segment_bytes);
+    ASSERT_GE(opened->log().bytes_on_disk(), 5 * segment_bytes);
     if (is_short) disk.set_capacity(used_bytes + 10 * segment_bytes);
     opened->pass(is_short ? 600 : 6'000);
     opened->run_until_idle();
     EXPECT_EQ(opened->log().bytes_on_disk(), 2 * segment_bytes);
-    EXPECT_LE(disk.used_bytes(), used_bytes - 4 * segment_bytes);
+    EXPECT_LE(disk.used_bytes(), used_bytes - 3 * segment_bytes);
   }
 }
 

@@ -163,9 +163,9 @@ TEST_F(CompressingCluster, AFollowerLoadsAChunkOverManyTurns) {
 }
 
 TEST(SnapshotCompressor, PausesAfterBlocksThatDoNotShrinkAndThenTriesAgain) {
-  std::string noise(compressed_block_plain_bytes_max, 'a');
-  for (size_t i = 0; i < noise.size(); i += 2) noise[i] = 'b';
-  const std::string even(compressed_block_plain_bytes_max, 'a');
+  // This codec shortens only zeros.
+  const std::string noise(compressed_block_plain_bytes_max, 'a');
+  const std::string even(compressed_block_plain_bytes_max, '\0');
   SnapshotCompressor compressor(sim::run_length_codec());
   const auto shrinks = [&](const std::string& block) {
     std::string out;

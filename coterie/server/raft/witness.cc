@@ -11,7 +11,6 @@
 //   4. A damaged witness may have helped to commit what it would skip. It waits as in rule 1.
 #include <algorithm>
 
-#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/raft/raft.h"
 
@@ -44,10 +43,8 @@ bool Raft::may_send_snapshot(const Progress& peer) const {
 void Raft::hand_over_to_data(Turn& turn) {
   if (transfer_ || COTERIE_MUTANT("witness-keeps-leading")) return;
   for (const auto& [node, peer] : progress_) {
-    if (peer.member.voter && peer.recently_active && !peer.damaged && peer.match == log_.last()) {
-      COTERIE_COVERAGE_MARK("a witness hands over");
+    if (peer.member.voter && peer.recently_active && !peer.damaged && peer.match == log_.last())
       return on(TransferLeadership{node}, turn);
-    }
   }
 }
 

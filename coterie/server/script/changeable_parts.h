@@ -20,6 +20,6 @@ std::vector<Heap::Range> changeable_parts(lua_State* lua, const Heap& heap);
 uint32_t size_of_string_table(const lua_State* lua);
 
 // If a test sets this, each partial copy is counted there, and compared with the whole image.
-inline constinit thread_local uint64_t* checked_partial_restores = nullptr;
+inline constinit uint64_t* checked_partial_restores = nullptr;
 
 }  // namespace coterie::script

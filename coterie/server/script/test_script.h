@@ -36,7 +36,7 @@ struct Ran {
   bool operator==(const Ran&) const = default;
 };
 
-inline constinit thread_local uint64_t partial_restores = 0;
+inline constinit uint64_t partial_restores = 0;
 
 // Of a library, which begins with #!, the first function. All sources have the same name.
 inline Ran run_source(std::string_view source, uint64_t steps_max = 3'000'000,

@@ -39,7 +39,6 @@ const std::vector<OutOfReach>& out_of_reach() {
       {"reads: a long read in slices", "it takes large values"},
       {"reads: the rest of the replies in the next turn", "it takes large values"},
       {"proposals: taken again what apply has passed over", "it takes large replies"},
-      {"a witness hands over", "it takes --witness"},
       {"file of an old segment reused", "it takes --everything or --witness"},
       {"replica: entries wait for a frozen copy", "it takes --governor"},
       {"replica: the keys are dropped for a snapshot", "it takes --governor, or 4 MiB of data"},

@@ -231,6 +231,17 @@ void draw_pipelines(Random random, Plan& plan) {
   }
 }
 
+Plan draw_with_shards(const PlanOptions& options) {
+  PlanOptions one_group = options;
+  one_group.shards = 0;
+  // A transaction takes several entries in several groups.
+  if (options.pause_mean.ns == 0)
+    one_group.pause_mean = milliseconds(Random(mix_seed(options.seed, 86)).between(10, 60));
+  Plan plan = draw_plan(one_group);
+  draw_shards(plan, options);
+  return plan;
+}
+
 }  // namespace
 
 PlanOptions sharded_plan_options(uint32_t shards) {
@@ -245,16 +256,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 Plan draw_plan(const PlanOptions& options) {
   if (options.witness) return draw_with_witness(options);
   if (options.tiering) return draw_with_tiering(options);
-  if (options.shards > 0) {
-    PlanOptions one_group = options;
-    one_group.shards = 0;
-    // A transaction takes several entries in several groups.
-    if (options.pause_mean.ns == 0)
-      one_group.pause_mean = milliseconds(Random(mix_seed(options.seed, 86)).between(10, 60));
-    Plan plan = draw_plan(one_group);
-    draw_shards(plan, options);
-    return plan;
-  }
+  if (options.shards > 0) return draw_with_shards(options);
   if (options.everything) return draw_everything(options);
   if (options.members) {
     PlanOptions with_spares = options;
