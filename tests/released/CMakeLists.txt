@@ -9,7 +9,8 @@ add_test(NAME released.secured COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_D
 add_test(NAME released.operated COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_operated.py)
 add_test(NAME released.shards COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_shards.py)
 add_test(NAME released.tiered COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_tiered.py)
-set_tests_properties(released released.secured released.operated released.shards released.tiered PROPERTIES TIMEOUT 300
+add_test(NAME released.witnessed COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_witnessed.py)
+set_tests_properties(released released.secured released.operated released.shards released.tiered released.witnessed PROPERTIES TIMEOUT 300
   ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_REPLAY=$<TARGET_FILE:replay>;PYTHONDONTWRITEBYTECODE=1")
 
 # The examples of that version compile against this one and print the same.
