@@ -242,8 +242,8 @@ class Log {
   uint64_t synced_number() const;
   // Has flush() sync the writes up to durable_number(), whatever the FsyncMode.
   void sync();
-  uint64_t bytes_on_disk()
-      const;  // of the segments, also those that are prepared or kept for reuse
+  // Of the segments, also those that are prepared or kept for reuse.
+  uint64_t bytes_on_disk() const;
 
   const Keyring* keys() const;  // valid until set_keys(); null: LogOptions had none
   // New segments use the current one of these keys, and the log moves on to such a segment with one

@@ -12,10 +12,9 @@ struct Peer {
   Hello hello;
   bool heard = false;
   Instant heard_at;
-  bool linked = false;  // our link to it is up
-  bool warned = false;  // of another cluster or a second holder of its id
-  bool warned_of_kind =
-      false;  // that it is a witness in the place of a node with data, or the reverse
+  bool linked = false;                    // our link to it is up
+  bool warned = false;                    // of another cluster or a second holder of its id
+  bool warned_of_kind = false;            // that its --witness does not fit its place
   Instant redial_at = Instant::never();   // if what answers at its address stays silent
   Instant follows_by = Instant::never();  // if it is still in the cluster that this one replaces
 

@@ -22,8 +22,8 @@ inline constexpr std::string_view compressed_snapshot_preamble{"\x05\0\0\0\x01ZS
 // After blocks that have hardly become shorter, it stores more and more blocks without trying.
 class SnapshotCompressor {
  public:
-  explicit SnapshotCompressor(const world::BlockCodec& codec)
-      : codec_(codec) {}  // which outlives it
+  // `codec` outlives it.
+  explicit SnapshotCompressor(const world::BlockCodec& codec) : codec_(codec) {}
 
   // Appends the blocks that hold `plain` to `out`.
   void compress(std::string_view plain, std::string& out);
