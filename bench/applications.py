@@ -7,6 +7,7 @@ import argparse
 import shutil
 import statistics
 import sys
+import time
 from contextlib import ExitStack
 from typing import NamedTuple
 
@@ -115,6 +116,8 @@ def measure_row(column: Column, row: Row, seconds: float) -> Figures | None:
         figures = measure(server, row.load, seconds, row.generator)
     else:
         return None
+    if row.load and figures["per_s"] * row.load.value_bytes > 5e6 and row.load.command != "GET":
+        time.sleep(0.6)  # Coterie puts a snapshot off until half a second after a burst
     servers.wait_for_files(column.plain)
     return figures
 

@@ -51,7 +51,7 @@ def main() -> int:
             case: statistics.median(one[case] / one["no feed"] for one in rounds) for case in ("other keys", "recorded")}
     print_table("Medians over the rounds, as ratios to the rate without a feed", [["", "no feed, per s", "feed of other keys", "recorded"]] + [
         [name, f"{one['per_s']:,.0f}", f"{one['other keys']:.2f}", f"{one['recorded']:.2f}"] for name, one in results.items()])
-    append("feed", command_line("feed"), loads=results)
+    append("feed", command_line("feed"), rounds=arguments.rounds, seconds=arguments.seconds, loads=results)
     return 0
 
 

@@ -39,6 +39,9 @@ COMPLETE: dict[str, Callable[[Run], bool]] = {
     "failover-kill": lambda run: bool(run["rounds"] >= 20),
     "failover-stop": lambda run: bool(run["rounds"] >= 20),
     "shards": lambda run: "plain" in run and run["rounds"] >= 5,
+    "equals": lambda run: run["rounds"] >= 5 and "witness" in run["three"]["set"],
+    "checkpoints": lambda run: bool(run["rounds"] >= 5),
+    "feed": lambda run: bool(run.get("rounds", 0) >= 5),
 }
 
 
@@ -72,9 +75,13 @@ def ratio(row: Run, other: str) -> str:
     return f"{row[other]['ratio']:.2f}" if other in row else "-"
 
 
+def rate(figures: Run) -> str:
+    return f"{round(figures['per_s'], -2):,}"
+
+
 def rate_row(run: Run, name: str, others: list[str]) -> list[str]:
     row = run["rows"][name]
-    return [applications.ROWS[name].title, f"{round(row['coterie']['per_s'], -2):,}", *(ratio(row, other) for other in others)]
+    return [applications.ROWS[name].title, rate(row["coterie"]), *(ratio(row, other) for other in others)]
 
 
 def applications_table(run: Run) -> str:
@@ -84,6 +91,35 @@ def applications_table(run: Run) -> str:
     means = [f"{statistics.geometric_mean(row[other]['ratio'] for row in counted):.2f}" for other in others]
     return table(["load", "Coterie, per second", *(f"÷ {title}" for title in others.values())],
                  [*(rate_row(run, name, list(others)) for name in run["rows"]), [f"geometric mean of the first {len(counted)}", "", *means]])
+
+
+def beside_equal(run: Run, size: str, name: str) -> str:
+    return ratio(run[size].get(name, {}), "peer")
+
+
+def equals_table(run: Run) -> str:
+    def mean_of_writes(size: str) -> str:
+        return f"{statistics.geometric_mean(row['peer']['ratio'] for name, row in run[size].items() if not name.startswith('get')):.2f}"
+
+    rows = [[applications.ROWS[name].title, rate(row["coterie"]), rate(row["peer"]), beside_equal(run, "one", name), beside_equal(run, "three", name)]
+            for name, row in run["one"].items()]
+    return table(["load", "one node, per second", f"{run['peer']}, per second", "one node ÷ Redis", "three nodes ÷ Redis with replicas"],
+                 [*rows, ["geometric mean of the writes", "", "", mean_of_writes("one"), mean_of_writes("three")]])
+
+
+def witness_table(run: Run) -> str:
+    return table(["load", "with a witness, per second", "÷ three nodes with data"],
+                 [[applications.ROWS[name].title, rate(row["witness"]), f"{1 / row['witness']['ratio']:.2f}"] for name, row in run["three"].items()])
+
+
+def checkpoints_table(run: Run) -> str:
+    return table([f"milliseconds, at {run['rate']:,} writes a second to {run['keys']:,} keys", "p50", "p99", "p50 during snapshots", "p99 during snapshots"],
+                 [[name, *(f"{value:.1f}" for value in row.values())] for name, row in run["rows"].items()])
+
+
+def feed_table(run: Run) -> str:
+    return table(["writes", "with a feed of other keys", "with a feed of these keys"],
+                 [[name, f"{row['other keys']:.2f}", f"{row['recorded']:.2f}"] for name, row in run["loads"].items()])
 
 
 def throughput_table(run: Run) -> str:
@@ -122,15 +158,17 @@ def sharding_cost(run: Run) -> str:
                      f"{writes} for SET, and {pipelined} for pipelined SET.")
 
 
-def headline(run: Run, killed: Run, frozen: Run) -> list[str]:
+def headline(run: Run, equals: Run, killed: Run, frozen: Run) -> list[str]:
     peer, rows = peers(run)[0], run["rows"]
     weakest = min((name for name in rows if peer in rows[name]), key=lambda name: float(rows[name][peer]["ratio"]))
-    shown = [rate_row(run, name, [peer]) for name in [*(name for name in HEADLINE_ROWS if name != weakest), weakest]]
+    shown = [[*rate_row(run, name, [peer]), beside_equal(equals, "three", name), beside_equal(equals, "one", name)]
+             for name in [*(name for name in HEADLINE_ROWS if name != weakest), weakest]]
     shown[-1][0] += " (the weakest load)"
     where = "" if machine(killed) == machine(run) else f" on another machine, {killed['processor_model']}"
-    return [paragraph(f"Three nodes ({run['build']} build) are compared with one {peer}. Both sync every write. Servers and clients share {machine(run)}. "
+    return [paragraph(f"Coterie ({run['build']} build) is compared with {peer}. Both sync every write. Redis with two replicas waits for two disks "
+                      f"(`WAITAOF`), as three nodes do. Servers and clients share {machine(run)}. "
                       f"Figures are medians of {run['rounds']} rounds, with 50 clients unless stated."),
-            table(["load", "requests per second", f"÷ {peer}"], shown),
+            table(["load", "three nodes, per second", "÷ one Redis", "÷ Redis with replicas", "one node ÷ one Redis"], shown),
             paragraph(f"Writes pause for {milliseconds(killed['median_s'])} when the leader is killed, and for {milliseconds(frozen['median_s'])} when it "
                       f"freezes (medians of {killed['rounds']} rounds{where}).")]
 
@@ -138,11 +176,15 @@ def headline(run: Run, killed: Run, frozen: Run) -> list[str]:
 def blocks(runs: list[Run]) -> dict[str, list[str]]:
     """The paragraphs and tables of each block, by its name."""
     chosen = [newest(runs, bench) for bench in COMPLETE]
-    loads, compared, killed, frozen, shards = chosen
+    loads, compared, killed, frozen, shards, equals, checkpoints, feed = chosen
     return {
-        "headline": [*headline(loads, killed, frozen), sharding_cost(shards)],
+        "headline": [*headline(loads, equals, killed, frozen), sharding_cost(shards)],
         "applications": [applications_table(loads), method(loads)],
         "throughput": [throughput_table(compared), method(compared)],
+        "equals": [equals_table(equals), method(equals)],
+        "witness": [witness_table(equals)],
+        "checkpoints": [checkpoints_table(checkpoints), method(checkpoints)],
+        "feed": [feed_table(feed), method(feed)],
         "latency": [latency_table(compared)],
         "failover": [failover_table(killed, frozen), method(killed)],
         "shards": [shards_table(shards), method(shards)],

@@ -20,7 +20,7 @@ def commit():
 
 def processor_model() -> str:
     named = re.search(r"^model name\s*: (.+)", pathlib.Path("/proc/cpuinfo").read_text(), re.MULTILINE)
-    return named[1] if named else platform.machine()
+    return re.sub(r"\((R|TM)\)| Processor", "", named[1]).replace(" @", ",") if named else platform.machine()
 
 
 def build_of(binary: str) -> str:

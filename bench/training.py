@@ -1,6 +1,6 @@
 """The work from which `./dev optimize` takes its profile. It measures nothing.
 
-The compiler favours the paths that run here, so the loads are varied: those of `applications`, all common data types, TLS, shards, and a restart.
+The compiler favours the paths that run here, so the loads are varied: those of `applications`, all common data types, a feed, TLS, shards, and a restart.
 """
 
 import argparse
@@ -48,6 +48,8 @@ def train_plain(cluster: Cluster, seconds: float) -> None:
         for keys in (5000, 2):
             output_of(BINARY, "bench", "--url", cluster.leader().url(), "--command", *templates, "--keys", keys, "--pipeline", 8,
                       "--requests", round(seconds * 50_000))
+    cluster.leader().client().execute_command("FEED", "CREATE", "changes", "PREFIX", "", "MAXBYTES", 1 << 20)
+    measure(server, Load("SET", 50, 16), seconds)
     follower = cluster.followers()[0]
     follower.terminate()
     follower.start()
