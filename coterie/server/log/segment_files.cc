@@ -223,7 +223,7 @@ void SegmentFiles::Impl::retire(std::vector<LiveSegment> segments) {
       self->reusable.pop_back();
     }
     for (const LiveSegment& segment : segments) {
-      // A file that was found at the start may have a sector that cannot be read.
+      // A file from an earlier run is not reused, because it may have an unreadable sector.
       const bool fits = segment.sequence > self->found_sequence_max &&
                         segment.size_bytes == self->segment_bytes && !self->is_old(segment);
       (self->reuse_pays && fits ? self->reusable : useless).push_back(segment.sequence);
