@@ -167,6 +167,7 @@ class CatchingUp(ClusterTest):
         with Background(write), Background(write):
             for _ in range(200):
                 self.assertTrue(written.acquire(timeout=60))
+            patient(leader).save()  # during a burst of writes, the leader would keep its whole log
             returned_at = leader.status()["commit"]
             follower.start()
             with Background(slow_down):
