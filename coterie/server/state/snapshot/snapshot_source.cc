@@ -289,17 +289,25 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
     FrameWriter frame(out);
     for (; slot < slots; slot = state.keyspace.next_used_slot(db, slot), rank = 0) {
       const Keyspace::SlotTable* table = state.keyspace.slot_table(db, slot);
-      state.keyspace.visit_slot(db, slot, rank, [&](const Record& record) {
+      if (table == nullptr) continue;
+      const auto take = [&](const SharedRecord& record) {
         if (is_full(out, size_bytes) || in_value || !tail.empty()) return false;
         if (!increment || increment->has(table->place_at(rank))) {
-          put_record(frame, record);
-        } else if (!pass_over(record)) {
+          put_record(frame, *record);
+        } else if (!pass_over(*record)) {
           return false;
         }
         ++rank;
         return true;
-      });
-      if (rank < state.keyspace.slot_size(db, slot)) return;
+      };
+      const uint64_t size = table->size();
+      if (increment && state.stored_values == nullptr) {
+        // A visit would fetch every record from memory, and few of them are read.
+        while (rank < size && take(*table->at(rank))) continue;
+      } else {
+        table->visit(rank, take);
+      }
+      if (rank < size) return;
     }
   }
   ++db;
