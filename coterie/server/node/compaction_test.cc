@@ -156,6 +156,33 @@ TEST(SnapshotPace, PausesOnlyWhileClientsWrite) {
   for (int i = 0; i < 2; ++i) EXPECT_GT(pace.step(0, now + seconds(1)), 0u);
 }
 
+TEST(SnapshotPace, LeavesMostOfTheTimeToWritersIfKeysAreSlowToCopy) {
+  for (const int64_t ns_per_byte : {1, 10, 40}) {
+    SnapshotPace pace;
+    Duration work, last_step;
+    for (Instant now{0}; now < Instant{0} + seconds(1); now = now + microseconds(100)) {
+      const size_t bytes = pace.step(100, now);
+      if (bytes == 0) continue;
+      last_step = nanoseconds(static_cast<int64_t>(bytes) * ns_per_byte);
+      pace.stepped(bytes, now, now + last_step);
+      work = work + last_step;
+      now = now + last_step;
+    }
+    EXPECT_LE(work, milliseconds(260)) << ns_per_byte;
+    EXPECT_GE(work.ns / ns_per_byte, 5'000'000) << ns_per_byte;
+    EXPECT_LT(last_step, milliseconds(1)) << ns_per_byte;
+  }
+}
+
+TEST(SnapshotPace, ASlowStepDelaysTheNextLittleAndNotAtAllIfWritesWait) {
+  SnapshotPace pace;
+  const Instant began{0}, ended = began + seconds(5);
+  pace.stepped(pace.step(100, began), began, ended);
+  EXPECT_LT(pace.next_step(), ended + milliseconds(10));
+  pace.hurry();
+  EXPECT_GT(pace.step(0, ended), 64u << 10);
+}
+
 TEST(SnapshotPace, OutrunsTheLogInBoundedSteps) {
   SnapshotPace pace;
   uint64_t made_bytes = 0;

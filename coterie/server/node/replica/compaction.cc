@@ -24,6 +24,12 @@ constexpr uint64_t step_bytes_min = 64u << 10;
 constexpr uint64_t step_bytes_max = 1u << 20;
 constexpr uint64_t snapshot_bytes_per_log_byte = 4;
 constexpr Duration step_pause = milliseconds(1);
+// A write passes through several turns, and waits for a step in each of them.
+constexpr Duration short_step_time = microseconds(250);
+constexpr int64_t pause_per_step_time = 3;
+// A step also seems slow if the process was not running. These bounds keep the snapshot going then.
+constexpr uint64_t short_step_bytes_min = 16u << 10;
+constexpr Duration step_pause_max = milliseconds(4);
 constexpr Duration busy_after_write = milliseconds(10);
 }  // namespace
 
@@ -87,10 +93,21 @@ size_t SnapshotPace::step(uint64_t applied_bytes, Instant now) {
   if (applied_bytes > 0) busy_until_ = now + busy_after_write;
   owed_bytes_ += applied_bytes * snapshot_bytes_per_log_byte;
   if (now < next_step_ && owed_bytes_ < step_bytes_min) return 0;
-  const uint64_t bytes = std::clamp(owed_bytes_, step_bytes_min, step_bytes_max);
+  const uint64_t least = now < busy_until_
+                             ? std::clamp(short_step_bytes_, short_step_bytes_min, step_bytes_min)
+                             : step_bytes_min;
+  const uint64_t bytes = std::clamp(owed_bytes_, least, step_bytes_max);
   owed_bytes_ -= std::min(owed_bytes_, bytes);
   next_step_ = now < busy_until_ && owed_bytes_ == 0 ? now + step_pause : now;
   return static_cast<size_t>(bytes);
+}
+
+void SnapshotPace::stepped(uint64_t bytes, Instant began, Instant ended) {
+  const Duration took = ended - began;
+  if (bytes == 0 || took.ns <= 0) return;
+  short_step_bytes_ = bytes * short_step_time.ns / static_cast<uint64_t>(took.ns);
+  if (began < busy_until_ && owed_bytes_ == 0)
+    next_step_ = std::max(next_step_, ended + std::min(took * pause_per_step_time, step_pause_max));
 }
 
 }  // namespace coterie::node

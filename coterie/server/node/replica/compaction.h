@@ -66,17 +66,20 @@ class Compaction {
 };
 
 // Divides the making of a snapshot into steps that a client hardly notices. They follow each other
-// at once while nobody writes, and otherwise after a pause; but the snapshot grows several times
-// as fast as the log, so it ends before the next one is due.
+// at once while nobody writes. Otherwise they are short, and take about a quarter of the time; but the
+// snapshot grows several times as fast as the log, so it ends before the next one is due.
 class SnapshotPace {
  public:
   // The bytes to make in a turn that has applied `applied_bytes`; 0 during a pause.
   size_t step(uint64_t applied_bytes, Instant now);
+  // What the last step has made, and when.
+  void stepped(uint64_t bytes, Instant began, Instant ended);
   void hurry();  // writes are waiting for the snapshot, so the next step has no pause before it
   Instant next_step() const { return next_step_; }
 
  private:
   uint64_t owed_bytes_ = 0;
+  uint64_t short_step_bytes_ = UINT64_MAX;  // at the speed of the last step
   Instant busy_until_{INT64_MIN};
   Instant next_step_{INT64_MIN};
 };

@@ -151,7 +151,11 @@ bool Snapshotter::compact(Now now) {
 // Returns whether there is more to do at once.
 bool Snapshotter::make_step(size_t bytes, Instant now) {
   const uint64_t before = snapshots_.made_bytes();
+  const Instant began = core_.io.now().monotonic;
   const bool goes_on = snapshots_.work(bytes);
+  // A waiting follower and short memory matter more than latency.
+  if (!core_.raft.wants_snapshot() && core_.pressure == MemoryPressure::none)
+    snapshot_pace_.stepped(snapshots_.made_bytes() - before, began, core_.io.now().monotonic);
   if (snapshots_.made_bytes() > before) {
     frozen_->advance(snapshots_.made_bytes() - before);
     advanced_at_ = now;
