@@ -10,17 +10,16 @@ import pathlib
 import re
 import statistics
 import sys
-import textwrap
 from collections.abc import Callable
-from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests/e2e"))  # the benchmarks import its harness
 
 import applications  # noqa: E402
 import throughput  # noqa: E402
+from feature_tables import FEATURES, Finder  # noqa: E402
+from page_parts import Run, machine, method, origin, paragraph, ratio, table  # noqa: E402
 
-Run = dict[str, Any]
 PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md")
 BLOCK = re.compile(r"(<!-- generated: (\S+) -->\n).*?(<!-- end -->)", re.DOTALL)
 HEADLINE_ROWS = ("set", "get", "eval", "set-16k")  # the weakest load is added to these
@@ -50,29 +49,6 @@ def newest(runs: list[Run], bench: str) -> Run:
         if run["bench"] == bench and "processor_model" in run and COMPLETE[bench](run):
             return run
     sys.exit(f"results.jsonl has no complete run of {bench}: see bench/README.md")
-
-
-def paragraph(text: str) -> str:
-    return textwrap.fill(text, 160, break_on_hyphens=False)
-
-
-def table(heading: list[str], rows: list[list[str]]) -> str:
-    first, *others = ("| " + " | ".join(row) + " |" for row in [heading, *rows])
-    return "\n".join([first, "|---|" + "---:|" * (len(heading) - 1), *others])
-
-
-def machine(run: Run) -> str:
-    return f"{run['cores']} cores ({run['processor_model']})"
-
-
-def method(run: Run) -> str:
-    rounds = f"{run['rounds']} rounds" + (f" of {run['seconds']:g} s" if "seconds" in run else "")
-    command = " ".join(run["command"].split()[:2])
-    return paragraph(f"Measured by `{command}` in {rounds} on {machine(run)}, with the {run['build']} build of commit {run['commit']}. {run.get('note', '')}")
-
-
-def ratio(row: Run, other: str) -> str:
-    return f"{row[other]['ratio']:.2f}" if other in row else "-"
 
 
 def rate(figures: Run) -> str:
@@ -177,17 +153,23 @@ def blocks(runs: list[Run]) -> dict[str, list[str]]:
     """The paragraphs and tables of each block, by its name."""
     chosen = [newest(runs, bench) for bench in COMPLETE]
     loads, compared, killed, frozen, shards, equals, checkpoints, feed = chosen
-    return {
+    features = {}
+    for name, tables_of in FEATURES.items():
+        finder = Finder(runs)
+        features[name] = [*tables_of(finder), method(finder.found, loads)]
+        chosen += finder.found
+    return features | {
+        "origin": [paragraph(f"Unless a table says otherwise, it was measured {origin(loads)}.")],
         "headline": [*headline(loads, equals, killed, frozen), sharding_cost(shards)],
-        "applications": [applications_table(loads), method(loads)],
-        "throughput": [throughput_table(compared), method(compared)],
-        "equals": [equals_table(equals), method(equals)],
+        "applications": [applications_table(loads), method([loads], loads)],
+        "throughput": [throughput_table(compared), method([compared], loads)],
+        "equals": [equals_table(equals), method([equals], loads)],
         "witness": [witness_table(equals)],
-        "checkpoints": [checkpoints_table(checkpoints), method(checkpoints)],
-        "feed": [feed_table(feed), method(feed)],
+        "checkpoints": [checkpoints_table(checkpoints), method([checkpoints], loads)],
+        "feed": [feed_table(feed), method([feed], loads)],
         "latency": [latency_table(compared)],
-        "failover": [failover_table(killed, frozen), method(killed)],
-        "shards": [shards_table(shards), method(shards)],
+        "failover": [failover_table(killed, frozen), method([killed], loads)],
+        "shards": [shards_table(shards), method([shards], loads)],
         "sharding-cost": [sharding_cost(shards)],
         "published": [f"<!-- runs until {max(run['when'] for run in chosen)} -->"],
     }

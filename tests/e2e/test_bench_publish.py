@@ -49,6 +49,20 @@ class Publish(unittest.TestCase):
         self.assertRegex(self.readme.read_text(), r"another\sprocessor")
         self.publish("--check")
 
+    def page_after_locks(self, command):
+        results = self.copy / "bench/results.jsonl"
+        run = [run for run in map(json.loads, results.read_text().splitlines()) if run["bench"] == "locks"][-1]
+        run |= {"when": "2999-01-01T00:00:00Z", "command": command, "commit": "another-commit"}
+        results.write_text(results.read_text() + json.dumps(run) + "\n")
+        self.publish()
+        return (self.copy / "docs/performance.md").read_text()
+
+    def test_a_table_from_another_build_says_so(self):
+        self.assertEqual(self.page_after_locks("bench/run locks --program locks_bench").count("another-commit"), 1)
+
+    def test_a_run_with_other_options_than_the_page_describes_is_not_published(self):
+        self.assertNotIn("another-commit", self.page_after_locks("bench/run locks --rounds 1"))
+
     def test_a_short_run_is_not_published(self):
         self.record_slow_transactions(rounds=1)
         self.publish()
