@@ -148,7 +148,10 @@ class MemberRun {
       : link_(link), order_(order), quiet_(quiet) {}
 
   Result<void> run(const MemberList& before) {
-    if (order_.action == "set") return set(before);
+    if (order_.action == "set") {
+      COTERIE_TRY(current, list_after_election(before));
+      return set(current);
+    }
     const uint64_t node = order_.nodes[0];
     if (order_.action == "replace") return replace(before, node, order_.nodes[1]);
     if (order_.action == "remove") return change({"REMOVE"}, node, "removed");
@@ -347,12 +350,22 @@ class MemberRun {
     return {};
   }
 
+  // A node without a leader may list outdated members. Usually an election is just being held.
+  Result<MemberList> list_after_election(MemberList list) {
+    while (list.leader == 0) {
+      if (Clock::now() - began_ >= std::chrono::nanoseconds(member_retry_patience.ns))
+        return fail(Fault::timed_out,
+                    "the node that was asked knows no leader: there is no majority");
+      std::this_thread::sleep_for(member_poll_interval);
+      COTERIE_TRY(newer, link_.list());
+      list = std::move(newer);
+    }
+    return list;
+  }
+
   // It does not wait for the new nodes, which are usually started afterwards. Read replicas stay.
   // Nodes that are down go first, because each of them raises the number of votes that are needed.
   Result<void> set(const MemberList& before) {
-    if (before.leader == 0)
-      return fail(Fault::timed_out,
-                  "the node that was asked knows no leader: there is no majority");
     std::vector<ListedMember> surplus = before.members;
     std::erase_if(surplus, [&](const ListedMember& one) {
       return order_.wanted.contains(NodeId(one.node)) || one.role == "read-replica";

@@ -6,6 +6,7 @@ import socket
 import ssl
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import redis
 
@@ -238,11 +239,25 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("set", other.addresses()), "another cluster")
         self.assertEqual(voters(cluster), [1, 2, 3])
 
+    def test_set_waits_for_an_election_but_not_for_a_lost_majority(self):
+        cluster = self.cluster(3)
+        cluster[3].kill()
+        cluster[2].pause()
+        wait_until(lambda: not cluster[1].status()["leader"], "node 1 to know no leader")
+        self.assert_refused(cluster.member("set", cluster.addresses()), "there is no majority", 75)
+        client = cluster[1].client()
+        newest = client.client_id()
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(cluster.member, "set", cluster.addresses())
+            wait_until(lambda: run.done() or any(int(one["id"]) > newest and "coterie" in one["cmd"] for one in client.client_list()), "the first request")
+            cluster[2].resume()
+        self.assertEqual((run.result().returncode, run.result().stdout), (0, "the members are already these\n"), run.result().stderr)
+
     def test_set_before_a_restart_allows_only_the_highest_nodes_to_be_down(self):
         cluster = self.cluster(3)
         for number, code in (2, 1), (3, 0):
             cluster[number].kill()
-            cluster.wait_ready()
+            cluster.leader()
             wait_until(lambda: [one["node"] for one in listed(cluster).values() if one["state"] != "up"] == [number], "the node to be missed")
             done = cluster.member("set", cluster.addresses(), "--before-restart")
             self.assertEqual((done.returncode, "node 2 is down" in done.stderr), (code, bool(code)), done.stderr)
@@ -256,7 +271,7 @@ class Members(ClusterTest):
             cluster[1].client().set("round", str(was_down))
             if was_down:
                 node.kill()
-                cluster.wait_ready()
+                cluster.leader()
             done = cluster.member("set", everybody.rpartition(",")[0])
             self.assertEqual(done.returncode, 0, done.stderr)
             if was_down:
