@@ -281,7 +281,9 @@ class Cluster:
         self.wait_ready()
         if self.shards and not self[1].shard_list()["sharded"]:
             wait_until(lambda: self[1].client().execute_command("COTERIE", "SHARD", "ADD", "TOTAL", self.shards), "the cluster to be sharded")
-        if self.shards:
+            # Whoever wins a group's first election soon hands over, which would happen in the middle of the test.
+            wait_until(lambda: all(group["leader"] == group["nodes"][0] for group in self.wait_settled()["groups"]), "the planned leaders to take over")
+        elif self.shards:
             self.wait_settled()
         return self
 
