@@ -93,6 +93,33 @@ class Witness(ClusterTest):
         cluster.remove(cluster[2])
         self.assertIn("last voter with data", cluster.member("remove", 1).stderr)
 
+    def test_it_returns_with_its_usual_flags_after_a_recovery(self):
+        cluster = self.founded()
+        cluster[1].client().set("key", "kept")
+        for node in cluster.nodes:
+            node.terminate()
+        cluster[2].wipe()
+        cluster[3].wipe()
+        done = run("recover", "--data", cluster[1].data, "--accept-loss")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        cluster[1].start()
+        cluster[3].start()
+        wait_until(lambda: "node 3 waits to be added as a witness: a witness needs two voters" in cluster[1].log_text(), "the leader to say why")
+        cluster[2].start()
+        wait_until(lambda: [member["voter"] for member in cluster[2].status()["members"]] == [True] * 3, "all nodes to vote")
+        cluster.wait_joined(cluster[3])
+        self.assertEqual((roles(cluster)[3], cluster[1].log_text().count("waits to be added")), ("witness", 1))
+        cluster[1].kill()
+        self.assertEqual(cluster.leader().client().getset("key", "next"), "kept")
+
+    def test_a_backup_that_names_it_reads_from_another_node(self):
+        cluster = self.founded()
+        cluster[1].client().set("key", "kept")
+        for words in ["--to"], ["--to"], ["verify", "--from"]:
+            done = run("backup", *words, cluster.directory / "backup", "--url", cluster[3].url())
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("keys: 1,", done.stdout)
+
     def test_it_has_the_users_and_can_be_drained(self):
         cluster = self.founded()
         for words in ["drain", 3], ["drain", 3, "--undo"]:

@@ -50,6 +50,9 @@ Result<ReachedNode> NodeFinder::greet(RouteId route) {
   COTERIE_TRY(reader, open(route));
   const Result<client::NodeView> view = reader.status();
   if (!view && reader.failed()) return tl::unexpected(view.error());
+  // A witness refuses the next request, but knows the nodes that will not.
+  if (view && view->role == "witness" && (!cluster_ || view->cluster == cluster_.text()))
+    router_.learn(route, *view, source_->now());
   COTERIE_TRY(piece, reader.log(Index(0)));
   if (!cluster_) cluster_ = piece.about.cluster;
   if (view && piece.about.cluster == cluster_) router_.learn(route, *view, source_->now());

@@ -353,7 +353,10 @@ void MemberChanges::tend(const Hello& hello) {
   members_.follow(replica_.raft());
   const Roster& roster = members_.committed();
   if (roster.version == 0 && states) stated_[hello.node] = hello.peer_address;
-  if (roster.version == 0 || replica_.raft().role() != raft::Role::leader) return;
+  if (replica_.raft().role() != raft::Role::leader) return;
+  if (hello.witness && replica_.raft().membership().find(hello.node) == nullptr)
+    return add_named_witness(hello.node);
+  if (roster.version == 0) return;
   if (const Seat* seat = roster.find(hello.node)) {
     if (!has_addresses()) return;
     // A node that states no address listens at that of its seat.
@@ -370,6 +373,21 @@ void MemberChanges::tend(const Hello& hello) {
   if (next.find(hello.node) == nullptr) next.add({hello.node, named->second});
   if (next.version == roster.version + 1)
     replica_.change_membership(with_roster(RaftChange::Kind::add_learner, hello.node, next));
+}
+
+// Unlike a node with data, a witness is never taken in without a place, so it gets one even if the
+// cluster has no roster yet. A restored cluster has none.
+void MemberChanges::add_named_witness(NodeId node) {
+  const auto named = members_.named().find(node);
+  if (named == members_.named().end() || members_.committed().was_removed(node)) return;
+  const MemberChange change{
+      .kind = MemberChange::Kind::add, .node = node, .address = named->second, .witness = true};
+  const MemberReply reply = decide({only_group, 0, 0, members_.committed().version, change});
+  if (reply.outcome != MemberOutcome::refused ||
+      std::exchange(witness_refusals_[node], reply.reason) == reply.reason)
+    return;
+  io_.log(world::LogLevel::warning,
+          fmt::format("node {} waits to be added as a witness: {}", node, reply.reason));
 }
 
 // A node's address is taken over only when its own word changes. So a node that is still started

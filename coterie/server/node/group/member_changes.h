@@ -85,6 +85,7 @@ class MemberChanges {
   Result<Plan> plan(const MemberChange& change);
   Result<Plan> plan_add(const MemberChange& change, Roster next);
   Result<void> open_peer_port(const MemberChange& change, Seat& own);
+  void add_named_witness(NodeId node);
   void record(NodeId node, const std::string& stated);
 
   GroupIo& io_;
@@ -96,6 +97,7 @@ class MemberChanges {
   Members::Addresses stated_{{options_.node, options_.peer_address}};
   std::map<NodeId, Instant> backlog_until_;  // these nodes have writes of EVENTUAL to deliver
   std::set<NodeId> too_old_;                 // these nodes cannot decode a MemberRequest
+  std::map<NodeId, std::string> witness_refusals_;  // the last one that was logged
   std::vector<std::pair<Ticket, Reply>> answers_;
 };
 
