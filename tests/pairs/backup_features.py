@@ -94,7 +94,7 @@ class Restore(Feature):
         stage.kill_all()
         stage.cluster = new
         stage.start_all()
-        for node in stage.nodes:
+        for node in stage.members:
             new.wait_joined(node)
         for command in report.get("shard_with", []):
             stage.coterie(*shlex.split(command)[1:], *stage.access())

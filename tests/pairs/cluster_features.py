@@ -1,4 +1,6 @@
-"""The features that change the cluster beneath the data: upgrades, members and shards."""
+"""The features that change the cluster beneath the data: upgrades, members, a witness and shards."""
+
+import collections
 
 import redis
 from feature import Feature
@@ -25,10 +27,10 @@ class Upgrade(Feature):
 
     def check(self):
         """each upgraded node is at the expected level, and no node has got a message that it cannot read"""
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             self.test.assertNotIn("malformed", node.log_text())
         level = self.held_at or self.newest
-        for node in filter(self._is_upgraded, self.stage.nodes):
+        for node in filter(self._is_upgraded, self.stage.members):
             wait_until(lambda: node.status()["feature_level"] == level, f"node {node.number} to be at level {level}")
 
     def give_way(self):
@@ -43,7 +45,7 @@ class Upgrade(Feature):
 
     def _hold_at(self, level):
         self.held_at = level
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             if not self._is_upgraded(node):
                 self.stage.restart_in_turn([node])
             node.client().config_set("feature-level-max", level)
@@ -72,8 +74,8 @@ class Members(Feature):
 
     def check(self):
         """each node knows the same three voters"""
-        expected = [(node.number, True) for node in self.stage.nodes]
-        for node in self.stage.nodes:
+        expected = [(node.number, True) for node in self.stage.members]
+        for node in self.stage.members:
             wait_until(lambda: [(member["id"], member["voter"]) for member in node.status()["members"]] == expected, f"node {node.number} to know the voters")
 
     def _fill_log(self, size):
@@ -81,14 +83,53 @@ class Members(Feature):
         self.test.assertRaisesRegex(redis.ResponseError, "not found", self.stage.admin().execute_command, "FUNCTION", "DELETE", "x" * size)
 
     def _replace_oldest(self):
-        stage, cluster = self.stage, self.stage.cluster
-        old, new = stage.nodes[0], cluster.new_node()
-        new.removed = True  # it is no member unless the cluster agrees
-        stage.coterie("member", "add", new.number, new.peer_address(), *stage.access())
-        cluster.wait_joined(stage.start(new))
-        new.removed = False
-        cluster.remove(old, at=new)
-        return new
+        return self.stage.replace(self.stage.nodes[0], self.stage.cluster.new_node())
+
+
+class Witness(Feature):
+    level = 17
+
+    def __init__(self, stage):
+        super().__init__(stage)
+        self.wanted = True
+        self.number_in = collections.defaultdict(lambda: 3)  # by cluster; a restored one begins with its third node as the witness
+
+    def set_up(self):
+        """replaces a node with a witness"""
+        if self.wanted:
+            old, new = self.stage.nodes[-1], self.stage.cluster.new_node()
+            self.number_in[new.cluster] = new.number
+            self.stage.replace(old, new, "--witness")
+
+    def exercise(self):
+        """kills the other two nodes in turn, so that the witness must pass the newest writes on"""
+        stage = self.stage
+        ahead, behind = stage.nodes[:2]
+        behind.kill()
+        stage.order(stage.app(ahead), 10)
+        ahead.kill()
+        stage.cluster.wait_ready([stage.start(behind)])
+        stage.check_acknowledged(stage.app(behind))
+        stage.cluster.wait_ready([stage.start(ahead)])
+
+    def check(self):
+        """the witness follows the log, holds no keys, and refuses reads"""
+        if self.wanted:
+            node, commit = self._node(), self.stage.cluster.leader().status()["commit"]
+            wait_until(lambda: node.status()["commit"] >= commit, "the witness to have the newest entries")
+            self.test.assertEqual(node.status()["keys"], 0)
+            self.test.assertRaisesRegex(redis.ResponseError, "is a witness", node.client().get, "shop:x")
+
+    def give_way(self):
+        self.wanted = False
+        if self._node() in self.stage.members:
+            self.stage.replace(self._node(), self.stage.cluster.new_node())
+
+    def node_flags(self, node):
+        return ["--witness"] if self.wanted and node.number == self.number_in[node.cluster] else []
+
+    def _node(self):
+        return self.stage.cluster[self.number_in[self.stage.cluster]]
 
 
 class Shards(Feature):

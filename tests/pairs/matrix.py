@@ -3,11 +3,11 @@
 import dataclasses
 
 from backup_features import Backup, Restore
-from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade
+from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade, Witness
 from data_features import Eviction, Feeds, Quotas, Search, Tiering
 from security_features import Encryption, Tls, Users
 
-FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Search, Tiering, Backup, Restore, Members, Shards]
+FEATURES = [Upgrade, Witness, Users, Tls, Encryption, Quotas, Eviction, Feeds, Search, Tiering, Backup, Restore, Members, Shards]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -23,6 +23,7 @@ REFUSALS = [
     *(Gap(Upgrade, feature, "run this version|unknown command number",
           "The feature is refused while a node is too old. The test then upgrades to the last level but one, if that has the feature.")
       for feature in FEATURES if feature.level > RELEASE_LEVEL),
+    Gap(Witness, Shards, "witness.*sharded|sharded.*witness", "A sharded cluster cannot have a witness. The test goes on with an ordinary node in its place."),
 ]
 
 # The check of `feature` fails with this message. The test fails if that check passes.

@@ -34,11 +34,13 @@ class Users(Feature):
 
     def check(self):
         """each node refuses strangers, the old password and other keys"""
-        for node in self.stage.nodes:
+        for node in self.stage.members:
+            if node not in self.stage.nodes:
+                wait_until(lambda: self.stage.app(node).ping() and node.client().acl_list() == self.stage.admin().acl_list(), "the witness to copy the users")
             self.test.assertRaises(redis.AuthenticationError, node.client(username=None, password=None).get, "shop:x")
             for login in self.revoked:
                 self.test.assertRaisesRegex(redis.RedisError, "invalid username-password", node.client(**login).get, "shop:x")
-            app = self.stage.app(node)
+        for app in map(self.stage.app, self.stage.nodes):
             self.test.assertRaises(redis.exceptions.NoPermissionError, app.mset, {"shop:x": 1, "blog:x": 1})
             self.test.assertRaisesRegex(redis.ResponseError, "permissions|can't access", app.eval, "return redis.call('set', 'blog:x', 1)", 1, "shop:x")
 
@@ -70,17 +72,17 @@ class Tls(Feature):
 
     def exercise(self):
         """renews the nodes' certificates"""
-        renewals = [(self.server, self.clients.issue("server")), *((self.members[node], self._issue(node)) for node in self.stage.nodes)]
+        renewals = [(self.server, self.clients.issue("server")), *((self.members[node], self._issue(node)) for node in self.stage.members)]
         for old, new in renewals:
             new.certificate.replace(old.certificate)
             new.key.replace(old.key)
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             node.send(signal.SIGHUP)
 
     def check(self):
         """each node shows the newest certificate, encrypts its links and refuses plaintext"""
         newest = ssl.PEM_cert_to_DER_cert(self.server.certificate.read_text())
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             client = node.client()
             wait_until(lambda: self._shown_by(node) == newest, f"node {node.number} to show the newest certificate")
             wait_until(lambda: client.info("tls")["tls_peer_links_encrypted"] == "yes", f"the links of node {node.number} to be encrypted")
@@ -112,17 +114,17 @@ class Encryption(Feature):
 
     def exercise(self):
         """rotates the key, and destroys the old one"""
-        old_ids, key = [up_to_date(node) for node in self.stage.nodes], new_key()
+        old_ids, key = [up_to_date(node) for node in self.stage.members], new_key()
         self.key.write_text(f"{key}\n{self.key.read_text()}")
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             node.send(signal.SIGHUP)
-        for node, old_id in zip(self.stage.nodes, old_ids):
+        for node, old_id in zip(self.stage.members, old_ids):
             up_to_date(node, other_than=old_id)
         self.key.write_text(key)
 
     def check(self):
         """no file of a node shows a value"""
-        for node in self.stage.nodes:
+        for node in self.stage.members:
             up_to_date(node)
             self.test.assertEqual([path for path, content in files_below(node.data).items() if self.stage.marker.encode() in content], [])
 

@@ -23,8 +23,13 @@ class Stage:
         self._numbers = itertools.count()
 
     @property
-    def nodes(self):
+    def members(self):
         return self.cluster.members()
+
+    @property
+    def nodes(self):
+        """The members that hold data."""
+        return [node for node in self.members if "--witness" not in node.flags]
 
     def admin(self):
         return self.nodes[0].client()
@@ -40,18 +45,27 @@ class Stage:
         return node.start()
 
     def start_all(self):
-        self.cluster.wait_ready([self.start(node) for node in self.nodes])
+        self.cluster.wait_ready([self.start(node) for node in self.members])
 
     def kill_all(self):
-        for node in self.nodes:
+        for node in self.members:
             self.test.assertTrue(node.alive(), f"node {node.number} has exited")
             node.kill()
 
     def restart_in_turn(self, nodes=None):
-        for node in nodes or self.nodes:
+        for node in nodes or self.members:
             self.test.assertEqual(node.terminate(), 0)
             self.start(node)
-            self.cluster.wait_ready(self.nodes)
+            self.cluster.wait_ready(self.members)
+
+    def replace(self, old, new, *flags):
+        """Adds `new` with these flags of `coterie member add`, and then removes `old`."""
+        new.removed = True  # it is no member unless the cluster agrees
+        self.coterie("member", "add", new.number, new.peer_address(), *flags, *self.access())
+        self.cluster.wait_joined(self.start(new))
+        new.removed = False
+        self.cluster.remove(old, at=new)
+        return new
 
     def access(self):
         """The flags with which a subcommand reaches the cluster."""
@@ -68,7 +82,7 @@ class Stage:
             raise Refused(done.stderr or done.stdout)
         return done.stdout
 
-    def _order(self, client, count):
+    def order(self, client, count):
         orders = {f"shop:order:{number}": f"{self.marker} {number}" for number in itertools.islice(self._numbers, count)}
         client.mset(orders)
         self.acknowledged |= orders
@@ -76,7 +90,7 @@ class Stage:
     def write(self):
         """Writes through every node. No error is allowed."""
         for node in self.nodes:
-            self._order(self.app(node), 10)
+            self.order(self.app(node), 10)
         self.keys_written()
 
     def keys_written(self):
@@ -88,7 +102,7 @@ class Stage:
         for turn in range(200):
             nodes = self.nodes
             with contextlib.suppress(redis.RedisError):
-                self._order(self.app(nodes[turn % len(nodes)]), 2)
+                self.order(self.app(nodes[turn % len(nodes)]), 2)
             if stop.wait(0.05):
                 return
 
@@ -99,5 +113,6 @@ class Stage:
         return dict(zip(keys, client.mget(keys))) if keys else {}
 
     def check_acknowledged(self, client):
-        lost = [key for (key, value), found in zip(self.acknowledged.items(), client.mget(self.acknowledged)) if found != value]
+        expected = self.acknowledged.copy()  # the application may be writing
+        lost = [key for (key, value), found in zip(expected.items(), client.mget(expected)) if found != value]
         self.test.assertFalse(lost, "acknowledged writes are lost")

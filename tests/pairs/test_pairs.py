@@ -14,7 +14,7 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(SOURCE / "tests/e2e"), str(SOURCE / "tests/engines")]
 
 import matrix  # noqa: E402
-from cluster_features import Upgrade  # noqa: E402
+from cluster_features import Shards, Upgrade, Witness  # noqa: E402
 from feature import Refused  # noqa: E402
 from harness import Background, ClusterTest  # noqa: E402
 from stage import Stage  # noqa: E402
@@ -39,7 +39,7 @@ class Scenario(ClusterTest):
         stage.kill_all()
         stage.start_all()
         self.check()
-        stage.cluster.wait_same_state()
+        stage.cluster.wait_same_state(stage.nodes)
 
     def attempt(self, step):
         """Runs the step again after an expected refusal."""
@@ -66,23 +66,23 @@ class Scenario(ClusterTest):
                 feature.check()
 
     @classmethod
-    def add_pairs(cls, features):
+    def add_tests(cls, features):
         for pair in itertools.combinations(features, 2):
             setattr(cls, f"test_{pair[0].name()}_with_{pair[1].name()}", lambda self, pair=pair: self.play(pair))
+        for one in Shards, Witness:  # they exclude each other
+            setattr(cls, f"test_all_but_{one.name()}", lambda self, one=one: self.play([kind for kind in features if kind is not one]))
 
 
 class Pairs(Scenario):
-    def test_all_together(self):
-        self.play(matrix.FEATURES)
+    """In the order of the matrix."""
 
 
 class Reversed(Scenario):
-    def test_all_together(self):
-        self.play(matrix.FEATURES[::-1])
+    """In the opposite order."""
 
 
-Pairs.add_pairs(matrix.FEATURES)
-Reversed.add_pairs(matrix.FEATURES[::-1])
+Pairs.add_tests(matrix.FEATURES)
+Reversed.add_tests(matrix.FEATURES[::-1])
 
 
 class Page(unittest.TestCase):
@@ -101,7 +101,7 @@ def load_tests(loader, tests, _):
         return tests
     part, parts = map(int, os.environ["COTERIE_PART"].split("/"))
     names = loader.getTestCaseNames(Pairs)
-    first = [name for name in names if re.search("upgrade|all_together", name)]
+    first = [name for name in names if re.search("upgrade|all_but", name)]
     return unittest.TestSuite(map(Pairs, first if part == 1 else [name for name in names if name not in first][part - 2::parts - 1]))
 
 
