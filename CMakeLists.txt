@@ -1,7 +1,7 @@
 # Coterie is three programs (cli/), built from modules. A module is a folder with one library target and, beside its sources, its
 # tests; which module may enter which is said in coterie/LAYERS and checked by a test.
 cmake_minimum_required(VERSION 3.25)
-project(coterie VERSION 0.4.0 LANGUAGES CXX C)
+project(coterie VERSION 0.5.0 LANGUAGES CXX C)
 
 option(COTERIE_TESTS "build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(COTERIE_LABS "build the labs, and the algorithms that only they study" ON)

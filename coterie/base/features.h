@@ -115,6 +115,21 @@ enum class Feature : uint16_t {
 
   reused_segments = 17,
   witnesses = 17,
+
+  bounded_loads = 18,
+  cold_field_deadlines = 18,
+  eviction_at_ceiling = 18,
+  feeds_on_disk = 18,
+  portable_arithmetic = 18,
+  redis_results = 18,
+  rising_time = 18,
+  script_kills = 18,
+  scripts_of_valkey = 18,
+  strict_queries = 18,
+  tiering_parameter = 18,
+  whole_scans = 18,
+  wide_sectors = 18,
+  frames_in_pieces = 18,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }
