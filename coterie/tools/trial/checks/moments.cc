@@ -80,8 +80,8 @@ bool is_census(MomentSpan moments, const state::CommandView& request, const resp
 }
 
 // None: one of the keys is not current.
-std::optional<state::StateData> server_with(MomentSpan from, const std::set<std::string>& keys) {
-  const state::StateData& control = *from.back()->groups[0];
+std::optional<state::StateData> server_with(MomentSpan from, const state::StateData& control,
+                                            const std::set<std::string>& keys) {
   state::StateData data;
   data.feature_level = control.feature_level;
   data.settings = control.settings;
@@ -103,10 +103,11 @@ std::optional<state::StateData> server_with(MomentSpan from, const std::set<std:
 }
 
 // It is executed again for as long as it comes upon further keys.
-std::optional<resp::Value> reply_at(MomentSpan from, const state::CommandView& request,
-                                    std::set<std::string> keys, resp::Protocol protocol) {
+std::optional<resp::Value> reply_at(MomentSpan from, const state::StateData& control,
+                                    const state::CommandView& request, std::set<std::string> keys,
+                                    resp::Protocol protocol) {
   for (;;) {
-    std::optional<state::StateData> data = server_with(from, keys);
+    std::optional<state::StateData> data = server_with(from, control, keys);
     if (!data) return std::nullopt;
     state::Activity activity;
     activity.lists_accesses = true;
@@ -138,8 +139,14 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
     std::set<std::string> keys(scope.keys.begin(), scope.keys.end());
     for (uint8_t db = 0; with_all && db < state::databases; ++db)
       keys.merge(keys_at(*from[0], db, "*"));
-    const std::optional<resp::Value> expected = reply_at(from, view, std::move(keys), protocol);
-    return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
+    const auto agrees_by = [&](const state::StateData& control) {
+      const std::optional<resp::Value> expected = reply_at(from, control, view, keys, protocol);
+      return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
+    };
+    // A search uses the indexes of its moment. A script is looked up after its keys have been read.
+    const state::StateData &then = *from[0]->groups[0], &last = *from.back()->groups[0];
+    return agrees_by(then) ||
+           (command.split != state::Split::findings && &last != &then && agrees_by(last));
   };
   const bool has_scripts = command.reach == state::Reach::script || !scope.sources.empty();
   for (; !from.empty() && !scope.cursor_slot; from = from.subspan(1)) {
