@@ -192,7 +192,8 @@ std::optional<Admission> admit_user(Services& services, Client& client,
   const state::Account& account = *client.info().account;
   const bool queued = client.transaction().active();
   // The state checks a read anyway. A write is checked here too, to keep refused ones out of the log.
-  if (account.unrestricted() || (command.kind == CommandClass::read && !queued))
+  if (account.unrestricted() ||
+      (command.kind == CommandClass::read && !queued && !kills_scripts(command)))
     return std::nullopt;
   std::optional<state::DeniedRequest> denial = denial_of(services, account, command, words);
   if (!denial) return std::nullopt;
@@ -213,6 +214,19 @@ std::optional<Admission> admit_to_limits(Services& services, Client& client,
   if (error.empty()) return Admission{Verdict::held};
   client.close_after_replies();
   return rejected(services, client, command, error);
+}
+
+// While a long script holds up others. None: the request does not depend on it.
+std::optional<Admission> admit_beside_script(Services& services, Client& client,
+                                             const CommandDefinition& command,
+                                             const state::LongScript& script) {
+  const bool depends = needs_data(command) || command.has(flag_runs_transaction) ||
+                       local_part(command).has(local_tells_of_scripts);
+  if (!depends || kills_scripts(command)) return std::nullopt;
+  // It may follow the script itself in a pipeline.
+  if (client.pipeline().waiting()) return held_for(client, Wait::replies);
+  if (services.scheduler().pauses_for_script()) return held_for(client, Wait::pause);
+  return rejected(services, client, command, state::busy_error(script.is_function));
 }
 
 // The checks of a well-formed request: whether this client may use this command now.
@@ -238,6 +252,9 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
   const Words args = words.subspan(command.name_words);
   if (services.scheduler().pause().active() && is_paused(services, client, command, args))
     return held_for(client, Wait::pause);
+  if (const state::LongScript* script = services.scheduler().long_scripts().obstacle()) {
+    if (const auto stop = admit_beside_script(services, client, command, *script)) return *stop;
+  }
   Admission admission{Verdict::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))
     admission = admit_to_transaction(services, client, command, args);

@@ -56,6 +56,15 @@ Outcome dispatch_locally(Services& services, Client& client, const CommandDefini
   return Outcome::done;
 }
 
+Outcome dispatch_kill(Services& services, Client& client, const CommandDefinition& command,
+                      Words words) {
+  if (client.pipeline().waiting()) return Outcome::held;
+  Reply own = services.other_nodes().kill_own_scripts(command);
+  services.recorder().executed_locally(client, {command, client.info().db, {}}, false);
+  services.other_nodes().answer(client, command, words, std::move(own));
+  return Outcome::done;
+}
+
 Outcome dispatch_read(Services& services, Client& client, const CommandDefinition& command,
                       Words args) {
   Pipeline& pipeline = client.pipeline();
@@ -97,6 +106,8 @@ Outcome dispatch_write(Services& services, Client& client, const CommandDefiniti
 Outcome dispatch(Services& services, Client& client, const CommandDefinition& command,
                  Words words) {
   if (is_local(command)) return dispatch_locally(services, client, command, words);
+  if (kills_scripts(command)) [[unlikely]]
+    return dispatch_kill(services, client, command, words);
   const Words args = words.subspan(command.name_words);
   const CommandClass kind = class_of_request(command, args);
   if (kind == CommandClass::read) return dispatch_read(services, client, command, args);

@@ -72,6 +72,7 @@ void Hub::turn(Now now) {
     search_cursors().close_idle(now.monotonic);
   }
   scheduler().end_pause_if_over();
+  scheduler().follow_scripts();
   scheduler().check_load();
   share_output(*this);
   share_input(*this);

@@ -41,6 +41,7 @@ class Hub final : public node::ClientSink, public Services {
   void on_replies(std::span<std::pair<node::Ticket, Reply>> replies) override;
   void on_published(const Payload& channel, const Payload& message) override;
   state::Activity* key_activity() override { return &activity(); }
+  state::LongScripts* long_scripts() override { return &scheduler().long_scripts(); }
   void on_key_accesses() override;
   node::DrainProgress drain_progress() const override;
 };

@@ -28,6 +28,16 @@ namespace {
 
 constexpr size_t images_bytes_least = 1u << 20, images_bytes_max = 32u << 20;
 
+constinit thread_local const Pacing* current_pacing = nullptr;
+
+// A run pays for its image before it has copied it, and the image may be gone after a pause.
+static_assert(Pacer::slice_steps > Limits::load_bytes_max / 32);
+
+void begin_slice(Run& run, uint64_t budget, uint64_t steps) {
+  run.steps_left = std::min(budget, std::max(steps, Pacer::slice_steps));
+  run.later_steps = budget - run.steps_left;
+}
+
 // The stack in an image.
 enum Place : int {
   error_handler = 1,
@@ -213,6 +223,11 @@ class Interpreter {
     run.name = invocation.name;
     run.words = &words_;
     run.random = invocation.seed;
+    if (current_pacing != nullptr) {
+      run.pacer = &current_pacing->pacer;
+      run.is_function = invocation.function.has_value();
+      begin_slice(run, invocation.steps_max, current_pacing->first_steps);
+    }
     ReplyBuilder reply(64, invocation.bytes_max);
     perform(run, [&] {
       spend((*program)->image.size() / 64);
@@ -222,7 +237,7 @@ class Interpreter {
     if (run.has_collected || size_of_string_table(lua_) != resident_strings_) resident_ = nullptr;
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
-            invocation.steps_max - run.steps_left};
+            invocation.steps_max - run.budget_left()};
   }
 
   void pause(PausedRun& paused) {
@@ -383,6 +398,21 @@ Interpreter& interpreter() {
 Outcome run(const Invocation& invocation, Host& host) {
   return interpreter().run(invocation, host);
 }
+
+void spend_beyond_slice(uint64_t steps) {
+  Run& run = *current;
+  if (steps > run.budget_left()) stop(Ending::out_of_steps);
+  // Another script may make it copy its heap at each pause, so a large heap gets long slices.
+  begin_slice(run, run.budget_left() - steps, run.heap->used_bytes() / 8);
+  if (!run.pacer->pause(run.is_function)) stop(Ending::killed);
+}
+
+Pacing::Pacing(Pacer& by, uint64_t steps) : pacer(by), first_steps(steps) {
+  COTERIE_ASSERT(current_pacing == nullptr);
+  current_pacing = this;
+}
+
+Pacing::~Pacing() { current_pacing = nullptr; }
 
 Pause::Pause() {
   if (current == nullptr) return;

@@ -79,6 +79,7 @@ enum class Ending : uint8_t {
   answered,  // it returned, or raised an error
   out_of_steps,
   out_of_memory,
+  killed,  // by a Pacer
 };
 struct Outcome {
   Ending ending = Ending::answered;
@@ -99,6 +100,29 @@ class Pause {
 
  private:
   std::unique_ptr<PausedRun> paused_;
+};
+
+// Gets control now and then during a long run.
+class Pacer {
+ public:
+  static constexpr uint64_t slice_steps = 1'000'000;  // between two pauses, at least
+  // It may make a Pause, as a Host may. False: the run is killed.
+  virtual bool pause(bool is_function) = 0;
+
+ protected:
+  ~Pacer() = default;
+};
+
+// The runs that begin on this thread while it exists have that pacer, which outlives them. Each first
+// pauses after `first_steps`, or after a slice if that is more.
+struct Pacing {
+  explicit Pacing(Pacer& by, uint64_t steps = 0);
+  Pacing(const Pacing&) = delete;
+  Pacing& operator=(const Pacing&) = delete;
+  ~Pacing();
+
+  Pacer& pacer;
+  const uint64_t first_steps;
 };
 
 struct Function {

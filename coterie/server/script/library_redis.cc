@@ -48,7 +48,7 @@ bool execute(lua_State* lua) {
     push_error(lua, error);
     return false;
   }
-  const Host::Answer answer = current->host->call(*current->words, current->steps_left);
+  const Host::Answer answer = current->host->call(*current->words, current->budget_left());
   if (answer.out_of_memory) stop(Ending::out_of_memory);
   spend(answer.steps);
   lua_settop(lua, 0);

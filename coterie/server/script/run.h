@@ -24,8 +24,13 @@ struct Run {
   Run(Heap& in, uint64_t steps, size_t bytes)
       : heap(&in), steps_left(steps), heap_bytes_max(bytes) {}
 
+  uint64_t budget_left() const { return steps_left + later_steps; }
+
   Heap* heap;
-  uint64_t steps_left;
+  uint64_t steps_left;       // until the next pause
+  uint64_t later_steps = 0;  // the rest of the budget; 0 without a pacer
+  Pacer* pacer = nullptr;
+  bool is_function = false;
   size_t heap_bytes_max;
   uint16_t feature_level = 4;  // a source is loaded as at level 4, whatever the state's level
   uint64_t source_bytes = 0;   // of all that was compiled
@@ -51,8 +56,11 @@ inline constinit thread_local Run* current = nullptr;
   std::longjmp(current->exit, 1);
 }
 
+// Pauses or stops the run. REQUIRES: steps > current->steps_left
+[[gnu::cold]] void spend_beyond_slice(uint64_t steps);
+
 inline void spend(uint64_t steps) {
-  if (steps > current->steps_left) stop(Ending::out_of_steps);
+  if (steps > current->steps_left) return spend_beyond_slice(steps);
   current->steps_left -= steps;
 }
 // For bytes that are copied or compared in blocks.

@@ -35,6 +35,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
     answered_.emplace_back(ticket, reply.text());
     world_.want_turn();
   }
+  state::LongScripts* long_scripts() override { return &scripts; }
   void on_published(const Payload&, const Payload&) override {}
   void on_frame(NodeId from, Payload frame) override { node->on_frame(from, std::move(frame)); }
   void on_link(NodeId peer, world::LinkChange change) override { node->on_link(peer, change); }
@@ -46,6 +47,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
     node->end_turn();
   }
 
+  state::LongScripts scripts;
   std::map<node::Ticket, Then> waiting;
   std::unique_ptr<node::Node> node;
 

@@ -181,11 +181,30 @@ class Application {
     }
     if (effects_.current_command != nullptr) *effects_.current_command = command.command();
     executor_.set_sender(session_id_);
-    const Reply& reply = session_->applied(group_.execute(session_id_, number, command));
+    Reply outcome = group_.execute(session_id_, number, command);
+    if (executor_.script_terms().is_set_aside()) [[unlikely]]
+      return set_aside(number, command);
+    const Reply& reply = session_->applied(std::move(outcome));
     if (!reply.empty() && effects_.wants_replies_of(session_id_))
       effects_.replies.push_back({session_id_, number, reply});
     executor_.serve_waiters();
     executor_.set_sender({});
+  }
+
+  void set_aside(uint64_t number, const CommandView& command) {
+    const ScriptTally& tally = executor_.script_terms().of_last_request();
+    effects_.set_aside.push_back(
+        {session_id_, number, Payload::copy_of(command.bytes()), tally.begun, tally.is_function});
+    executor_.script_terms().end_set_aside();
+    executor_.set_sender({});
+    stopped_ = true;
+  }
+
+  void take_verdict(const CommandView& command) {
+    const std::optional<ScriptVerdict> verdict = ScriptVerdict::decode(command);
+    if (!verdict || !state_.has(Feature::script_kills)) return;
+    executor_.script_terms().impose(*verdict);
+    effects_.verdict_for = verdict->session;
   }
 
   // Both for planted bugs only.
@@ -217,6 +236,8 @@ class Application {
         return skip_revisions(command);
       case control_recovered_number:
         return note_control_recovered(state_, command);
+      case script_verdict_number:
+        return take_verdict(command);
       case reset_time_number:
         return reset_time(state_, command, stamp_ms_);
       default:

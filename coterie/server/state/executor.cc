@@ -248,6 +248,7 @@ std::optional<uint64_t> Executor::next_chance() {
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
   request.args(args_);
   script_left_group_ = false;
+  if (state_.has(Feature::script_kills)) script_terms_.begin_request(session);
   ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
   if (state_.users != nullptr && command != nullptr) {

@@ -18,6 +18,7 @@
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/scripting/script_host.h"
+#include "coterie/server/state/scripting/script_verdict.h"
 
 namespace coterie::state {
 
@@ -63,6 +64,7 @@ class Executor {
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
   ScriptBudget& script_budget() { return script_budget_; }
+  ScriptTerms& script_terms() { return script_terms_; }
   // Whether the messages and notifications of this entry take more than working_bytes(). They are
   // kept until the entry is applied, and a script can make any number of them.
   bool has_published_too_much();
@@ -122,7 +124,12 @@ class Executor {
                                           std::span<const std::string_view> words,
                                           ReplyBuilder& reply) const;
   // EXEC, ONCE and FENCE then take back what they have done, and pass the script's refusal on.
-  bool has_left_group() const { return script_left_group_ && state_.shard != nullptr; }
+  bool is_taken_back() const {
+    return (script_left_group_ && state_.shard != nullptr) || script_terms_.is_set_aside();
+  }
+  bool may_be_taken_back() const {
+    return state_.shard != nullptr || script_terms_.may_set_aside();
+  }
   bool guards_hold(std::string_view encoded, ReplyBuilder& reply) const;
   void run_eventual(const CommandDefinition& request, std::span<const std::string_view> args,
                     ReplyBuilder& reply);
@@ -159,6 +166,7 @@ class Executor {
   uint64_t entry_seed_;
   uint64_t chances_ = 0;  // given out
   ScriptBudget script_budget_;
+  ScriptTerms script_terms_;
   bool in_transaction_ = false;  // a command of EXEC is being executed
   bool in_import_ = false;       // likewise a command of an import
   uint32_t user_ = 0;            // of the request that is being executed

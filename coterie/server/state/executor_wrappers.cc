@@ -174,7 +174,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
                                std::span<const std::string_view> args, ReplyBuilder& reply) {
   const bool out_of_memory = is_out_of_memory(state_);
   size_t count = 0;
-  bool may_leave_group = false;
+  bool needs_undo = false;
   for (std::string_view rest = args[1]; !rest.empty(); ++count) {
     const auto queued = CommandView::check(rest);
     if (!queued) {
@@ -187,7 +187,8 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     }
     if (const std::string error = queued_quota_refusal(state_, *queued); !error.empty())
       return reply.error("EXECABORT Transaction discarded because of: " + error);
-    may_leave_group |= state_.shard != nullptr && holds_a_script(*queued);
+    needs_undo |= !COTERIE_MUTANT("flow-set-aside-half-done") && may_be_taken_back() &&
+                  holds_a_script(*queued);
     rest.remove_prefix(queued->size_bytes());
   }
   if (!guards_hold(args[0], reply)) return;
@@ -198,7 +199,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   // Without a reserve the array itself can overflow. What the commands took must not be lost with it.
   std::optional<Undo> undo;
   std::optional<SavedTables> tables;
-  if ((reserve == 0 || may_leave_group) && state_.has(Feature::memory_limits)) {
+  if ((reserve == 0 || needs_undo) && state_.has(Feature::memory_limits)) {
     begin_undo(undo);
     undo->save_all();
     tables.emplace(state_);
@@ -217,11 +218,11 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     ReplyBuilder own(64, share_of(reply, --count, reserve));
     run_queued(transaction, *queued, queued_args, counted_before, own);
     reply.raw(own.view());
-    if (undo && (reply.too_large() || has_left_group())) {
+    if (undo && (reply.too_large() || is_taken_back())) {
       if (!COTERIE_MUTANT("shard-transaction-left-half-done")) roll_back(*undo);
       tables->restore(state_);
       reply.take();
-      if (has_left_group()) return reply.raw(own.view());
+      if (is_taken_back()) return reply.raw(own.view());
       return reply.error(reply_refused_error(reply.bytes_max()));
     }
   }
@@ -251,10 +252,10 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
       own.take();
       own.error(reply_refused_error(replies.bytes_max()));
     }
-    if (has_left_group() || (has_failed(own.view()) && !own.too_large())) {
+    if (is_taken_back() || (has_failed(own.view()) && !own.too_large())) {
       roll_back(*undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
-      if (has_left_group()) return reply.raw(own.view());
+      if (is_taken_back()) return reply.raw(own.view());
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
                       error_text(own.view())));
@@ -329,7 +330,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   // From feature level 5 on `reply` is this command's alone, and whatever fits there is answered.
   ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
-  if (has_left_group() && !COTERIE_MUTANT("shard-once-keeps-refusal")) return;
+  if (is_taken_back() && !COTERIE_MUTANT("shard-once-keeps-refusal")) return;
   if (is_in_doubt(state_)) return;
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
@@ -360,7 +361,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   }
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   std::optional<FenceTable> before;
-  if (state_.shard != nullptr && command->reach == Reach::script) before = state_.fences;
+  if (may_be_taken_back() && command->reach == Reach::script) before = state_.fences;
   if (state_.has(Feature::fingerprints)) {
     state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
   } else if (least.seen || !state_.fences.full()) {
@@ -374,7 +375,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   if (rehearsal_ != nullptr)
     rehearsal_->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
-  if (before && has_left_group()) state_.fences = *std::move(before);
+  if (before && is_taken_back()) state_.fences = *std::move(before);
 }
 
 namespace {
@@ -519,6 +520,15 @@ constexpr CommandDefinition core_definitions[] = {
      .group = "internal",
      .summary = "Sets whether all voters keep values on their disks.",
      .arguments = "1 | 0"},
+    {.number = script_verdict_number,
+     .name = "script-verdict",
+     .arity = 5,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::script_kills),
+     .group = "internal",
+     .summary = "Says how the long scripts of the next request end.",
+     .arguments = "session steps stopped-script killed"},
     {.number = number::change_users,
      .name = "change-users",
      .arity = -2,

@@ -246,10 +246,16 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     auto executed = run_within_grants({origin.session, origin.number, *inner},
                                       may_add_data(*command, args), header->surveyed);
     if (!executed) {
+      executor_.script_terms().end_set_aside();
       outcome.refusal = Refusal::needs_survey;
       break;
     }
     Reply& reply = *executed;
+    if (executor_.script_terms().is_set_aside()) {
+      // The whole request can be set aside only if nothing of it has been applied or has waited.
+      if (!first || !may_wait) executor_.script_terms().end_set_aside();
+      break;
+    }
     if (executor_.script_left_group()) {
       outcome.refusal = Refusal::spans;
       break;

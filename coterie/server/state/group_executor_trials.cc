@@ -8,6 +8,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -31,10 +32,7 @@ Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, Tri
   Rehearsed rehearsed{.holds_locks = true,
                       .fetched = fetch(state, asked.keys, asked.fetch_bytes, since_ms)};
   if (asked.steps.empty()) return encode_answer(rehearsed);
-  StateData copy = state;
-  copy.activity = nullptr;
-  copy.observer = nullptr;
-  copy.view_copies = nullptr;
+  StateData copy = unobserved_copy(state);
   if (asked.continues != 0) {
     std::optional<Keyspace> kept = copies.take(asked);
     if (!kept && !COTERIE_MUTANT("shard-trial-continues-without-copy"))

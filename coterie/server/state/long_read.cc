@@ -77,7 +77,8 @@ bool LongRead::Impl::write_slice(uint64_t elements) {
 }
 
 LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t db,
-                   std::span<const std::string_view> args, uint64_t chance)
+                   std::span<const std::string_view> args, uint64_t chance, uint32_t user,
+                   LongScripts* long_scripts)
     : impl_(std::make_unique<Impl>()) {
   impl_->may_defer = state.data().stored_values == nullptr;
   impl_->words.assign(args.begin(), args.end());
@@ -87,7 +88,9 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
     impl_->origin = observer->origin();
     observer->begin(impl_->call.emplace(ObservedCall{command, db, impl_->args}));
   }
-  run_read(state.data(), chance, command, db, impl_->args, *impl_->reply, &impl_->large);
+  impl_->large.long_scripts = long_scripts;
+  run_read(state.data(), chance, command, db, impl_->args, *impl_->reply, &impl_->large, nullptr,
+           user);
   if (impl_->large.reply != nullptr) impl_->large.cost = impl_->large.reply->cost();
   if (!impl_->call) return;
   // An observer that sees only the first slice gets an estimate of the whole.

@@ -10,6 +10,8 @@
 
 namespace coterie::state {
 
+class LongScripts;
+
 // True when State::read() would take long: ask for a LongRead instead.
 bool is_long_read(const State& state, const CommandDefinition& command, uint8_t db,
                   std::span<const std::string_view> args);
@@ -17,9 +19,10 @@ bool is_long_read(const State& state, const CommandDefinition& command, uint8_t 
 class LongRead {
  public:
   // Copies what it reads, which costs references and not data, and the arguments. `chance`: for
-  // commands that pick at random, as for State::read().
+  // commands that pick at random, as for State::read(). The last two are for scripts.
   LongRead(const State& state, const CommandDefinition& command, uint8_t db,
-           std::span<const std::string_view> args, uint64_t chance = 0);
+           std::span<const std::string_view> args, uint64_t chance = 0, uint32_t user = 0,
+           LongScripts* long_scripts = nullptr);
   ~LongRead();
   LongRead(LongRead&&) noexcept;
   LongRead& operator=(LongRead&&) noexcept;

@@ -194,6 +194,10 @@ Vote::Outcome StageTrial::run_commands(Origin origin) {
     const Reply& reply =
         tried_.vote.replies.emplace_back(executor_.execute(origin.session, origin.number, view));
     bytes_ += reply.size();
+    if (executor_.script_terms().is_set_aside()) {
+      executor_.script_terms().end_set_aside();
+      return needs_rehearsal;
+    }
     if (must_stop() || executor_.script_left_group() || room.in_doubt()) return needs_rehearsal;
     if (passes_over_waiter()) return needs_separating;
     if (stage_.indivisible && is_error(reply) && !COTERIE_MUTANT("shard-staged-part-fails-alone"))

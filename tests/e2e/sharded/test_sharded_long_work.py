@@ -24,6 +24,8 @@ def asking_across_groups(node):
 class ShardedLongWork(ClusterTest):
     def test_long_work_disturbs_nobody(self):
         cluster = self.cluster(flags=["--request-timeout", "2s"], shards=2)
+        for node in cluster.nodes:
+            patient(node).config_set("busy-reply-threshold", 0)
         client = patient(cluster[3])
         loops, reads = loops_for(cluster[3], 4), client.pipeline(transaction=False)
         for command in slow_reads(cluster[3], 3):

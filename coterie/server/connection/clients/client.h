@@ -26,7 +26,7 @@ enum class Wait : uint8_t {
   nothing,        // but more input
   turn,           // Scheduler: the others come first
   load,           // Scheduler: the node has too much under way
-  pause,          // Scheduler: CLIENT PAUSE
+  pause,          // Scheduler: CLIENT PAUSE, or a long script
   replies,        // Pipeline: earlier commands are under way
   output,         // share_output(): there is no room for replies
   subscriptions,  // SubscriptionReports: a change has yet to be counted

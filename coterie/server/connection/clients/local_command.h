@@ -47,6 +47,8 @@ enum LocalTrait : uint8_t {
   local_governs = 2,
   // Libraries send it by themselves and go on without it, so a denial is not logged.
   local_denied_quietly = 4,
+  // It needs no data, but clients ask it to learn whether a script holds them up.
+  local_tells_of_scripts = 8,
 };
 
 // Refines CommandDefinition::audit by the arguments of a request.
@@ -103,6 +105,9 @@ inline constexpr LocalCommand runs{function, traits};
 inline bool is_local(const state::CommandDefinition& command) {
   return command.kind == state::CommandClass::connection ||
          command.kind == state::CommandClass::cluster;
+}
+inline bool kills_scripts(const state::CommandDefinition& command) {
+  return command.has(state::trait_kills_scripts) || command.has(state::trait_kills_functions);
 }
 // A definition that has none, such as that of HELP, gets one without a function.
 const LocalCommand& local_part(const state::CommandDefinition& command);

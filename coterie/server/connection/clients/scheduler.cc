@@ -68,6 +68,10 @@ void Scheduler::begin_pause(Pause::Mode mode, Duration duration) {
 
 void Scheduler::end_pause() {
   pause_.end();
+  resume_paused();
+}
+
+void Scheduler::resume_paused() {
   for (const auto& [id, client] : clients_.all()) {
     if (!client->paused()) continue;
     client->info().last_active = context_.now().monotonic;
@@ -77,6 +81,23 @@ void Scheduler::end_pause() {
 
 void Scheduler::end_pause_if_over() {
   if (pause_.active() && context_.now().monotonic >= pause_.until()) end_pause();
+}
+
+bool Scheduler::pauses_for_script() {
+  const state::LongScript* script = long_scripts_.obstacle();
+  if (script == nullptr) return false;
+  const Instant now = context_.now().monotonic;
+  const int64_t threshold_ms = context_.settings().busy_reply_ms;
+  // Whoever has killed it must not get BUSY for the next command.
+  if (!script->killed && threshold_ms > 0 && (now - script->since).ms() >= threshold_ms)
+    return false;
+  has_paused_for_script_ = true;
+  return true;
+}
+
+void Scheduler::follow_scripts() {
+  long_scripts_.set_time(context_.now().monotonic);
+  if (std::exchange(has_paused_for_script_, false) && !pauses_for_script()) resume_paused();
 }
 
 }  // namespace coterie::server

@@ -1,5 +1,5 @@
 // Decides when clients whose input is held back go on: in the next turn, when the node has caught up
-// with its requests, or when CLIENT PAUSE ends.
+// with its requests, or when CLIENT PAUSE or a long script ends.
 #pragma once
 
 #include <vector>
@@ -7,6 +7,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/pause.h"
+#include "coterie/server/state/scripting/long_scripts.h"
 
 namespace coterie::server {
 
@@ -31,13 +32,22 @@ class Scheduler {
   void end_pause();
   void end_pause_if_over();
 
+  // Behind a long script clients are paused, until it ends or has run so long that they get BUSY.
+  state::LongScripts& long_scripts() { return long_scripts_; }
+  bool pauses_for_script();
+  void follow_scripts();  // in each turn
+
  private:
+  void resume_paused();
+
   const NodeContext& context_;
   const Clients& clients_;
   Counters& counters_;
   std::vector<ClientId> runnable_;
   bool overloaded_ = false;
   Pause pause_;
+  state::LongScripts long_scripts_;
+  bool has_paused_for_script_ = false;
 };
 
 }  // namespace coterie::server

@@ -147,6 +147,8 @@ struct Settings {
   int64_t idle_seconds_max = 0;     // then a client is closed; 0: never
   uint64_t memory_limit_bytes = 0;  // that the process may use; 0: not known
   DebugAccess debug_access = DebugAccess::no;
+  int64_t busy_reply_ms =
+      5'000;  // behind a script that has run so long, clients get BUSY; 0: never
   int64_t slow_microseconds = 10'000;  // for the slow log; negative: there is none
   int64_t slow_log_length = 128;
   int64_t spike_ms = 0;  // for LATENCY; 0: no spikes are kept

@@ -209,6 +209,7 @@ OtherNodes::ReplyId next_reply_of(const Client& client) {
 // nullptr: the command concerns only the node that is asked.
 const MergeRule* rule_of(const state::CommandDefinition& command) {
   if (is_local(command)) return local_part(command).merge_rule;
+  if (kills_scripts(command)) return &merge_rules::outcomes;
   return publishes(command) ? rule_of_publish(published_to(command)) : nullptr;
 }
 
@@ -410,11 +411,17 @@ void OtherNodes::on_answers(node::Ticket ticket, const std::vector<Payload>& ans
   }
 }
 
+Reply OtherNodes::kill_own_scripts(const state::CommandDefinition& command) {
+  const auto killed = scheduler_.long_scripts().kill(command.has(state::trait_kills_functions));
+  return killed ? reply_ok() : reply_error(killed.error().message);
+}
+
 Payload OtherNodes::on_question(LocalCall& call) {
   const state::CommandDefinition* command = context_.commands().find(call.words);
   const MergeRule* rule = command == nullptr ? nullptr : rule_of(*command);
   if (rule == nullptr || !state::arity_fits(*command, call.words.size()))
     return reply_error("ERR this can be asked when all nodes run this version");
+  if (kills_scripts(*command)) return kill_own_scripts(*command);
   if (rule->answer != nullptr) {
     rule->answer(subscriptions_, call);
   } else {

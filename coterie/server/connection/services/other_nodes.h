@@ -61,6 +61,8 @@ class OtherNodes {
   std::optional<std::vector<std::string>> inquire(Client& asker,
                                                   const std::vector<std::string>& words);
   void forget(ClientId client);
+  // This node's part of SCRIPT KILL or FUNCTION KILL.
+  Reply kill_own_scripts(const state::CommandDefinition& command);
 
   // See node::ClientSink. The client of `call` stands for that of the other node.
   Payload on_question(LocalCall& call);

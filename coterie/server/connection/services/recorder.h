@@ -64,10 +64,11 @@ class Recorder final : public state::Observer {
   std::deque<SlowCommand> slow_log;  // the newest first
   std::map<std::string_view, LatencySpikes> spikes;
   std::unique_ptr<HotKeySession> hot_keys;  // null: none was begun, or it was reset
+  // For a command that was answered without the state, and not by run_local().
+  void executed_locally(const Client& client, const state::ObservedCall& call, bool failed);
 
  private:
   const Client* requester() const;
-  void executed_locally(const Client& client, const state::ObservedCall& call, bool failed);
   void count(const state::ObservedCall& call, bool failed);
   void count_for_keys(const state::ObservedCall& call, std::string_view reply);
   void note_inner_error(std::string_view error);

@@ -80,6 +80,7 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
   options.raft.replica = enrollment_->identity().replica;
   options.raft.seed = io_.entropy();
   options.activity = sink_.key_activity();
+  options.long_scripts = sink_.long_scripts();
   replica_ = Replica::start(
       io_, log_, std::move(recovery), std::move(snapshot), record, options,
       {.published =

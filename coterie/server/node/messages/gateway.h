@@ -25,6 +25,7 @@
 
 namespace coterie::state {
 class Activity;
+class LongScripts;
 class Observer;
 class State;
 }  // namespace coterie::state
@@ -53,6 +54,8 @@ class ClientSink {
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
   virtual state::Activity* key_activity() { return nullptr; }
+  // Where the node notes long scripts; it outlives the node. nullptr: nobody can kill them.
+  virtual state::LongScripts* long_scripts() { return nullptr; }
   // Before the replies of a turn: its lists are to be taken. The origins of accesses are tickets.
   virtual void on_key_accesses() {}
   // Asked while the node is draining.

@@ -1,6 +1,8 @@
 // See proposal_queue.h.
 #include "coterie/server/node/replica/proposal_queue.h"
 
+#include <algorithm>
+
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -21,8 +23,11 @@ void ProposalQueue::reset() {
 void ProposalQueue::take_again_what_was_passed_over(SessionId session, Expected& expected,
                                                     const state::State& state) {
   const auto view = state.session(session);
-  if (!view || expected.waits) return;
+  if (!view) return;
   const uint64_t next = view->last_applied + 1;
+  expected.number =
+      std::max(expected.number, next);  // a verdict's request does not pass this queue
+  if (expected.waits) return;
   const auto& in_log = expected.in_log;
   if (next >= (in_log.empty() ? expected.number : in_log.front().first_number)) return;
   COTERIE_COVERAGE_MARK("proposals: taken again what apply has passed over");

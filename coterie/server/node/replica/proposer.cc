@@ -83,6 +83,7 @@ void Proposer::after_reads() {
 Instant Proposer::next_deadline() const {
   if (!may_propose()) return Instant::never();
   Instant next = batch_closes_at();
+  if (!evictor_.holds_writes(core_.state)) next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_room.is_last()) return next;
   next = std::min(next, housekeeping_at_);
   const int64_t due_ms = core_.state.next_deadline_ms();
@@ -110,6 +111,7 @@ void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
 
 // For further writes in the log.
 uint64_t Proposer::room_bytes() const {
+  if (!set_aside_.empty()) return 0;
   return std::min(catch_up_.room_bytes(),
                   evictor_.room_bytes(core_.state, proposals_.unapplied_bytes()));
 }
@@ -131,6 +133,7 @@ void Proposer::propose_batches(Now now) {
   propose_revision_skip();
   if (ceiling_.may_be_due(core_.raft)) propose_memory_ceiling();
   propose_eviction();
+  propose_verdict(now);
   if (now.monotonic < batch_closes_at()) return;
   const uint64_t requests = proposals_.requests();
   while (!proposals_.empty() && room_bytes() > 0) {
@@ -185,6 +188,17 @@ void Proposer::propose_eviction() {
   reserve_entry_header(body);
   evictor_.decide(core_.state, core_.raft.last_index().next(), body);
   propose(EntryKind::commands, body);
+}
+
+void Proposer::propose_verdict(Now now) {
+  if (set_aside_.empty() || evictor_.holds_writes(core_.state)) return;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  if (!set_aside_.decide(now.monotonic, body)) return;
+  propose(EntryKind::commands, body);
+  // The clients of every node are waiting for it.
+  for (const auto& [node, peer] : core_.raft.progress())
+    core_.step(raft::EagerCommit{node, core_.raft.last_index()});
 }
 
 // Log time ----------------------------------------------------------------------------------------

@@ -15,6 +15,7 @@
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/node/replica/proposal_queue.h"
 #include "coterie/server/node/replica/replica_core.h"
+#include "coterie/server/node/replica/set_aside_requests.h"
 #include "coterie/server/node/replica/time_warnings.h"
 #include "coterie/server/state/eviction.h"
 
@@ -46,6 +47,7 @@ class Proposer {
   std::optional<int64_t> leader_time_ms(Now now) const;
 
   ProposalQueue& queue() { return proposals_; }
+  SetAsideRequests& set_aside() { return set_aside_; }
   CeilingProposer& ceiling() { return ceiling_; }
   clock::LogTime& log_time() { return log_time_; }
   LeaderClock& leader_clock() { return leader_clock_; }
@@ -59,6 +61,7 @@ class Proposer {
   void raise_feature_level();
   void propose_memory_ceiling();
   void propose_eviction();
+  void propose_verdict(Now now);
   bool overdue() const;
   void propose_housekeeping(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;
@@ -73,6 +76,7 @@ class Proposer {
   bool leads_ = false;
   Term term_;
   ProposalQueue proposals_;
+  SetAsideRequests set_aside_{core_};
   GroupCommit group_commit_;
   state::Evictor evictor_{core_.options.raft.seed};
   CeilingProposer ceiling_{core_.options.raft.node,

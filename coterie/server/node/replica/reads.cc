@@ -242,6 +242,14 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
     }
   }
   state::name_read(state.data(), read.ticket);
+  if (read.definition->reach == state::Reach::script) {  // only running it shows whether it is long
+    state::LongRead script(state, *read.definition, command.db(), args_, random_.next(),
+                           command.caller().user, long_scripts_);
+    if (auto reply = script.advance(1))
+      return answers_.emplace_back(read.ticket, *std::move(reply)).second.size();
+    long_reads_.push_back({read.ticket, {bytes, read.stale}, std::move(script)});
+    return 0;
+  }
   if (state::is_long_read(state, *read.definition, command.db(), args_)) {
     COTERIE_COVERAGE_MARK("reads: a long read in slices");
     long_reads_.push_back(

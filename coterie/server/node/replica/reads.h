@@ -38,6 +38,8 @@ class Reads {
   explicit Reads(Duration request_timeout, uint64_t seed = 0,
                  Duration round_patience = usual_round_patience)
       : request_timeout_(request_timeout), round_patience_(round_patience), random_(seed) {}
+  // Long scripts then run in slices. `scripts` outlives this object.
+  void note_scripts_in(state::LongScripts* scripts) { long_scripts_ = scripts; }
 
   // Reads of different lines, such as connections, need not wait for each other's values (reads_cold.cc).
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
@@ -162,6 +164,7 @@ class Reads {
   uint64_t pipelined_bytes_of_turn_ = 0;  // of the replies that were made
   std::map<uint64_t, Round> rounds_;
   std::vector<SlicedRead> long_reads_;
+  state::LongScripts* long_scripts_ = nullptr;
   ColdReads cold_;
   std::map<uint64_t, size_t> cold_lines_;  // how many of those each line has
   state::WantedValues wanted_;             // of the read that is being served

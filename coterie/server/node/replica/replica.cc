@@ -92,6 +92,7 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
           core_, std::move(snapshot), catch_up_, backup_readers_,
           {[this] { on_state_replaced(); }, [this](Instant now) { session_.keep_alive(now); }}) {
   key_reports_.follow(core_.state);
+  reads_.note_scripts_in(options.long_scripts);
   ceiling().heard_tiering(options.raft.node, options.tiering.on);
 }
 
@@ -217,6 +218,7 @@ void Replica::lead_or_follow() {
   proposer_.follow_role();
   const NodeId current = leader();
   if (current != last_leader_ || core_.raft.term() != last_term_) {
+    proposer_.set_aside().clear();
     session_.send_again();
     reads_.ask_again();
   }
@@ -351,10 +353,12 @@ void Replica::apply(const Entry& entry) {
                                  1);  // a transaction has brought the revision of another group
   }
   proposer_.applied(entry);
+  proposer_.set_aside().applied(entry, applied_);
   if (core_.options.remote_sessions != nullptr)
     return core_.options.remote_sessions->applied(core_.state, applied_);
   const Now now = core_.io.now();
   for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, now);
+  if (applied_.verdict_for) session_.send_again();  // what stood behind that request
   for (SessionId closed : applied_.closed) session_.closed(closed);
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
   if (const auto own = core_.state.session(session_.id()); own && own->replies_full)
@@ -372,6 +376,7 @@ void Replica::apply(const Entry& entry) {
 void Replica::on_state_replaced() {
   if (!COTERIE_MUTANT("deferred-entries-outlive-snapshot")) to_apply_.clear();
   core_.tiering->forget_entries();
+  proposer_.set_aside().clear();
   key_reports_.follow(core_.state);
   refuse_skipped_reads();
   session_.reconcile(core_.state, core_.io.now());

@@ -17,6 +17,7 @@
 #include "coterie/server/node/replica/snapshots.h"
 #include "coterie/server/node/tiering/tiering_options.h"
 #include "coterie/server/raft/raft.h"
+#include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::node {
@@ -63,6 +64,7 @@ struct ReplicaOptions {
   uint64_t apply_bytes_a_turn = 512u << 10;
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
+  state::LongScripts* long_scripts = nullptr;    // ClientSink::long_scripts
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
   bool resumes = false;          // the directory held this replica before this process
   uint64_t memory_ceiling = 0;   // of this node: NodeCeiling::cautious

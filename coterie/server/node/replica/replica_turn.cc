@@ -61,6 +61,7 @@ void Replica::propose_entries(Now now) {
   if (catch_up_.has_work()) watch_followers(now);
   proposer_.propose_entries(now);
   if (proposer_.waits_for_eviction()) excuse_held_writes(now);
+  if (proposer_.leads() && !proposer_.set_aside().empty()) excuse_held_writes(now);
 }
 
 // Returns false if applying should wait for a later turn.

@@ -70,6 +70,7 @@ class DataGroup final : private node::ClientSink, public node::Group {
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_published(const Payload&, const Payload&) override {}  // the service has seen it
   state::Activity* key_activity() override { return &service_.activity(); }
+  state::LongScripts* long_scripts() override { return host_.clients.long_scripts(); }
   state::Observer* observer() override { return &service_.observer(); }
   void on_key_accesses() override;
   void give_reads_back();

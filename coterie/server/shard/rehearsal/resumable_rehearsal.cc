@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/script/interpreter.h"
-#include "coterie/server/shard/rehearsal/fiber.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -30,9 +28,9 @@ ResumableRehearsal::ResumableRehearsal(WaitingRoom& room, const Knowledge& knowl
 ResumableRehearsal::~ResumableRehearsal() { abandon(); }
 
 Rehearsed ResumableRehearsal::advance(const state::StateData& control) {
-  has_waited_ = is_suspended();
+  if (!is_computing_) has_waited_ = is_suspended();
   if (!is_suspended()) {
-    fiber_ = Fiber::make([this] { result_ = pass_->run(requests_); });
+    fiber_ = script::Fiber::make([this] { result_ = pass_->run(requests_); });
     if (fiber_ == nullptr) return rehearse(control, known_, requests_, reporting_);
     pass_ = std::make_unique<Rehearser>(control, known_, reporting_, [this] { return suspend(); });
   }
@@ -46,11 +44,29 @@ const state::StateData* ResumableRehearsal::suspend() {
   return resumed_with_;
 }
 
+// A pass that guesses has few steps left, and one without room to wait runs on.
+bool ResumableRehearsal::pause(bool is_function) {
+  if (kills_long_scripts_) return false;
+  const uint64_t bytes = script::Pause().heap_bytes();
+  if (resumed_with_ == nullptr || !room_.enter(bytes, state::working_bytes(*resumed_with_)))
+    return true;
+  room_bytes_ = bytes;
+  is_computing_ = true;
+  computes_function_ = is_function;
+  const bool is_abandoned = suspend() == nullptr;
+  is_computing_ = false;
+  return !is_abandoned && !kills_long_scripts_;
+}
+
 Rehearsed ResumableRehearsal::resume(const state::StateData* control) {
   if (room_bytes_) room_.leave(*room_bytes_);
   room_bytes_.reset();
   resumed_with_ = control;
-  fiber_->resume();
+  {
+    const int64_t steps = control != nullptr ? control->settings.script_steps_at_once : INT64_MAX;
+    const script::Pacing pacing(*this, static_cast<uint64_t>(steps));
+    fiber_->resume();
+  }
   replies_used_ = std::max(replies_used_, pass_->replies_used());
   if (!result_) return pass_->missing();
   wasted_work_ += pass_->work();

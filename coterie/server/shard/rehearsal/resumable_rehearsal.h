@@ -13,15 +13,16 @@
 #include <optional>
 #include <span>
 
+#include "coterie/server/script/fiber.h"
+#include "coterie/server/script/interpreter.h"
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/rehearsal/waiting_room.h"
 
 namespace coterie::shard {
 
-class Fiber;
 class Rehearser;
 
-class ResumableRehearsal {
+class ResumableRehearsal final : private script::Pacer {
  public:
   // The first three outlive it.
   ResumableRehearsal(WaitingRoom& room, const Knowledge& knowledge,
@@ -40,7 +41,13 @@ class ResumableRehearsal {
   void note_later_time();  // Knowledge::time_ms has risen
   void note_forgotten_trials() { can_replay_ = false; }
 
+  // The pass is suspended only because a script is long. It lacks nothing, and advance() goes on.
+  bool is_computing() const { return is_computing_; }
+  bool computes_function() const { return computes_function_; }
+  void kill_long_scripts() { kills_long_scripts_ = true; }  // also those of later passes
+
  private:
+  bool pause(bool is_function) override;
   const state::StateData* suspend();
   Rehearsed resume(const state::StateData* control);
 
@@ -51,15 +58,17 @@ class ResumableRehearsal {
   uint64_t wasted_work_ = 0;   // of the passes that have ended
   uint64_t replies_used_ = 0;  // the most of any pass
   bool can_replay_ = true;
+  bool kills_long_scripts_ = false;
 
   // Of the present pass.
   std::unique_ptr<Rehearser> pass_;
-  std::unique_ptr<Fiber> fiber_;
+  std::unique_ptr<script::Fiber> fiber_;
   std::optional<Rehearsed> result_;
   const state::StateData* resumed_with_ = nullptr;
   uint64_t heap_bytes_ = 0;             // of its script
   std::optional<uint64_t> room_bytes_;  // while it waits
   bool has_waited_ = false;
+  bool is_computing_ = false, computes_function_ = false;
   unsigned lock_waits_ = 0;
 };
 

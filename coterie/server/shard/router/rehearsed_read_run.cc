@@ -174,7 +174,7 @@ void RehearsedReadRun::continue_rehearsal() {
   Rehearsed rehearsed;
   do {
     rehearsed = rehearsal_->advance(control().data());
-    if (!note_missing(rehearsed)) return give_way_to_transaction();
+    if (rehearsal_->is_computing() || !note_missing(rehearsed)) return give_way_to_transaction();
     if (rehearsed.is_complete())
       return explores_ && !COTERIE_MUTANT("shard-read-trusts-exploration") ? take_snapshot()
                                                                            : finish(rehearsed);

@@ -100,6 +100,7 @@ Instant TransactionRun::next_deadline() const {
 
 void TransactionRun::turn(Instant now) {
   if (now < next_deadline()) return;
+  if (stage_ == Stage::computing) return continue_rehearsal();
   if (unblocked_) return end({{reply_error("UNBLOCKED the request was cancelled")}});
   if (stage_ == Stage::awaiting) return end({{null_array()}});
   if (attempt_ != nullptr && attempt_->waits_for()) obstacle_ = attempt_->waits_for();
@@ -263,6 +264,7 @@ void TransactionRun::await_push(const std::vector<std::string>& wait_args) {
 void TransactionRun::fail(Reply error, bool too_much) { end({{}, std::move(error), too_much}); }
 
 void TransactionRun::end(Outcome outcome) {
+  long_script_.reset();
   *alive_ = false;
   cancel_calls();
   end_attempt();

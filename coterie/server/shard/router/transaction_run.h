@@ -20,6 +20,7 @@
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/shard/router/run.h"
 #include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/scripting/long_scripts.h"
 
 namespace coterie::shard {
 
@@ -39,7 +40,16 @@ class TransactionRun final : public Run {
   bool unblock() override;
 
  private:
-  enum class Stage : uint8_t { pausing, probing, locking, trying, early, committing, awaiting };
+  enum class Stage : uint8_t {
+    pausing,
+    probing,
+    locking,
+    trying,
+    computing,
+    early,
+    committing,
+    awaiting
+  };
 
   Instant gives_up_at() const;
   Instant idle_clock() const;
@@ -64,6 +74,7 @@ class TransactionRun final : public Run {
   void choose_time();
   void rehearse_locked_keys();
   void continue_rehearsal();
+  void pause_long_script();
   bool has_all_keys() const { return !known_.whole_groups.empty() && plan_.shown.empty(); }
   bool needs_locks(const Rehearsed& missing) const;
   void lock_more(const Rehearsed& missing);
@@ -105,6 +116,7 @@ class TransactionRun final : public Run {
   std::optional<state::FeedName> feed_;  // that it collects
   bool waits_ = false;
   bool unblocked_ = false;
+  std::shared_ptr<state::LongScript> long_script_;  // null: none has been long
   unsigned moves_ = 0, widenings_ = 0, suspicions_ = 0;
   int64_t groups_to_lock_ = 0;
   Duration busy_before_ = routing_.groups.busy_time();  // when the deadline was set

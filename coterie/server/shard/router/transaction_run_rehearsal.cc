@@ -17,6 +17,7 @@ constexpr unsigned lock_rounds_max = 16;         // of one attempt. Then all gro
 constexpr unsigned timed_rounds_max = 3;         // see choose_time()
 constexpr uint64_t tried_bytes_max = 16u << 20;  // of the replies that are kept for a later pass
 constexpr Duration time_lead_max = milliseconds(250), rehearsal_time_max = seconds(120);
+constexpr Duration script_pause = milliseconds(1);  // between the slices of a long script
 
 Reply too_large_error(std::string_view verb, uint64_t bytes_max) {
   return reply_error(
@@ -61,7 +62,10 @@ void TransactionRun::continue_rehearsal() {
   for (;;) {
     if (const auto trouble = queries_->trouble()) return on_trouble(*trouble);
     if (!rehearsal_->is_suspended()) ++routing_.counters.rehearsals;
+    if (long_script_ != nullptr && long_script_->killed) rehearsal_->kill_long_scripts();
     Rehearsed rehearsed = rehearsal_->advance(control_state());
+    if (long_script_ != nullptr) long_script_->can_be_killed = rehearsal_->is_suspended();
+    if (rehearsal_->is_computing()) return pause_long_script();
     if (rehearsal_->is_suspended()) {
       if (routing_.groups.now().monotonic - locked_since_ > rehearsal_time_max) {
         return fail(
@@ -82,6 +86,22 @@ void TransactionRun::continue_rehearsal() {
     if (rehearsed.is_complete()) return commit_in_time(std::move(rehearsed));
     return needs_locks(rehearsed) ? lock_more(rehearsed) : ask_owners(rehearsed);
   }
+}
+
+// Only this node runs the script, so a kill concerns no log.
+void TransactionRun::pause_long_script() {
+  const Instant now = routing_.groups.now().monotonic;
+  if (long_script_ == nullptr) {
+    long_script_ = std::make_shared<state::LongScript>();
+    node::ClientSink* clients = routing_.options.clients;
+    if (auto* all = clients != nullptr ? clients->long_scripts() : nullptr) all->add(long_script_);
+  }
+  long_script_->is_function = rehearsal_->computes_function();
+  routing_.groups.tell_of_work();
+  stage_ = Stage::computing;
+  stage_ends_at_ = now + script_pause;
+  plan_.deadline = std::max(plan_.deadline, now + routing_.options.request_timeout);
+  changed_();
 }
 
 bool TransactionRun::needs_locks(const Rehearsed& missing) const {

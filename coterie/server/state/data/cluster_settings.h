@@ -59,6 +59,7 @@ struct ClusterSettings {
   int64_t lfu_log_factor = 10;
   int64_t lfu_decay_time = 1;             // minutes
   int64_t script_steps_max = 50'000'000;  // feature level 5 has another default
+  int64_t script_steps_at_once = 200'000'000;
   int64_t stream_node_max_entries = 100;
   int64_t stream_node_max_bytes = 4'096;
   int64_t stream_idmp_duration = 100;  // seconds

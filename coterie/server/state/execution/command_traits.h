@@ -103,6 +103,9 @@ enum CommandTrait : uint32_t {
   trait_names_pairs = 1 << 7,     // likewise, and each is followed by a value
   trait_names_member = 1 << 8,    // its shortest form changes one member of a sorted set: the last
   trait_looks_keys_up = 1 << 9,   // options can make it read keys whose names follow from the data
+  // Outside a transaction, the nodes answer these themselves (scripting/long_scripts.h).
+  trait_kills_scripts = 1 << 30,
+  trait_kills_functions = 1u << 31,
   // What it does.
   trait_changes_catalog = 1 << 10,  // which the other groups copy from the control group
   trait_flushes_scripts = 1 << 11,

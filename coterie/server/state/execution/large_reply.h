@@ -10,6 +10,8 @@
 
 namespace coterie::state {
 
+class LongScripts;
+
 class LargeReply {
  public:
   struct Cost {
@@ -37,6 +39,7 @@ struct LargeReplyUse {
   bool only_cost = false;  // nothing is written or kept
   LargeReply::Cost cost;
   std::unique_ptr<LargeReply> reply;
+  LongScripts* long_scripts = nullptr;  // nullptr: a script runs in one piece
 };
 
 }  // namespace coterie::state

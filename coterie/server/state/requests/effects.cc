@@ -10,6 +10,8 @@ void ApplyEffects::clear() {
   closed.clear();
   unblocked.clear();
   users_changed = false;
+  set_aside.clear();
+  verdict_for = {};
 }
 
 }  // namespace coterie::state

@@ -10,6 +10,7 @@
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/rdb/rdb.h"
+#include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/server/state/scripting/script_host.h"
 #include "coterie/server/state/scripting/script_info.h"
 #include "coterie/server/state/text/glob.h"
@@ -56,8 +57,7 @@ bool is_flush_mode(script::Words args) {
          (args.size() == 1 && (same_word(args[0], "sync") || same_word(args[0], "async")));
 }
 
-// A node answers nothing while it runs a script.
-void kill_script(Execution& x) { x.reply().error("NOTBUSY No scripts in execution right now."); }
+void kill_script(Execution& x) { x.reply().error(not_busy_error); }  // only within a transaction
 
 // --- Scripts.
 
@@ -337,9 +337,10 @@ constexpr CommandDefinition script_subcommands[] = {
      .kind = CommandClass::read,
      .feature_level = 4,
      .reach = Reach::control,
+     .traits = trait_kills_scripts,
      .group = "scripting",
      .tips = tip_request_all_shards | tip_response_one_succeeded,
-     .summary = "Answers NOTBUSY: a script is ended by its budget.",
+     .summary = "Stops the long scripts of all nodes, and undoes their changes.",
      .run = kill_script},
     {.number = 1314,
      .name = "script|load",
@@ -411,9 +412,10 @@ constexpr CommandDefinition function_subcommands[] = {
      .kind = CommandClass::read,
      .feature_level = 4,
      .reach = Reach::control,
+     .traits = trait_kills_functions,
      .group = "scripting",
      .tips = tip_request_all_shards | tip_response_one_succeeded,
-     .summary = "Answers NOTBUSY: a function is ended by its budget.",
+     .summary = "Stops the long functions of all nodes, and undoes their changes.",
      .run = kill_script},
     {.number = 1325,
      .name = "function|list",
@@ -583,18 +585,6 @@ bool is_read_only_script(const State& state, const CommandDefinition& command,
     flags = (*data.libraries.find(found->library.view())->functions)[found->number].flags;
   }
   return (flags.value_or(0) & script::flag_no_writes) != 0;
-}
-
-ScriptCounts script_counts(const State& state) {
-  const StateData& data = state.data();
-  const script::MemoryUse memory = script::memory_use();
-  return {.scripts = data.scripts.size(),
-          .libraries = data.libraries.size(),
-          .functions = data.libraries.functions(),
-          .script_bytes = data.scripts.bytes(),
-          .library_bytes = data.libraries.bytes(),
-          .heap_bytes = memory.heap_bytes,
-          .compiled_bytes = memory.images_bytes};
 }
 
 }  // namespace coterie::state

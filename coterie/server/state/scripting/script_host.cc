@@ -20,8 +20,10 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/server/state/scripting/script_memory.h"
 #include "coterie/server/state/scripting/script_pubsub.h"
+#include "coterie/server/state/scripting/sliced_script.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
@@ -352,6 +354,7 @@ class RehearsedHost final : public script::Host {
 std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
                           uint64_t setting) {
   const uint64_t steps = invocation.steps_max;
+  if (ending == script::Ending::killed) return std::string(script_killed_error);
   const auto error = [](uint64_t budget, std::string_view rest) {
     return fmt::format(
         "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
@@ -363,6 +366,30 @@ std::string overrun_error(script::Ending ending, const script::Invocation& invoc
   if (steps < setting)
     return error(steps, "steps, which was lowered after other long scripts. Send it again");
   return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
+}
+
+ScriptTerms::Grant grant_steps(Execution& x, uint64_t budget, bool is_function) {
+  const auto at_once = static_cast<uint64_t>(x.settings().script_steps_at_once);
+  if (x.executor() != nullptr && !x.executor()->is_importing())
+    return x.executor()->script_terms().grant(budget, at_once, is_function);
+  // A read loses little by starting again, so it does that early.
+  const uint64_t steps = std::min(at_once, 10 * script::Pacer::slice_steps);
+  const LargeReplyUse* large = x.context().large;
+  if (large == nullptr || large->long_scripts == nullptr || budget <= steps)
+    return {.steps = budget};
+  return {.steps = steps, .sets_aside = true};
+}
+
+script::Outcome run_as_granted(Execution& x, const ScriptTerms::Grant& grant,
+                               const script::Invocation& invocation, StateHost& host) {
+  using enum script::Ending;
+  if (grant.stopped) return {grant.killed ? killed : out_of_steps, {}, 0};
+  Rehearsal* rehearsal = x.context().rehearsal;
+  script::Outcome outcome = rehearsal == nullptr ? script::run(invocation, host)
+                                                 : RehearsedHost(host, *rehearsal).run(invocation);
+  if (x.executor() != nullptr)
+    x.executor()->script_terms().note(grant, outcome.steps, outcome.ending == out_of_steps);
+  return outcome;
 }
 
 }  // namespace
@@ -401,18 +428,20 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
   ScriptBudget of_read;
   ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
-  invocation.steps_max = budget.next(setting, x.feature_level());
+  const bool is_function = invocation.function.has_value();
+  const ScriptTerms::Grant grant =
+      grant_steps(x, budget.next(setting, x.feature_level()), is_function);
+  invocation.steps_max = grant.steps;
   invocation.bytes_max = script_bytes_max(x.state());
   invocation.feature_level = x.feature_level();
   invocation.seed = x.chance().value_or(0);
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
   Rehearsal* rehearsal = x.context().rehearsal;
-  const script::Outcome outcome = rehearsal == nullptr
-                                      ? script::run(invocation, host)
-                                      : RehearsedHost(host, *rehearsal).run(invocation);
+  const script::Outcome outcome = run_as_granted(x, grant, invocation, host);
+  const bool starts_again = grant.sets_aside && outcome.ending == script::Ending::out_of_steps;
   const bool exceeded = outcome.ending != script::Ending::answered;
   if (rehearsal == nullptr || !rehearsal->steps_to_guess())
-    budget.note(outcome.steps, exceeded && !host.left_group());
+    budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again);
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
@@ -423,6 +452,11 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     return x.reply().error(reply_refused_error(x.reply().bytes_max()));
   }
   if (!exceeded) return;
+  if (starts_again) {
+    if (x.executor() != nullptr) return x.reply().null();  // which nobody gets
+    x.context().large->reply = slice_script(x, is_function);
+    return;
+  }
   if (host.left_group()) {
     if (x.executor() != nullptr) x.executor()->note_script_left_group();
     return x.reply().raw(refusal_answer(Refusal::spans).view());

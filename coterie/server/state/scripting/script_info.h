@@ -1,4 +1,4 @@
-// What a node asks about scripts and functions without running them (script_commands.cc).
+// What a node asks about scripts and functions without running them.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-namespace coterie::shard {
+namespace coterie::script {
 
 class Fiber {
  public:
@@ -20,4 +20,4 @@ class Fiber {
   virtual void suspend() = 0;  // only from within the body
 };
 
-}  // namespace coterie::shard
+}  // namespace coterie::script

@@ -1,9 +1,10 @@
 // See fiber.h. The sanitizers have to be told of each change of stack.
-#include "coterie/server/shard/rehearsal/fiber.h"
+#include "coterie/server/script/fiber.h"
 
 #ifdef __wasm__
 
-std::unique_ptr<coterie::shard::Fiber> coterie::shard::Fiber::make(std::function<void()> /*body*/) {
+std::unique_ptr<coterie::script::Fiber> coterie::script::Fiber::make(
+    std::function<void()> /*body*/) {
   return nullptr;
 }
 
@@ -27,7 +28,7 @@ std::unique_ptr<coterie::shard::Fiber> coterie::shard::Fiber::make(std::function
 #include <sanitizer/tsan_interface.h>
 #endif
 
-namespace coterie::shard {
+namespace coterie::script {
 
 namespace {
 
@@ -151,6 +152,6 @@ std::unique_ptr<Fiber> Fiber::make(std::function<void()> body) {
   return std::make_unique<FiberOnStack>(std::move(stack));
 }
 
-}  // namespace coterie::shard
+}  // namespace coterie::script
 
 #endif

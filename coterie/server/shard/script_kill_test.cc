@@ -1,0 +1,206 @@
+// Long scripts in simulated clusters: a kill has the same effect on every replica, and at replay.
+#include <gmock/gmock.h>
+
+#include "coterie/base/random.h"
+#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/data/transaction.h"
+
+namespace coterie::shard {
+namespace {
+
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+using Words = std::vector<std::string>;
+
+// Counts its run in both keys. It never ends if `rounds` is 1e18.
+Words counting(const std::string& rounds, const std::string& second = "{a}second") {
+  return {
+      "eval",
+      "redis.call('incr', KEYS[1]) for i = 1, ARGV[1] do end return redis.call('incr', KEYS[2])",
+      "2",
+      "{a}first",
+      second,
+      rounds};
+}
+
+class ScriptCluster : public testing::ShardedProcesses {
+ public:
+  explicit ScriptCluster(bool sharded, uint64_t seed = 1) : ShardedProcesses(3, seed) {
+    configure("script-steps-at-once", "10000");
+    configure("script-steps-max", "400000000");
+    if (!sharded) return;
+    change({.count = 2});
+    EXPECT_TRUE(settles());
+  }
+
+  void configure(const std::string& name, const std::string& value) {
+    EXPECT_EQ(reply_to(send(*state::command_by_number(state::number::configure), {name, value})),
+              "+OK\r\n");
+  }
+  // Both go through node 1, on one connection, and return the number of the request.
+  size_t send(const state::CommandDefinition& command, const Words& words) {
+    const size_t number = replies_.size();
+    replies_.emplace_back();
+    simulation.poke(NodeId(1), [this, &command, words, number] {
+      const std::vector<std::string_view> args(words.begin(), words.end());
+      Router& router = at(1).node->router();
+      const node::Ticket ticket = command.kind == state::CommandClass::read
+                                      ? router.read({2}, command, 0, args, false, {})
+                                      : router.write({2}, command, 0, args, {});
+      at(1).waiting[ticket] = [this, number](const std::string& text) { replies_[number] = text; };
+    });
+    return number;
+  }
+  size_t send(const Words& words) {
+    return send(*state::find_command(words[0]), {words.begin() + 1, words.end()});
+  }
+  size_t send_transaction(const std::vector<Words>& commands) {
+    PayloadBuilder all;
+    for (const Words& words : commands) {
+      const std::vector<std::string_view> args(words.begin() + 1, words.end());
+      state::encode_command(all, state::find_command(words[0])->number, 0, args);
+    }
+    return send(*state::command_by_number(state::number::exec),
+                {state::encode_guards({}), std::string(all.view())});
+  }
+  std::string reply_to(size_t request) {
+    until([&] { return !replies_[request].empty(); });
+    return replies_[request];
+  }
+
+  // Returns the node that has stopped a script, or 0.
+  uint64_t kill() {
+    uint64_t killer = 0;
+    for (uint64_t id = 1; id <= 3; ++id) {
+      if (simulation.running(NodeId(id)) && at(id).scripts.kill(false)) killer = id;
+    }
+    return killer;
+  }
+  void kill_when_long() {
+    EXPECT_TRUE(until([&] { return kill() != 0; }));
+  }
+  std::string count(const std::string& key) { return run({"incrby", key, "0"}); }
+
+  void expect_calm() {
+    const auto digests = [&](uint64_t id) {
+      std::vector<uint64_t> all;
+      for (const auto& [number, group] : at(id).node->held_groups())
+        all.push_back(group->local_state() != nullptr ? group->local_state()->digest() : id);
+      return all;
+    };
+    simulation.run_for(seconds(2));
+    EXPECT_TRUE(until([&] { return digests(1) == digests(2) && digests(2) == digests(3); }));
+    for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(at(id).scripts.obstacle(), nullptr) << id;
+  }
+
+ private:
+  std::vector<std::string> replies_;
+};
+
+TEST(ScriptKill, AKilledScriptHasNoEffectAlsoAtReplay) {
+  for (const auto& [sharded, second] : {std::pair(false, "{b}"), {true, "{a}"}, {true, "{b}"}}) {
+    ScriptCluster cluster(sharded);
+    const size_t script = cluster.send(counting("1e18", second));
+    const size_t behind = cluster.send({"incr", "{a}first"});
+    cluster.kill_when_long();
+    ASSERT_THAT(cluster.reply_to(script), StartsWith("-ERR Script killed by user")) << second;
+    EXPECT_EQ(cluster.reply_to(behind), ":1\r\n");
+    for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.crash(NodeId(id));
+    for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.start(NodeId(id));
+    cluster.expect_calm();
+    EXPECT_EQ(cluster.count("{a}first"), ":1\r\n");
+  }
+}
+
+TEST(ScriptKill, ALongScriptRunsOnceAndInItsPlace) {
+  for (const auto& [sharded, second] : {std::pair(false, "{b}"), {true, "{a}"}, {true, "{b}"}}) {
+    ScriptCluster cluster(sharded);
+    Words wrapped = counting("3e6", second);
+    wrapped.insert(wrapped.begin(), {"once", "client", "1", "fence", "{a}lock", "7"});
+    const size_t before = cluster.send({"incr", second}), script = cluster.send(wrapped);
+    const size_t again = cluster.send(wrapped);
+    const size_t all = cluster.send_transaction({{"incr", second}, counting("3e6", second)});
+    const size_t behind = cluster.send({"incr", second});
+    EXPECT_EQ(cluster.reply_to(before), ":1\r\n");
+    EXPECT_EQ(cluster.reply_to(script), ":2\r\n");
+    EXPECT_EQ(cluster.reply_to(again), ":2\r\n");
+    ASSERT_EQ(cluster.reply_to(all), "*2\r\n:3\r\n:4\r\n");
+    EXPECT_EQ(cluster.reply_to(behind), ":5\r\n");
+    EXPECT_EQ(cluster.count("{a}first"), ":2\r\n");
+    cluster.expect_calm();
+  }
+}
+
+TEST(ScriptKill, TheRestOfATransactionGoesOn) {
+  for (const bool sharded : {false, true}) {
+    ScriptCluster cluster(sharded);
+    const size_t all = cluster.send_transaction({counting("1"), counting("1e18"), counting("1")});
+    cluster.kill_when_long();
+    EXPECT_THAT(cluster.reply_to(all), StartsWith("*3\r\n:1\r\n-ERR Script killed"));
+    EXPECT_THAT(cluster.reply_to(all), EndsWith("\r\n:2\r\n"));
+    EXPECT_EQ(cluster.count("{a}first"), ":2\r\n");
+  }
+}
+
+TEST(ScriptKill, AReadingScriptHoldsUpNobodyAndSeesOneMoment) {
+  for (const bool sharded : {false, true}) {
+    ScriptCluster cluster(sharded);
+    const std::string waits = "repeat for i = 1, 1e6 do end until redis.call('get', KEYS[1])";
+    const size_t script = cluster.send({"eval_ro", waits, "1", "key"});
+    const auto is_reading = [&](uint64_t id) { return cluster.at(id).scripts.is_any_reading(); };
+    ASSERT_TRUE(cluster.until([&] { return is_reading(1) || is_reading(2) || is_reading(3); }));
+    EXPECT_EQ(cluster.at(1).scripts.obstacle(), nullptr);
+    EXPECT_EQ(cluster.run({"eval", "return redis.call('incr', KEYS[1])", "1", "key"}), ":1\r\n");
+    EXPECT_NE(cluster.kill(), 0u);
+    EXPECT_THAT(cluster.reply_to(script), StartsWith("-ERR Script killed"));
+  }
+}
+
+TEST(ScriptKill, AnEndlessScriptGetsLessEachTime) {
+  ScriptCluster cluster(false);
+  cluster.configure("script-steps-max", "4000000");
+  for (const std::string steps : {"4000000", "2000000", "1000000"})
+    EXPECT_THAT(cluster.run(counting("1e18")), HasSubstr("budget of " + steps + " steps"));
+  cluster.simulation.run_for(seconds(11));
+  EXPECT_EQ(cluster.run(counting("3e6")), ":1\r\n");
+  EXPECT_EQ(cluster.count("{a}first"), ":1\r\n");
+}
+
+// The kill, the end of the script and the loss of a node race with each other.
+TEST(ScriptKill, TheDataAgreeWithTheRepliesWhateverComesFirst) {
+  int all_finished = 0, all_killed = 0;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    ScriptCluster cluster(seed == 4, seed);
+    Random random(seed);
+    const auto wait_a_little = [&] {
+      cluster.simulation.run_for(microseconds(static_cast<int64_t>(random.below(6'000))));
+    };
+    int finished = 0;
+    for (int round = 0; round < 6; ++round) {
+      const NodeId victim(2 + random.below(2));
+      cluster.simulation.poke(NodeId(1), [&] { cluster.at(1).node->transfer_leadership(victim); });
+      cluster.simulation.run_for(milliseconds(300));
+      const size_t script = cluster.send(counting("6e6"));
+      wait_a_little();
+      cluster.kill();
+      wait_a_little();
+      cluster.simulation.crash(victim);
+      const std::string reply = cluster.reply_to(script);
+      if (reply.starts_with("-ERR Script killed")) {
+        ++all_killed;
+      } else {
+        ASSERT_EQ(reply, ":" + std::to_string(++finished) + "\r\n") << "seed " << seed;
+      }
+      cluster.simulation.start(victim);
+      cluster.expect_calm();
+      ASSERT_EQ(cluster.count("{a}first"), ":" + std::to_string(finished) + "\r\n");
+    }
+    all_finished += finished;
+  }
+  EXPECT_GT(all_finished, 0);
+  EXPECT_GT(all_killed, 0);
+}
+
+}  // namespace
+}  // namespace coterie::shard

@@ -1,0 +1,76 @@
+// A script in the log gets only `script-steps-at-once`. If it needs more, its whole request is undone
+// and set aside. The leader then tries the request on a copy (dry_run.h), and puts it into the log
+// again behind a verdict, which says how its scripts end. So no replica has to know when a kill arrived.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "coterie/base/payload.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/requests/effects.h"
+
+namespace coterie::state {
+
+inline constexpr uint16_t script_verdict_number = 1390;
+
+// The scripts of a request are counted from 1.
+struct ScriptVerdict {
+  SessionId session;
+  uint64_t steps_max = 0;  // of each script before the stopped one. Later ones may only be short
+  uint64_t stopped = 0;    // this script fails without being run; 0: none does
+  bool killed = false;     // false: it has exceeded `steps_max`
+
+  static std::optional<ScriptVerdict> decode(const CommandView& command);
+  // Appends its own block, and one with the request.
+  void encode_with(const SetAsideRequest& request, PayloadBuilder& body) const;
+};
+
+// What the scripts of a request have done so far.
+struct ScriptTally {
+  uint64_t begun = 0;
+  uint64_t most_steps = 0;     // of any that has ended
+  uint64_t first_overrun = 0;  // the first that has run out of steps; 0: none has
+  bool is_function = false;    // the last that has begun
+};
+
+// The terms on which the scripts of one entry run, request by request.
+class ScriptTerms {
+ public:
+  // For the next request.
+  void impose(const ScriptVerdict& verdict) { next_ = verdict; }
+  // One without a session is part of another, or is rehearsed, and cannot be set aside.
+  void begin_request(SessionId session) {
+    verdict_.reset();
+    if (next_) verdict_.swap(next_);
+    may_set_aside_ = session && !verdict_;
+    is_set_aside_ = false;
+    tally() = {};
+  }
+
+  struct Grant {
+    uint64_t steps = 0;
+    bool sets_aside = false;  // if the steps run out
+    bool stopped = false;
+    bool killed = false;
+  };
+  // For the next script, which could otherwise use `budget` steps.
+  Grant grant(uint64_t budget, uint64_t at_once, bool is_function);
+  void note(const Grant& grant, uint64_t steps, bool ran_out);
+
+  bool may_set_aside() const { return may_set_aside_; }
+  bool is_set_aside() const { return is_set_aside_; }
+  // The caller has seen to it that the request is sent again.
+  void end_set_aside() { is_set_aside_ = false; }
+  const ScriptTally& of_last_request() const { return of_last_; }
+  const ScriptTally& under_verdict() const { return under_verdict_; }
+
+ private:
+  ScriptTally& tally() { return verdict_ ? under_verdict_ : of_last_; }
+
+  std::optional<ScriptVerdict> verdict_, next_;
+  bool may_set_aside_ = false, is_set_aside_ = false;
+  ScriptTally of_last_, under_verdict_;
+};
+
+}  // namespace coterie::state

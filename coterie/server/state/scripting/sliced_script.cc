@@ -1,0 +1,56 @@
+// See sliced_script.h.
+#include "coterie/server/state/scripting/sliced_script.h"
+
+#include "coterie/server/script/sliced_work.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/scripting/dry_run.h"
+#include "coterie/server/state/scripting/long_scripts.h"
+
+namespace coterie::state {
+
+namespace {
+
+class SlicedScript final : public LargeReply {
+ public:
+  SlicedScript(Execution& x, bool is_function)
+      : all_(*x.context().large->long_scripts),
+        record_(std::make_shared<LongScript>(
+            LongScript{.is_function = is_function, .holds_up_others = false})),
+        copy_(unobserved_copy(x.state())),
+        work_([this, chance = x.chance(), command = &x.command(), db = x.db(), args = x.args(),
+               user = x.context().user] {
+          run_read(copy_, chance, *command, db, args, answer_, nullptr, nullptr, user);
+        }) {
+    all_.add(record_);
+  }
+
+  Cost cost() const override { return {}; }
+
+  bool write(uint64_t /*elements*/, ReplyBuilder& reply) override {
+    if (record_->killed) {
+      reply.error(script_killed_error);
+      return true;
+    }
+    // They run one after the other, because each may fill a heap.
+    if (!record_->is_reading && all_.is_any_reading()) return false;
+    record_->is_reading = true;
+    if (!work_.advance()) return false;
+    reply.share(answer_.take());
+    return true;
+  }
+
+ private:
+  LongScripts& all_;
+  const std::shared_ptr<LongScript> record_;
+  const StateData copy_;
+  ReplyBuilder answer_;
+  script::SlicedWork work_;  // last, because its end uses the others
+};
+
+}  // namespace
+
+std::unique_ptr<LargeReply> slice_script(Execution& execution, bool is_function) {
+  return std::make_unique<SlicedScript>(execution, is_function);
+}
+
+}  // namespace coterie::state
