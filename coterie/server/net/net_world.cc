@@ -67,7 +67,11 @@ struct NetWorld::Impl {
                    if (!ended) process->on_frame(from, std::move(frame));
                  },
              .id_is_taken = [this](std::string reason) { end(taken_exit_code, reason); },
-             .process = random_bits()}),
+             .process = random_bits(),
+             .link_is_slow =
+                 [this](NodeId from) {
+                   if (!ended) process->on_slow_link(from);
+                 }}),
         signals(poller) {}
 
   bool must_hurry() const;

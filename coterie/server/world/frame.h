@@ -26,6 +26,8 @@ class FrameDecoder {
   // The next whole frame; nothing when more bytes are needed; Fault::corrupt when the stream is
   // broken: then close it.
   Result<std::optional<Payload>> next();
+  // It holds bytes that next() has not returned.
+  bool has_rest() const { return partial_.size() > 0 || consumed_ < ready_.size(); }
 
  private:
   size_t limit_bytes_;

@@ -156,6 +156,7 @@ class Network {
 };
 
 inline constexpr size_t frame_bytes_max = 64u << 20;
+inline constexpr Duration slow_link_interval = milliseconds(20);
 
 enum class LogLevel { debug, info, warning, error };
 
@@ -196,6 +197,9 @@ class Process {
   virtual void on_link(NodeId peer, LinkChange change) = 0;
   virtual void on_wake() = 0;
   virtual void end_turn() = 0;
+  // Bytes from that peer are arriving, but its link is saturated, so its frames may be late. Called
+  // about once in each slow_link_interval while that lasts.
+  virtual void on_slow_link(NodeId /*from*/) {}
 };
 
 }  // namespace coterie::world

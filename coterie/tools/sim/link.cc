@@ -163,6 +163,12 @@ void Link::pump(Instant at) {
   }
 }
 
+void Link::report_saturation(Instant from, Instant until) {
+  if (from > free_at_ || from > saturated_at_) saturated_at_ = from + world::slow_link_interval;
+  for (; saturated_at_ < until; saturated_at_ = saturated_at_ + world::slow_link_interval)
+    set_timer(Timer::saturated, saturated_at_, connection_number_);
+}
+
 void Link::depart(uint32_t slot, Instant at) {
   Flight& flight = flights_[slot];
   Duration transmission;
@@ -170,6 +176,7 @@ void Link::depart(uint32_t slot, Instant at) {
     transmission = {static_cast<int64_t>(static_cast<__int128>(flight.size_bytes) * 1'000'000'000 /
                                          options_.bytes_per_second)};
   }
+  report_saturation(at, at + transmission);
   free_at_ = at + transmission;
   const Fortune fortune = draw_fortune(flight);
   Instant arrival = free_at_ + options_.delay.sample(delay_random_) + fortune.late;

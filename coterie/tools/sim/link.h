@@ -34,6 +34,7 @@ class LinkEnd {
   virtual ~LinkEnd() = default;
   virtual bool accepts() const = 0;  // a process runs there
   virtual void link_changed(NodeId peer, world::LinkChange change) = 0;
+  virtual void link_is_slow(NodeId /*from*/) {}
   // The receiver says link.consumed(epoch, frame.size()) when its node has taken it.
   virtual void frame_arrived(Link& link, uint64_t connection_number, uint64_t number,
                              Payload frame) = 0;
@@ -90,7 +91,8 @@ class Link {
     receiver_notices,
     silence,
     break_fault,
-    clog_fault
+    clog_fault,
+    saturated
   };
 
   // A frame from send() until it has arrived for the last time.
@@ -119,6 +121,7 @@ class Link {
   void establish();
   void pump(Instant at);
   void depart(uint32_t slot, Instant at);
+  void report_saturation(Instant from, Instant until);
   void lose(const Flight& flight, std::string_view why);
   void release(uint32_t slot);
   void feed(const Flight& flight);
@@ -163,6 +166,7 @@ class Link {
   uint64_t queued_bytes_ = 0;
   uint64_t unread_bytes_ = 0;  // departed on this connection, not yet consumed
   Instant free_at_;            // the connection is busy with earlier bytes until then
+  Instant saturated_at_;       // if it stays busy until then, the receiver hears that it is slow
   Instant clogged_until_;
   Instant last_arrival_;
   Instant departure_at_ = Instant::never();  // when a departure event is due

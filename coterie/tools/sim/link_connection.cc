@@ -190,6 +190,9 @@ void Link::on_timer(uint64_t argument) {
       receiver_up_ = false;
       receiver_.link_changed(from_, LinkChange::incoming_down);
       return;
+    case Timer::saturated:
+      if (number == connection_number_ && wire_up_ && !blocked_) receiver_.link_is_slow(from_);
+      return;
     case Timer::silence:
       if (number != silence_ || !blocked_ || !wire_up_) return;
       COTERIE_COVERAGE_MARK("simulated connection given up after a silence");

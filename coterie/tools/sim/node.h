@@ -97,6 +97,9 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   // LinkEnd.
   bool accepts() const override { return running(); }
   void link_changed(NodeId peer, world::LinkChange change) override;
+  void link_is_slow(NodeId from) override {
+    poke([this, from] { process_->on_slow_link(from); });
+  }
   void frame_arrived(Link& link, uint64_t connection_number, uint64_t number,
                      Payload frame) override;
 

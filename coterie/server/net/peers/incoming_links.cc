@@ -12,6 +12,7 @@
 #include "coterie/server/net/peers/notices.h"
 #include "coterie/server/net/peers/peer_tls.h"
 #include "coterie/server/net/peers/peer_wire.h"
+#include "coterie/server/net/peers/slow_link_watch.h"
 #include "coterie/server/net/sockets/address.h"
 #include "coterie/server/net/sockets/socket_options.h"
 #include "coterie/server/world/frame.h"
@@ -48,6 +49,7 @@ struct IncomingLinks::Connection : std::enable_shared_from_this<Connection> {
   std::array<char, preamble_bytes> preamble{};
   size_t preamble_received = 0;
   FrameDecoder decoder;
+  SlowLinkWatch watch;
 };
 
 IncomingLinks::IncomingLinks(const NetOptions& options, NetworkLoop& loop, OnWelcome on_welcome)
@@ -300,6 +302,10 @@ size_t IncomingLinks::receive_once(const ConnectionPtr& connection) {
     if (!*next) break;
     loop_.deliver(connection->peer, std::move(**next));
   }
+  // A part of a TLS record yields no bytes.
+  const bool within_frame = connection->decoder.has_rest() || received.bytes == 0;
+  if (connection->socket.is_open() && connection->watch.on_read(within_frame, connection->heard_at))
+    loop_.link_is_slow(connection->peer);
   return received.bytes;
 }
 

@@ -38,6 +38,7 @@ struct NetworkLoop {
   std::function<void(std::string)> id_is_taken;  // this process is to end, with this as its reason
   uint64_t process = 0;        // random: this one as against others that say they are this node
   Notices* notices = nullptr;  // set by PeerNetwork
+  std::function<void(NodeId)> link_is_slow = [](NodeId) {};  // at once, like `deliver`
 };
 
 class PeerNetwork final : public Network {
