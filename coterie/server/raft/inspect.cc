@@ -83,6 +83,12 @@ void add(Digest& digest, const Id128& identity) {
 void add(Digest& digest, Instant instant) { digest.add(static_cast<uint64_t>(instant.ns)); }
 void add(Digest& digest, bool value) { digest.add(value ? 1 : 0); }
 
+void add(Digest& digest, const LinkExcuse& excuse) {
+  if (excuse.heard_at == Instant::never()) return;
+  add(digest, excuse.heard_at);
+  digest.add(static_cast<uint64_t>(excuse.since.ms));
+}
+
 void add(Digest& digest, const Progress& peer) {
   digest.add(peer.member.node.value);
   add(digest, peer.member.replica);
@@ -140,7 +146,7 @@ uint64_t Raft::digest() const {
   add(digest, heard_leader_at_);
   add(digest, leader_down_);
   if (told_removed_) add(digest, told_removed_);
-  if (is_witness()) digest.add(held_with_data_.value);
+  if (is_witness() || held_with_data_) digest.add(held_with_data_.value);
   for (const auto& [node, granted] : votes_) {
     digest.add(node.value);
     add(digest, granted);
@@ -195,6 +201,7 @@ void Raft::add_durable_state(Digest& digest) const {
 }
 
 void Raft::add_follower_state(Digest& digest) const {
+  add(digest, leaders_excuse_);
   if (reluctant_ || lets_others_stand_) {
     add(digest, reluctant_);
     add(digest, lets_others_stand_);
@@ -223,6 +230,8 @@ void Raft::add_follower_state(Digest& digest) const {
 void Raft::add_leader_state(Digest& digest) const {
   for (const auto& [node, peer] : progress_) {
     add(digest, peer);
+    add(digest, peer.excuse);
+    if (!link_has_room(peer)) digest.add(peer.queued_bytes);
     if (peer.lap_end) {
       digest.add(peer.lap_end.value * 2 + (peer.keeps_pace ? 1 : 0));
       add(digest, peer.lap_began_at);

@@ -162,6 +162,14 @@ struct WasBusy {
   Duration time;
 };
 
+// The link to or from that node is saturated, but bytes get through; see slow_links.cc.
+struct SlowLink {
+  NodeId node;
+  ReplicaId replica;
+  WallTime delivered_up_to;  // what it had sent by this time of its own clock has arrived
+  Duration precision;        // that time moves in such steps
+};
+
 struct ReceivedMessage {
   Message message;
 };
@@ -169,7 +177,7 @@ struct ReceivedMessage {
 using Input =
     std::variant<Tick, Durable, Propose, ReadIndex, PeerDown, PeerUp, PeerReplica,
                  TransferLeadership, Compact, SnapshotData, SnapshotInstalled, EagerCommit,
-                 ReceivedMessage, Release, PeerBusy, WasBusy, SnapshotSuffices>;
+                 ReceivedMessage, Release, PeerBusy, WasBusy, SnapshotSuffices, SlowLink>;
 
 // Effects ------------------------------------------------------------------------------------
 

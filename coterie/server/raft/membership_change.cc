@@ -172,6 +172,10 @@ bool Raft::has_caught_up(const Progress& peer, Index with) const {
 
 bool Raft::may_be_promoted(const Progress& peer) const {
   if (COTERIE_MUTANT("member-promoted-before-caught-up")) return bool{peer.member.replica};
+  return is_fit_to_vote(peer) && reaches_witness(peer);
+}
+
+bool Raft::is_fit_to_vote(const Progress& peer) const {
   if (handicap(peer) != nullptr || peer.probing) return false;
   // It must know by its own log that it is a member: then it may answer whoever asks for its vote.
   return peer.match >= memberships_.latest_index() && has_caught_up(peer, log_.last());

@@ -10,6 +10,12 @@
 
 namespace coterie::raft {
 
+// A silence that is put down to a slow link (slow_links.cc).
+struct LinkExcuse {
+  Instant heard_at = Instant::never();  // never: there has been none
+  WallTime since = {};                  // SlowLink::delivered_up_to at its beginning
+};
+
 // For status and flow control. A peer is probed (where do the logs agree?), then replicated to with
 // several messages in flight, or brought forward by a snapshot.
 struct Progress {
@@ -69,6 +75,9 @@ struct Progress {
   // Not 0: that entry has removed it. It is kept as a learner until forget_at, to be told so.
   Index removed_at;
   Instant forget_at = Instant::never();
+
+  LinkExcuse excuse = {};
+  uint64_t queued_bytes = 0;  // see Raft::set_queued_bytes()
 };
 
 }  // namespace coterie::raft

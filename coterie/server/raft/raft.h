@@ -61,6 +61,8 @@ class Raft {
   void set_copy_rate(uint64_t bytes_per_second) { copy_pace_.set_rate(bytes_per_second); }
   // A leader commits nothing beyond this index, whatever a majority holds. None: there is no limit.
   void set_commit_limit(std::optional<Index> limit) { commit_limit_ = limit; }
+  // What waits for the link to a follower, of all groups. Entries are held back while it is much.
+  void set_queued_bytes(NodeId follower, uint64_t bytes);
   // The owner knows from an earlier run that this entry of the log is committed. Before the first step.
   void recall_commit(Index index);
 
@@ -275,6 +277,11 @@ class Raft {
   void resume_election(Turn& turn);
   bool disk_falls_behind(Instant now);
 
+  // slow_links.cc
+  void on(SlowLink&& input, Turn& turn);
+  void wait_for_leaders_link(const SlowLink& link, Turn& turn);
+  static bool link_has_room(const Progress& peer);
+
   // pacing.cc
   bool in_fastest_majority(const Progress& peer) const;
   Instant paced_until(const Progress& peer, Instant now) const;
@@ -296,6 +303,7 @@ class Raft {
   const char* why_changes_wait() const;
   void time_lap(Progress& peer, Instant now) const;
   bool has_caught_up(const Progress& peer, Index with) const;
+  bool is_fit_to_vote(const Progress& peer) const;
   bool may_be_promoted(const Progress& peer) const;
   ChangeVerdict check_majority(const Membership& next, Instant now) const;
   bool awaits_its_removal(const Progress& peer) const;
@@ -331,7 +339,9 @@ class Raft {
   bool holds_back() const { return transfer_ && transfer_->sent; }
 
   // witness.cc
+  bool witness_waits_for(const Progress& peer) const;
   Index held_with_data() const;
+  bool reaches_witness(const Progress& peer) const;
   Index witness_limit() const;
   bool may_send_snapshot(const Progress& peer) const;
   void hand_over_to_data(Turn& turn);
@@ -370,11 +380,12 @@ class Raft {
   Member leader_;  // node 0: not known
   Instant election_deadline_;
   Instant heard_leader_at_ = long_ago;
+  LinkExcuse leaders_excuse_;
   bool leader_down_ = false;  // its connection closed since it was last heard
   bool reluctant_ = false;
   bool lets_others_stand_ = false;  // it was reluctant when it last heard its leader
   bool told_removed_ = false;
-  Index held_with_data_;     // as leaders have told this witness
+  Index held_with_data_;     // the highest that it has told a witness, or was told as one
   Duration slow_write_;      // what the last write took; 0 if that was too short to matter
   unsigned votes_cast_ = 0;  // since the last commit
 

@@ -18,6 +18,11 @@
 
 namespace coterie::raft {
 
+namespace {
+// A probe may be refused, and until it has arrived the follower may not know who leads.
+constexpr uint64_t probe_bytes_max = 256u << 10;
+}  // namespace
+
 // A peer for each member but us, kept if it still is the same replica.
 void Raft::rebuild_progress(Turn& turn) {
   std::map<NodeId, Progress> before = std::move(progress_);
@@ -75,7 +80,7 @@ void Raft::start_probing(Progress& peer, Index next) {
 
 bool Raft::window_open(const Progress& peer) const {
   return peer.in_flight.size() < options_.in_flight_messages_max &&
-         peer.in_flight_bytes < options_.in_flight_bytes_max;
+         peer.in_flight_bytes < options_.in_flight_bytes_max && link_has_room(peer);
 }
 
 bool Raft::may_send_entries(Progress& peer, Instant now) const {
@@ -91,7 +96,7 @@ void Raft::replicate_to(Progress& peer, Turn& turn) {
   if (peer.snapshotting) return read_snapshot(peer, turn);
   if (peer.next.previous() < log_.stored_base()) return start_snapshot(peer, turn);
   if (peer.probing) {
-    if (!peer.probe_sent) send_append(peer, !holds_back(), turn);
+    if (!peer.probe_sent) send_append(peer, !holds_back() && link_has_room(peer), turn);
     return;
   }
   if (const Instant until = paced_until(peer, turn.now.monotonic); until > turn.now.monotonic) {
@@ -127,6 +132,7 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
     if (entry == nullptr) break;
     const Payload& record = entry->bytes;
     if (bytes > 0 && bytes + record.size() > bytes_max) break;
+    if (peer.probing && bytes + record.size() > probe_bytes_max) break;
     append.entries.push_back(record);
     bytes += record.size();
     last = last.next();
@@ -151,6 +157,7 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
 void Raft::send_heartbeat(Progress& peer, Turn& turn) {
   peer.round_wanted = false;
   const Index held = peer.member.witness ? held_with_data() : Index();
+  held_with_data_ = std::max(held_with_data_, held);
   send(peer.member, term(), Heartbeat{std::min(commit_, peer.match), round_, held}, turn);
 }
 

@@ -2,8 +2,8 @@
 // Liskov et al., "Replication in the Harp File System", 1991). Votes and commits follow the usual
 // rules, so safety does not depend on this file. These rules let any majority serve:
 //
-//   1. A witness keeps each entry until all members with data have it, since it cannot replace the
-//      entry with a snapshot.
+//   1. A witness keeps each entry until all voters with data have it, since it cannot replace the
+//      entry with a snapshot. A learner is promoted only when it has all that the witness may drop.
 //   2. It lets the others stand first. But it may hold the only surviving copy of an entry, and then
 //      no other can win. So it leads, only to pass its log on, and hands over as soon as it can.
 //   3. A witness that is behind skips to the leader's snapshot. What it skips was committed without
@@ -16,17 +16,34 @@
 
 namespace coterie::raft {
 
-// A learner counts, because it may be promoted while it still lacks some entries. REQUIRES: leads()
+// A learner counts while it is about to be promoted, or under load it would never reach the witness. It
+// also counts while an earlier leader's promotion of it could still be committed.
+bool Raft::witness_waits_for(const Progress& peer) const {
+  const Member& member = peer.member;
+  if (peer.down && COTERIE_MUTANT("witness-forgets-absent-node")) return false;
+  if (!member.replica || member.witness || member.read_replica) return false;
+  if (peer.removed_at) return peer.removed_at > commit_;
+  if (member.voter || member.standby || !committed_in_term() ||
+      COTERIE_MUTANT("witness-waits-for-dead-learner"))
+    return true;
+  return is_fit_to_vote(peer) &&
+         peer.heard_at - peer.matched_at < options_.election_timeout_max * 2;
+}
+
+// REQUIRES: leads()
 Index Raft::held_with_data() const {
   Index held = std::min(commit_, durable_index_);
   for (const auto& [node, peer] : progress_) {
-    const Member& member = peer.member;
-    if (peer.down && COTERIE_MUTANT("witness-forgets-absent-node")) continue;
-    const bool has_left = peer.removed_at && peer.removed_at <= commit_;
-    if (member.replica && !member.witness && !member.read_replica && !has_left)
-      held = std::min(held, peer.match);
+    if (witness_waits_for(peer)) held = std::min(held, peer.match);
   }
   return held;
+}
+
+// What earlier leaders have let the witness drop lies before this term.
+bool Raft::reaches_witness(const Progress& peer) const {
+  return !membership().witness() || peer.member.witness ||
+         peer.match >= std::max(held_with_data_, term_start_) ||
+         COTERIE_MUTANT("witness-out-of-new-voters-reach");
 }
 
 Index Raft::witness_limit() const {
