@@ -62,6 +62,7 @@ coterie_test(backup_mutants_test SOURCES backup_mutants_test.cc USES ${all_bugs}
 
 include(shard_bugs.cmake)
 include(tiering_bugs.cmake)
+include(link_bugs.cmake)
 library_with_bugs(mapreduce_with_bugs map_reduce)
 coterie_test(mapreduce_mutants_test SOURCES mapreduce_mutants_test.cc USES raft_with_bugs mapreduce_with_bugs)
 

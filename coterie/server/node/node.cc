@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/memory/governor.h"
+#include "coterie/server/node/peer_paths.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
@@ -16,14 +18,16 @@ constexpr uint64_t lane_of_backlog = uint64_t{1} << 62;     // no connection has
 constexpr Duration usual_drain_time = milliseconds(1'500);  // for the commands under way at a stop
 }  // namespace
 
-Node::Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSink& clients)
-    : world_(world),
+Node::Node(std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
+           ClientSink& clients)
+    : own_world_(std::move(own_world)),
+      world_(*own_world_),
       clients_(clients),
       control_(*control),
-      groups_(std::make_unique<shard::NodeGroups>(world, held_, control_, clients)) {
+      groups_(std::make_unique<shard::NodeGroups>(world_, held_, control_, clients)) {
   held_[state::control_group] = std::move(control);
   if (Allocator* allocator = control_.options().allocator)
-    governor_ = std::make_unique<Governor>(world, *allocator, held_);
+    governor_ = std::make_unique<Governor>(world_, *allocator, held_);
   const auto move_reports = [this] {
     return sharding_ ? sharding_->mover.reports() : std::vector<MoveReport>();
   };
@@ -33,10 +37,11 @@ Node::Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSin
   };
   const auto loads = [this] { return sharding_ ? sharding_->loads.loads() : SlotLoads(); };
   placement_ = std::make_unique<shard::Placement>(
-      world, control_, *groups_, *groups_,
+      world_, control_, *groups_, *groups_,
       shard::Placement::Options{control_.election_timeout(),
                                 control_.options().replica.request_timeout, move_reports, health,
                                 loads});
+  listen_to_paths();
 }
 
 Node::~Node() = default;
@@ -44,8 +49,12 @@ Node::~Node() = default;
 Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions options,
                                           ClientSink& clients) {
   options.replica.tiering.memory = std::make_shared<TieredMemory>();
-  COTERIE_TRY(control, ControlGroup::start(world, std::move(options), clients));
-  std::unique_ptr<Node> node(new Node(world, std::move(control), clients));
+  const Duration silence_max =
+      options.hello_interval * 2 + options.replica.raft.election_timeout_min;
+  auto own_world = std::make_unique<WorldWithPaths>(
+      world, PeerPaths::Options{options.node, silence_max, options.asks_for_detours});
+  COTERIE_TRY(control, ControlGroup::start(*own_world, std::move(options), clients));
+  std::unique_ptr<Node> node(new Node(std::move(own_world), std::move(control), clients));
   COTERIE_CHECK(node->groups_->open());
   node->start_sharding(false);
   return node;
@@ -126,15 +135,41 @@ size_t Node::frozen_copies() const { return sharding_ ? sharding_->backups.froze
 // Turns -------------------------------------------------------------------------------------------
 
 void Node::on_frame(NodeId from, Payload frame) {
-  if (has_envelope(frame)) return groups_->on_frame(from, std::move(frame));
-  if (groups_->in_use() && shard::is_busy_sign(frame)) groups_->on_peer_busy(from);
-  control_.on_frame(from, frame);
+  own_world_->network().on_frame(from, std::move(frame));
 }
 
-// The control group comes first, because nothing counts before its Hello.
 void Node::on_link(NodeId peer, world::LinkChange change) {
-  for (const auto& [id, group] : held_) group->on_link(peer, change);
-  groups_->on_link(peer, change);
+  own_world_->network().on_link(peer, change);
+}
+
+void Node::on_slow_link(NodeId from) { own_world_->network().on_slow_link(from); }
+
+void Node::listen_to_paths() {
+  PeerPaths::Owner owner;
+  owner.on_frame = [this](NodeId from, Payload frame) {
+    if (has_envelope(frame)) return groups_->on_frame(from, std::move(frame));
+    if (groups_->in_use() && shard::is_busy_sign(frame)) groups_->on_peer_busy(from);
+    control_.on_frame(from, frame);
+  };
+  // The control group comes first, because nothing counts before its Hello.
+  owner.on_link = [this](NodeId peer, world::LinkChange change) {
+    for (const auto& [id, group] : held_) group->on_link(peer, change);
+    groups_->on_link(peer, change);
+  };
+  owner.on_slow_link = [this](NodeId peer) {
+    const Hello* hello = control_.hello_of(peer);
+    if (hello == nullptr) return;
+    for (const auto& [id, group] : held_) group->on_slow_link(peer, hello->wall);
+    groups_->on_slow_link(peer);
+  };
+  owner.peers = [this] { return control_.peers(); };
+  owner.knows_paths = [this](NodeId peer) {
+    const Hello* hello = control_.hello_of(peer);
+    return hello != nullptr &&
+           level_has(std::min(hello->feature_level, control_.options().replica.feature_level),
+                     Feature::frames_in_pieces);
+  };
+  own_world_->network().set_owner(std::move(owner));
 }
 
 bool Node::only_control_works() const {
@@ -143,6 +178,7 @@ bool Node::only_control_works() const {
 }
 
 void Node::end_turn() {
+  own_world_->network().tend();
   if (governor_) governor_->turn();
   follow_map();
   if (only_control_works()) {

@@ -23,6 +23,7 @@ struct Sharding;
 namespace coterie::node {
 
 class Governor;
+class WorldWithPaths;
 
 class Node final : public world::Process,
                    public NodeView,
@@ -60,6 +61,7 @@ class Node final : public world::Process,
   // world::Process
   void on_frame(NodeId from, Payload frame) override;
   void on_link(NodeId peer, world::LinkChange change) override;
+  void on_slow_link(NodeId from) override;
   void on_wake() override {}
   void end_turn() override;
 
@@ -97,8 +99,10 @@ class Node final : public world::Process,
  private:
   enum class Stop : uint8_t { none, draining, closing };
 
-  Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSink& clients);
+  Node(std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
+       ClientSink& clients);
 
+  void listen_to_paths();
   void follow_map();
   void start_sharding(bool was_running);
   bool reaches_data_group() const;
@@ -110,6 +114,7 @@ class Node final : public world::Process,
   void drive_shut_down();
   void wake_at(Instant time);
 
+  const std::unique_ptr<WorldWithPaths> own_world_;
   world::World& world_;
   ClientSink& clients_;
   GroupMap held_;

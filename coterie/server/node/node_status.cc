@@ -6,6 +6,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/node/node.h"
+#include "coterie/server/node/peer_paths.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/sharding.h"
 #include "coterie/server/state/data/import_record.h"
@@ -80,7 +81,9 @@ std::string Node::full_disk_warning() const {
       own = own || (replica != nullptr && replica->disk_is_full());
     }
   }
-  if (majority) return "the disks of a majority are full: delete keys or make room";
+  const DiskRoom room =
+      control_.replica() != nullptr ? control_.replica()->majority_room() : DiskRoom();
+  if (majority) return "the disks of a majority are full: " + room.advice();
   return own ? "the disk of this node is full: make room" : "";
 }
 
@@ -90,6 +93,10 @@ MemoryPressure Node::memory_pressure() const {
 
 NodeStatus Node::status() const {
   NodeStatus status = control_.status();
+  // A detour must not hide a broken link from the operator.
+  for (MemberStatus& member : status.members) {
+    if (own_world_->network().next_hop(member.node) != member.node) member.connected = false;
+  }
   if (governor_) governor_->add_to(status.memory);
   if (const state::State* control = control_.local_state()) {
     status.log_time = WallTime{control->now_ms()};

@@ -123,6 +123,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
     std::_Exit(exit_input_output);
   };
   node.replica.may_have_promised_leases = true;
+  node.asks_for_detours = true;
   node.replica.snapshot_replay_time = seconds(1);
   node.replica.raft.witness = options.witness;
   node.replica.request_timeout = options.request_timeout;

@@ -39,6 +39,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
   void on_published(const Payload&, const Payload&) override {}
   void on_frame(NodeId from, Payload frame) override { node->on_frame(from, std::move(frame)); }
   void on_link(NodeId peer, world::LinkChange change) override { node->on_link(peer, change); }
+  void on_slow_link(NodeId from) override { node->on_slow_link(from); }
   void on_wake() override {}
   void end_turn() override {
     for (const auto& [ticket, reply] : std::exchange(answered_, {})) {

@@ -30,6 +30,7 @@ class TurnRunner final : public world::Process {
 
   void on_frame(NodeId from, Payload frame) override { node_.on_frame(from, std::move(frame)); }
   void on_link(NodeId peer, world::LinkChange change) override { node_.on_link(peer, change); }
+  void on_slow_link(NodeId from) override { node_.on_slow_link(from); }
   void on_wake() override { node_.on_wake(); }
   void end_turn() override;
   void after_replies();

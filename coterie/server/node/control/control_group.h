@@ -59,6 +59,10 @@ class ControlGroup final : public Group, public EventualGateway {
   std::string removal_message() const;
   bool is_peer(NodeId node) const;  // it has been heard, and is in this cluster
   std::vector<NodeId> peers() const;
+  // Its latest. nullptr: it has not been heard, or is of another cluster.
+  const Hello* hello_of(NodeId node) const {
+    return same_cluster(node) ? &peers_.at(node).hello : nullptr;
+  }
   // Of all its groups together, for this node or a peer. 0: it is not known.
   uint64_t memory_ceiling_of(NodeId node) const;
 

@@ -58,7 +58,21 @@ DiskRoom DiskWatch::room_of_majority(const Replica& replica, bool members_may_ch
   const size_t majority = membership.majority();
   if (log_bytes.size() < majority) return {};
   std::ranges::sort(log_bytes, std::greater<>());
-  return DiskRoom::of(not_full < majority, log_bytes[majority - 1], segment_bytes);
+  DiskRoom room = DiskRoom::of(not_full < majority, log_bytes[majority - 1], segment_bytes);
+  if (room.full) room.absent = awaited_by_full_witness(membership);
+  return room;
+}
+
+NodeId DiskWatch::awaited_by_full_witness(const raft::Membership& membership) const {
+  const auto witness = peers_.find(membership.witness());
+  if (witness == peers_.end() || !witness->second.hello.disk_full) return {};
+  for (const auto& [node, peer] : peers_) {
+    const raft::Member* member = membership.find(node);
+    if (member != nullptr && member->voter && !member->witness &&
+        peer.is_silent(io_.now().monotonic, election_timeout_))
+      return node;
+  }
+  return {};
 }
 
 NodeId DiskWatch::successor_with_room(const Replica& replica,

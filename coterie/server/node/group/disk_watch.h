@@ -30,6 +30,7 @@ class DiskWatch {
   std::string_view recovery_refusal() const;      // empty unless the log's recovery waits for room
 
  private:
+  NodeId awaited_by_full_witness(const raft::Membership& membership) const;  // 0: nobody
   DiskRoom room_of_majority(const Replica& replica, bool members_may_change) const;
 
   GroupIo& io_;

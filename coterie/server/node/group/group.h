@@ -43,6 +43,8 @@ class Group {
 
   void on_frame(NodeId from, const Payload& frame);
   virtual void on_link(NodeId peer, world::LinkChange change);
+  // `delivered_up_to`: as in raft::SlowLink.
+  virtual void on_slow_link(NodeId node, WallTime delivered_up_to);
   Instant wakes_at() const { return wakes_at_; }  // its next turn is due
 
   // Where a node of the cluster has said that the members are. This one may be among them.

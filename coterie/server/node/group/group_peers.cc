@@ -87,6 +87,17 @@ void Group::on_busy(NodeId from, const Busy& busy) {
   replica_->on_busy(peer.hello, busy);
 }
 
+void Group::on_slow_link(NodeId node, WallTime delivered_up_to) {
+  if (closing_ || !same_cluster(node)) return;
+  Peer& peer = peers_.at(node);
+  // A data group's replica may be gone, although its node sends.
+  const bool is_there =
+      delivered_up_to.ms - peer.hello.wall.ms <= (options_.hello_interval * 2).ms();
+  if (is_there && !silent(peer) && !peer.warned) peer.heard_at = io_.now().monotonic;
+  if (awake())
+    replica_->on_slow_link({node, peer.hello.replica, delivered_up_to, options_.hello_interval});
+}
+
 bool Group::same_cluster(NodeId from) const {
   const auto found = peers_.find(from);
   if (found == peers_.end() || !found->second.heard) return false;

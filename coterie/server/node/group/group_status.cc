@@ -1,4 +1,6 @@
 // See group.h. What a group reports about itself.
+#include <algorithm>
+
 #include "coterie/server/node/group/group.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
@@ -6,6 +8,13 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration ready_within = seconds(1);  // a read index was granted this lately
+constexpr Duration ready_lag_max = seconds(5);
+
+// A read waits about as long as its replica is behind.
+Duration tolerated_lag(const ReplicaOptions& options) {
+  return std::max(in_proportion(ready_within, options.raft.election_timeout_min),
+                  std::min(options.request_timeout / 2, ready_lag_max));
+}
 
 void add_replica_status(Replica& replica, NodeStatus& status) {
   const raft::Raft& raft = replica.raft();
@@ -72,6 +81,8 @@ std::string Group::not_ready_reason() const {
   } else if (io_.now().monotonic - replica_->last_read_granted() >
              in_proportion(ready_within, election_timeout())) {
     reason = "the leader has not confirmed a read lately";
+  } else if (!replica_->is_behind_by_at_most(tolerated_lag(options_.replica))) {
+    reason = "it is catching up with the leader";
   }
   if (reason.empty()) return reason;
   if (replica_->majority_room().full) return reason + "; the disks of a majority are full";

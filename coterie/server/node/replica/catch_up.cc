@@ -19,7 +19,8 @@ constexpr uint64_t loaded_bytes_a_ms_min = 20'000;
 void CatchUp::observe(const Own& own, Instant now) {
   bound_bytes_ =
       std::min(std::max(log_bytes_, own.data_bytes / data_per_log_byte), own.bound_bytes_max);
-  first_needed_ = Index(UINT64_MAX);
+  const uint64_t kept_bytes_max = std::min(bound_bytes_ * kept_bounds, own.bound_bytes_max);
+  first_kept_ = first_needed_ = Index(UINT64_MAX);
   snapshot_is_needed_ = false;
   if (std::exchange(term_, raft_.term()) != raft_.term()) followers_.clear();
   NodeId slowest;
@@ -31,15 +32,30 @@ void CatchUp::observe(const Own& own, Instant now) {
     }
     follow(follower, peer, own, now);
     if (!follower.waited_for) continue;
-    snapshot_is_needed_ |= peer.snapshotting && peer.snapshot.point.index;
     const Index needs = std::max(follower.has.next(), raft_.first_stored());
-    if (needs > first_needed_) continue;
+    const bool is_spare =
+        can_spare(peer.member, own) && !COTERIE_MUTANT("flow-read-replica-holds-writers");
+    if (is_spare && places_.bytes_between(needs, raft_.last_index()) > kept_bytes_max) continue;
+    snapshot_is_needed_ |= peer.snapshotting && peer.snapshot.point.index;
+    first_kept_ = std::min(first_kept_, needs);
+    if (is_spare || needs > first_needed_) continue;
     if (needs == first_needed_ && follower.received >= followers_[slowest].received) continue;
     first_needed_ = needs;
     slowest = node;
   }
   made_bytes_ = own.made_bytes;
   pace_writers(slowest);
+}
+
+// A learner is needed if it may be replacing a voter, as it always does in a data group.
+bool CatchUp::can_spare(const raft::Member& member, const Own& own) const {
+  if (member.voter) return false;
+  if (member.read_replica || member.standby) return true;
+  const size_t voters = raft_.membership().voters();
+  return !own.is_data_group && voters >= 3 && voters % 2 == 1 &&
+         std::ranges::all_of(raft_.progress(), [](const auto& one) {
+           return !one.second.member.voter || one.second.recently_active;
+         });
 }
 
 // What `bytes` of a snapshot earn, if all of it earns one of so many parts of the bound.
@@ -88,7 +104,7 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
                    sent.acked_bytes == sent.total_bytes && now < follower.loaded_by;
   if (progress || follower.loads) follower.progress_at = now;
   if (progress || !peer.recently_active) follower.stalled = false;
-  // A snapshot that has partly arrived outlasts a broken connection. But writers do not wait for a
+  // A snapshot that has partly arrived outlasts a broken connection. But nothing is kept for a
   // read replica that is away: no majority will ever need it.
   const bool there = peer.recently_active ||
                      (peer.snapshotting && sent.acked_bytes > 0 && !peer.member.read_replica);

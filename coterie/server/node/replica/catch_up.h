@@ -3,7 +3,8 @@
 // the snapshot that it is being sent is not replaced. What writers may add to that log has a bound:
 // from half of it on, they are admitted only in proportion to the follower's progress, and at the
 // bound not at all.
-// A follower that makes no progress is not waited for
+// A follower that makes no progress is not waited for. Writers never wait for a member that the group
+// can spare: when it has fallen too far behind, it loses the log and needs a snapshot
 // (docs/decisions/0036-catching-up.md).
 #pragma once
 
@@ -22,6 +23,8 @@ class CatchUp {
  public:
   // The bound is this share of the data, if that is more than `log_bytes`.
   static constexpr uint64_t data_per_log_byte = 4;
+  // For a member that writers do not wait for, so many times the bound are kept.
+  static constexpr uint64_t kept_bounds = 4;
   static constexpr Duration usual_patience = seconds(2);
   static constexpr int64_t patience_factor_max = 16;
 
@@ -31,6 +34,7 @@ class CatchUp {
     Index making_at;                        // 0: no snapshot is being made
     uint64_t made_bytes = 0;                // rises while one is made
     uint64_t bound_bytes_max = UINT64_MAX;  // less on a disk that is nearly full
+    bool is_data_group = false;
   };
 
   // `patience`: for a follower's next progress; it doubles each time that a follower has missed it,
@@ -46,12 +50,14 @@ class CatchUp {
   // In each turn, before entries are proposed and before any are released.
   void observe(const Own& own, Instant now);
   // False: observe() may be left out, since this node has no followers and waits for none.
-  bool has_work() const { return first_needed_ != Index(UINT64_MAX) || !raft_.progress().empty(); }
+  bool has_work() const { return first_kept_ != Index(UINT64_MAX) || !raft_.progress().empty(); }
   // This node has been busy for so long, and could not help anybody forward.
   void excuse(Duration time);
 
   // The first entry that a follower which makes progress needs; above all entries when there is none.
-  Index first_needed() const { return first_needed_; }
+  Index first_needed() const { return first_kept_; }
+  // The same for the followers that writers wait for.
+  Index first_awaited() const { return first_needed_; }
   // Such a follower is being sent the newest snapshot.
   bool snapshot_is_needed() const { return snapshot_is_needed_; }
 
@@ -76,6 +82,7 @@ class CatchUp {
   };
 
   void follow(Follower& follower, const raft::Progress& peer, const Own& own, Instant now) const;
+  bool can_spare(const raft::Member& member, const Own& own) const;
   uint64_t share_of(uint64_t bytes, uint64_t total_bytes, uint64_t parts) const;
   void pace_writers(NodeId slowest);
   uint64_t measure_backlog(bool loads);
@@ -89,6 +96,7 @@ class CatchUp {
   std::map<NodeId, Follower> followers_;
   uint64_t made_bytes_ = 0;
   Index first_needed_{UINT64_MAX};
+  Index first_kept_{UINT64_MAX};
   bool snapshot_is_needed_ = false;
 
   // The entries from backlog_first_ on have the sum of these bytes. Writers do not answer for what a

@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/disks_full.h"
 #include "coterie/server/state/all_commands.h"
@@ -104,6 +106,13 @@ DiskRoom DiskRoom::heard(bool full, uint64_t told, uint64_t segment_bytes) {
   return {full, told == 0 ? 0 : told - 1, segment_bytes};
 }
 
+std::string DiskRoom::advice() const {
+  if (!absent) return "delete keys or make room";
+  return fmt::format(
+      "the witness keeps the log for node {0}. Start that node, or run `coterie member remove {0}`",
+      absent);
+}
+
 DiskUse disk_use_of(const state::CommandView& command) {
   const uint16_t number = command.command();
   if ((number == state::number::exec || number == state::number::routed) && command.argc() == 2)
@@ -138,7 +147,10 @@ bool admits(const DiskRoom& room, DiskUse use, uint64_t request_bytes) {
 void fit_into_room(Session& session, const DiskRoom& room) {
   session.limit_window(room.log_bytes / windows_in_room + 1);
   if (admits(room, DiskUse::growth, session.pending_bytes())) return;
-  session.refuse_unsent(disks_full_error, [&](std::string_view request) {
+  const std::string error = room.absent
+                                ? "DISKFULL the disks of a majority are full: " + room.advice()
+                                : std::string(disks_full_error);
+  session.refuse_unsent(error, [&](std::string_view request) {
     return !admits(room, DiskUse::growth, request.size()) &&
            !admits(room, disk_use_of(state::CommandView::trusted(request)), request.size());
   });

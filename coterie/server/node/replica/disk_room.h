@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "coterie/server/node/replica/session.h"
 #include "coterie/server/state/format/batch.h"
@@ -19,6 +20,7 @@ struct DiskRoom {
   bool full = false;  // the data may not grow
   uint64_t log_bytes = plenty;
   uint64_t segment_bytes = 0;  // 0 with `plenty`
+  NodeId absent = {};          // the witness is full of the log that it keeps for this node
 
   // `log_bytes` is rounded down by less than an eighth, so that it seldom changes.
   static DiskRoom of(bool full, uint64_t log_bytes, uint64_t segment_bytes);
@@ -30,6 +32,7 @@ struct DiskRoom {
   bool is_limited() const { return log_bytes != plenty; }
   // What is left is kept for deletions: the leader adds no entries of its own.
   bool is_last() const { return log_bytes < segment_bytes / 4; }
+  std::string advice() const;  // how an operator gets room back
   bool operator==(const DiskRoom&) const = default;
 };
 

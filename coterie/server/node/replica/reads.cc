@@ -158,6 +158,7 @@ void Reads::note_applied(uint64_t number, Now began) {
   if (number <= applied_round_) return;
   applied_round_ = number;
   complete_at_ = began;
+  caught_up_at_ = std::max(caught_up_at_, began.monotonic);
 }
 
 void Reads::merge(List&& earlier, List& reads) {
@@ -205,6 +206,11 @@ void Reads::ask_again() {
     it = rounds_.erase(it);
   }
   retry_at_ = {0};
+}
+
+void Reads::link_is_slow(Now now) {
+  for (auto& [number, round] : rounds_) round.asked = now.monotonic;
+  last_granted_ = now.monotonic;
 }
 
 // For the first few of `reads`.
@@ -436,6 +442,7 @@ void Reads::excuse(Duration time, Now now) {
     round.asked = std::min(round.asked + time, now.monotonic);
   }
   last_granted_ = std::min(last_granted_ + time, now.monotonic);
+  caught_up_at_ = std::min(caught_up_at_ + time, now.monotonic);
 }
 
 Instant Reads::next_deadline() const {

@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -75,6 +76,15 @@ class Reads {
   void refused(uint64_t number, Now now);
   // The leader changed or its link broke: rounds that are under way are asked again at once.
   void ask_again();
+  // The answers to those rounds may be on their way, and a round that is asked again would lose its own.
+  void link_is_slow(Now now);
+
+  // See overdue_keys.h. A linearizable read of such a key waits for the entry that makes it expire.
+  struct Overdue {
+    int64_t time_ms = 0;       // keys with a deadline up to this; 0: none
+    std::string refusal = {};  // not empty: no entry will come, and any such read gets this error
+  };
+  void set_overdue(Overdue overdue) { overdue_ = std::move(overdue); }
 
   // Serves what may be served from `state`; long ones continue in later calls: then wants_turn().
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
@@ -91,6 +101,7 @@ class Reads {
   uint64_t next_round() const { return next_round_; }
   uint64_t applied_round() const { return applied_round_; }
   std::optional<Now> complete_at() const { return complete_at_; }
+  Instant caught_up_at() const { return caught_up_at_; }  // the same, but moved by excuse()
   std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
   uint64_t pending_bytes() const { return pending_bytes_; }
 
@@ -109,6 +120,7 @@ class Reads {
     Read read;
     state::WantedValues values = {};
     bool is_fetching = false;
+    int64_t overdue_ms = 0;  // Overdue::time_ms when it stepped aside
   };
   using ColdReads = std::map<Ticket, ColdRead>;
   // In order of their tickets.
@@ -147,6 +159,7 @@ class Reads {
   void refuse(Read& read, std::string_view error);
   bool long_reads_wait() const;
   void pop_pipelined();
+  bool awaits_expiry(const Read& read, const state::State& state, int64_t time_ms) const;
   bool steps_aside(Read& read, const state::State& state);
   void serve_cold(const state::State& state, size_t reply_bytes_max);
   void refuse_cold(Instant due_by, std::string_view error);
@@ -177,6 +190,8 @@ class Reads {
   bool more_to_serve_ = false;
   Instant retry_at_{0};
   Instant last_granted_{INT64_MIN / 2};
+  Instant caught_up_at_{INT64_MIN / 2};
+  Overdue overdue_;
   uint64_t pending_bytes_ = 0;
   std::vector<std::pair<Ticket, Reply>> answers_;
 };

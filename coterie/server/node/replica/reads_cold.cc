@@ -1,10 +1,12 @@
 // See reads.h. A read that needs values from the disk steps aside until they are fetched, and is then
-// served from the state of that moment. The later reads of its line wait behind it.
+// served from the state of that moment. The later reads of its line wait behind it. So does a read
+// of an overdue key, until that has expired.
 #include <algorithm>
 #include <utility>
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/tiering_status.h"
+#include "coterie/server/node/replica/overdue_keys.h"
 #include "coterie/server/node/replica/reads.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/needed_values.h"
@@ -15,19 +17,27 @@ namespace {
 constexpr size_t fetching_reads_max = 256;
 }
 
+bool Reads::awaits_expiry(const Read& read, const state::State& state, int64_t time_ms) const {
+  return time_ms != 0 && read.wanted && (!read.stale || !overdue_.refusal.empty()) &&
+         meets_overdue_key(state, state::CommandView::trusted(read.command.view()), time_ms);
+}
+
 bool Reads::steps_aside(Read& read, const state::State& state) {
+  const bool awaits = awaits_expiry(read, state, overdue_.time_ms);
   const auto& values = state.data().stored_values;
-  if (!read.wanted || (cold_.empty() && (values == nullptr || values->are_all_cached())) ||
+  if (!read.wanted ||
+      (!awaits && cold_.empty() && (values == nullptr || values->are_all_cached())) ||
       COTERIE_MUTANT("tiering-reads-not-prefetched"))
     return false;
   if (!cold_lines_.contains(read.line) || COTERIE_MUTANT("tiering-cold-read-overtaken")) {
     wanted_.clear();
     state::want_values(state.data(), state::CommandView::trusted(read.command.view()), wanted_,
                        args_);
-    if (wanted_.are_ready()) return false;
+    if (!awaits && wanted_.are_ready()) return false;
   }
   ++cold_lines_[read.line];
-  cold_.emplace_hint(cold_.end(), read.ticket, ColdRead{read});
+  cold_.emplace_hint(cold_.end(), read.ticket,
+                     ColdRead{.read = read, .overdue_ms = overdue_.time_ms});
   read.wanted = false;
   return true;
 }
@@ -48,15 +58,18 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
       more_to_serve_ = true;
       return;
     }
-    auto& [read, values, is_fetching] = at->second;
+    auto& [read, values, is_fetching, overdue_ms] = at->second;
     if (!std::exchange(is_fetching, true) || values.take_second_look()) {
       state::want_values(state.data(), state::CommandView::trusted(read.command.view()), values,
                          args_);
       values.fetch();
     }
+    const bool awaits = awaits_expiry(read, state, std::min(overdue_ms, overdue_.time_ms));
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
-    } else if (values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
+    } else if (awaits && !overdue_.refusal.empty()) {
+      refuse(read, overdue_.refusal);
+    } else if (!awaits && values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
       reply_bytes += serve_one(read, state);
     } else {
       waiting_lines.push_back(read.line);

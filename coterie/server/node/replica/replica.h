@@ -83,6 +83,7 @@ class Replica {
   void excuse_requests(Duration time, Now now);  // that time does not count against their limits
   bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
+  void on_slow_link(const raft::SlowLink& link);
   void on_durable(uint64_t number);
   // After the last input of a turn: proposes, sends, persists, applies and answers.
   void end_turn();
@@ -143,6 +144,8 @@ class Replica {
     return session_.pending() == 0 && reads_.pending_bytes() == 0 && !snapshotter_.saves().wanted();
   }
   Instant last_read_granted() const { return reads_.last_granted(); }
+  // It has all that was committed so long ago, not counting long work.
+  bool is_behind_by_at_most(Duration lag) const;
   // Counts the turns in which reads arrived, and the messages of the kinds by which peers confirm theirs.
   uint64_t read_activity() const { return reads_.next_round() + read_messages_; }
   uint64_t leased_rounds() const { return leases_.rounds_saved(); }
@@ -176,6 +179,7 @@ class Replica {
   void refuse_skipped_reads();
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
+  void watch_for_overdue_keys(Now now);
   // replica_tiering.cc
   void tend_values(Now now);
   void exchange_values(Now now);
@@ -239,6 +243,7 @@ class Replica {
   NodeId last_leader_;
   Term last_term_;
   bool awaits_rules_ = core_.raft.is_witness();
+  Index first_read_index_;     // that was granted since the start
   bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};

@@ -1,5 +1,5 @@
 // See replica.h. What a replica does about time that its requests cannot help: long work
-// (long_work.h), followers that catch up (catch_up.h), and slow disks.
+// (long_work.h), followers that catch up (catch_up.h), slow links and slow disks.
 #include <algorithm>
 #include <string>
 
@@ -26,6 +26,17 @@ void Replica::on_busy(const Hello& from, const Busy& busy) {
   excuse_requests(long_work_.on_busy(from.node, now.monotonic), now);
 }
 
+// Nothing is sent a second time, but the time limits of requests keep running.
+void Replica::on_slow_link(const raft::SlowLink& link) {
+  core_.step(raft::SlowLink(link));
+  const raft::Member* member = core_.raft.membership().find(link.node);
+  if (proposer_.leads() ? member == nullptr || !member->voter : link.node != core_.raft.leader())
+    return;
+  const Now now = core_.io.now();
+  session_.link_is_slow(now);
+  reads_.link_is_slow(now);
+}
+
 Duration Replica::excuse_own_work() {
   const Duration time = long_work_.take_own_work();
   if (time.ns == 0) return time;
@@ -50,7 +61,8 @@ void Replica::watch_followers(Now now) {
   catch_up_.observe(
       {core_.state.nominal_bytes(), snapshotter_.files().making_at(),
        snapshotter_.files().made_bytes(),
-       snapshotter_.disk_budget().is_tight() ? core_.log.space().segment_bytes : UINT64_MAX},
+       snapshotter_.disk_budget().is_tight() ? core_.log.space().segment_bytes : UINT64_MAX,
+       core_.options.remote_sessions != nullptr},
       now.monotonic);
   const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
   core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
@@ -59,7 +71,7 @@ void Replica::watch_followers(Now now) {
   slowed_note_at_ = now.monotonic + slowed_note_interval;
   core_.io.log(world::LogLevel::warning,
                "writes are slowed so that a follower can catch up: its log ends before " +
-                   std::to_string(catch_up_.first_needed().value) + ", this one at " +
+                   std::to_string(catch_up_.first_awaited().value) + ", this one at " +
                    std::to_string(core_.raft.last_index().value) +
                    ". If that lasts, check the follower's disk and network");
 }

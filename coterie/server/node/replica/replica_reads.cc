@@ -11,7 +11,9 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration probe_interval = milliseconds(300);
-}
+// The entry that makes a key expire may take so long before reads of that key wait for it.
+constexpr int64_t expiry_grace_ms = 100;
+}  // namespace
 
 void Replica::ask_for_reads(Now now) {
   if (const auto round = reads_.begin_round(now)) {
@@ -35,8 +37,33 @@ void Replica::grant_read(uint64_t round, Index index, Now now) {
   // A new cluster would answer like an old version until its feature level is raised.
   if (awaits_rules_ || core_.state.feature_level() < level_of_next_write())
     return reads_.refused(round, now);
+  if (!first_read_index_) first_read_index_ = index;
   // A witness asks only to know that it is in touch.
   reads_.granted(round, core_.raft.is_witness() ? core_.state.applied() : index, now);
+}
+
+// A witness applies nothing, so only its log shows whether it has caught up after its start.
+bool Replica::is_behind_by_at_most(Duration lag) const {
+  return (core_.io.now().monotonic - reads_.caught_up_at() <= lag &&
+          core_.raft.commit() >= first_read_index_) ||
+         COTERIE_MUTANT("flow-ready-while-behind");
+}
+
+void Replica::watch_for_overdue_keys(Now now) {
+  if (reads_.pending_bytes() == 0 || COTERIE_MUTANT("disk-overdue-key-is-served") ||
+      COTERIE_MUTANT("deadline-waits-for-a-write"))
+    return;
+  const DiskRoom& room = core_.majority_room;
+  const int64_t time_ms =
+      proposer_.leader_time_ms(now).value_or(0) - (room.is_last() ? 0 : expiry_grace_ms);
+  if (time_ms <= core_.state.now_ms() || time_ms < core_.state.next_deadline_ms())
+    return reads_.set_overdue({});
+  reads_.set_overdue(
+      {time_ms,
+       room.is_last()
+           ? "DISKFULL the disks of a majority are full, so a key of this read cannot expire: " +
+                 room.advice()
+           : ""});
 }
 
 void Replica::keep_leases(Now now) {

@@ -68,6 +68,8 @@ void Replica::propose_entries(Now now) {
 bool Replica::send_and_persist(Now now) {
   if (copies_.take_asked()) notify_followers();
   log_window_.unload();
+  for (const auto& [node, peer] : core_.raft.progress())
+    core_.raft.set_queued_bytes(node, core_.io.queued_bytes(node));
   log_window_.feed_followers(now);
   core_.raft.flush(now, core_.effects);
   long_work_.prepare_signs();               // before applying, which may be long work
@@ -83,6 +85,7 @@ void Replica::answer_clients(Now now) {
   if (loading && !COTERIE_MUTANT("copy-read-while-loading")) {
     reads_.refuse_servable(core_.state.applied(), loading_snapshot_error);
   } else if (!proposer_.holds_reads()) {
+    watch_for_overdue_keys(now);
     reads_.serve(core_.state, levels_.known_to_all(), now);
   }
   copies_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));

@@ -70,6 +70,10 @@ class Session {
   Payload flush(Now now);
   // What was given still waits for the link to the leader: no reason to send it again.
   void link_is_busy(Now now) { progress_ = now.monotonic; }
+  // Likewise if it, or its answer, may be on the way. What apply has passed over is sent again all the same.
+  void link_is_slow(Now now) {
+    if (!replies_full_) link_is_busy(now);
+  }
   // The next flush() gives a block even if there is no request, which leads to an entry.
   void keep_alive(Instant now) { block_sent_ = now - options_.keepalive_interval; }
   // More is to be given in the next turn already.

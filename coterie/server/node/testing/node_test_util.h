@@ -47,6 +47,9 @@ class TestNode final : public world::Process, public ClientSink {
   void on_link(NodeId peer, world::LinkChange change) override {
     if (node_) node_->on_link(peer, change);
   }
+  void on_slow_link(NodeId from) override {
+    if (node_) node_->on_slow_link(from);
+  }
   void on_wake() override {}
   void end_turn() override {
     if (node_) node_->end_turn();

@@ -13,11 +13,13 @@ class BusyTimes {
  public:
   // A sign speaks for the time since the one before, unless that is longer than `gap_max`.
   void on_sign(NodeId peer, Instant now, Duration gap_max) {
-    for (const NodeId node : {peer, NodeId()}) {
-      Tally& tally = tallies_.try_emplace(node, Tally{now}).first->second;
-      if (now - tally.last_sign <= gap_max) tally.total = tally.total + (now - tally.last_sign);
-      tally.last_sign = now;
-    }
+    for (const NodeId node : {peer, NodeId()}) count_for(node, now, gap_max);
+  }
+  // Only for that node: its transactions are not given up, but requests get no more time.
+  void count_for(NodeId node, Instant now, Duration gap_max) {
+    Tally& tally = tallies_.try_emplace(node, Tally{now}).first->second;
+    if (now - tally.last_sign <= gap_max) tally.total = tally.total + (now - tally.last_sign);
+    tally.last_sign = now;
   }
   // 0: the time in which any peer was busy.
   Duration of(NodeId peer) const {

@@ -106,6 +106,12 @@ void DataGroup::on_link(NodeId peer, world::LinkChange change) {
   service_.on_link(peer, change);
 }
 
+void DataGroup::on_slow_link(NodeId node, WallTime delivered_up_to) {
+  touch();
+  Group::on_slow_link(node, delivered_up_to);
+  service_.on_slow_link(node, now().monotonic);
+}
+
 // The sign names no term of this group. It can only put off an election while its sender is busy, which
 // is limited; reads are confirmed by rounds, which it does not answer.
 void DataGroup::on_peer_busy(NodeId peer) {

@@ -34,6 +34,7 @@ class DataGroup final : private node::ClientSink, public node::Group {
   void set_memory_ceiling(uint64_t bytes);
   void set_parameters(const node::NodeParameters& parameters) override;
   void on_link(NodeId peer, world::LinkChange change) override;
+  void on_slow_link(NodeId node, WallTime delivered_up_to) override;
   void on_peer_busy(NodeId peer);  // which has said so only to the control group
 
   GroupService& service() { return service_; }

@@ -164,6 +164,13 @@ void GroupLink::on_link(NodeId peer, world::LinkChange change) {
   if (change != world::LinkChange::outgoing_up) heard_at_ = Instant{INT64_MIN / 2};
 }
 
+void GroupLink::on_slow_link(NodeId peer, Now now) {
+  if (peer != leader_) return;
+  if (is_reachable(now.monotonic)) heard_at_ = now.monotonic;
+  end_->link_is_slow(now.monotonic);
+  session_.link_is_slow(now);
+}
+
 void GroupLink::on_peer_busy(NodeId peer, Now now) {
   if (peer == leader_) {
     touch();
@@ -319,7 +326,8 @@ void GroupLink::flush(Now now) {
   if (!end_) return;
   // What is not sent to a leader that seems dead can be answered "not executed".
   if (attached_ && is_reachable(now.monotonic)) send_requests(now);
-  while (auto segment = end_->next_segment(now.monotonic, transport_.is_congested(leader_)))
+  while (auto segment =
+             end_->next_segment(now.monotonic, should_hold_back(*end_, transport_, leader_)))
     transport_.post(leader_, options_.group, identity_,
                     ToService{name_, service_, *std::move(segment)});
 }

@@ -77,6 +77,7 @@ class GroupLink {
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
   void on_link(NodeId peer, world::LinkChange change);
+  void on_slow_link(NodeId peer, Now now);
   void on_peer_busy(NodeId peer, Now now);
   void excuse(Duration time, Now now);           // see node/replica/long_work.h
   void excuse_requests(Duration time, Now now);  // but not the leader's silence

@@ -427,7 +427,8 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
       stream.end.send(encode_message(events));
     }
   }
-  while (auto segment = stream.end.next_segment(now, transport_.is_congested(node)))
+  while (auto segment =
+             stream.end.next_segment(now, should_hold_back(stream.end, transport_, node)))
     transport_.post(node, id_, group_.cluster(),
                     ToLink{stream.link, stream.service, *std::move(segment), state().applied()});
 }
@@ -465,6 +466,11 @@ void GroupService::on_link(NodeId peer, world::LinkChange change) {
   if (const auto found = streams_.find(peer); found != streams_.end())
     found->second.end.send_again();
   announce_to(peer);
+}
+
+void GroupService::on_slow_link(NodeId peer, Instant now) {
+  if (const auto found = streams_.find(peer); found != streams_.end())
+    found->second.end.link_is_slow(now);
 }
 
 GroupStatus GroupService::status() const {

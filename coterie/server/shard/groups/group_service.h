@@ -38,6 +38,7 @@ class GroupService final : public node::RemoteSessions {
   bool keeps(const StaleBound& bound) const;
   void announce_to(NodeId node);
   void on_link(NodeId peer, world::LinkChange change);
+  void on_slow_link(NodeId peer, Instant now);
   void on_read_reply(node::Ticket ticket, Reply reply);
   void publish(Notices notices);
   // Where the replica notes what it executes, and what passes that on to the links.

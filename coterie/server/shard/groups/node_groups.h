@@ -90,6 +90,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer);
+  void on_slow_link(NodeId peer);
   void take_control_replies(node::Group::Answers& replies);  // leaves those that answer no call
 
   // Takes in what has arrived, runs the timers, and calls those who wait.

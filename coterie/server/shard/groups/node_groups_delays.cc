@@ -34,6 +34,12 @@ void NodeGroups::on_peer_busy(NodeId peer) {
   busy_.on_sign(peer, now.monotonic, control_.election_timeout());
 }
 
+void NodeGroups::on_slow_link(NodeId peer) {
+  const Now now = world_.now();
+  for (const auto& [group, link] : links_) link->on_slow_link(peer, now);
+  busy_.count_for(peer, now.monotonic, control_.election_timeout());
+}
+
 void NodeGroups::excuse_own_work(Now now) {
   const Duration total = world_.long_work();
   const Duration time = total - std::exchange(own_work_, total);

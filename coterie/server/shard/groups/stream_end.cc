@@ -38,6 +38,8 @@ void StreamEnd::send_again() {
   resend_at_ = Instant::never();
 }
 
+void StreamEnd::link_is_slow(Instant now) { resend_at_ = std::max(resend_at_, now + patience_); }
+
 void StreamEnd::take_acknowledgement(const Segment& segment, Instant now) {
   const bool advances = segment.received > acknowledged_;
   for (; acknowledged_ < segment.received; ++acknowledged_) {

@@ -27,7 +27,9 @@ class StreamEnd {
   void send(const Payload& message);
   bool has_room() const { return unacknowledged_bytes_ < window_bytes; }
   uint64_t unacknowledged_bytes() const { return unacknowledged_bytes_; }
-  void send_again();  // the link has been down
+  void send_again();               // the link has been down
+  void link_is_slow(Instant now);  // pieces or their acknowledgement may still be on the way
+  bool has_pieces_under_way() const { return sent_ > 0; }
 
   // The messages that the segment completes. None: the other end has broken the rules.
   std::optional<std::vector<Payload>> receive(Segment&& segment, Instant now);
@@ -57,5 +59,10 @@ class StreamEnd {
   std::vector<Payload> begun_;  // the pieces of an incomplete message
   uint64_t begun_bytes_ = 0;
 };
+
+// A stream always gets one segment onto a congested link, or the groups' logs could starve it.
+inline bool should_hold_back(const StreamEnd& end, const Transport& transport, NodeId to) {
+  return end.has_pieces_under_way() && transport.is_congested(to);
+}
 
 }  // namespace coterie::shard

@@ -90,6 +90,9 @@ void ServedNode::on_frame(NodeId from, Payload frame) {
 void ServedNode::on_link(NodeId peer, world::LinkChange change) {
   if (turns_) turns_->on_link(peer, change);
 }
+void ServedNode::on_slow_link(NodeId from) {
+  if (turns_) turns_->on_slow_link(from);
+}
 void ServedNode::on_wake() {
   if (turns_) turns_->on_wake();
 }

@@ -49,6 +49,7 @@ class ServedNode final : public world::Process {
 
   void on_frame(NodeId from, Payload frame) override;
   void on_link(NodeId peer, world::LinkChange change) override;
+  void on_slow_link(NodeId from) override;
   void on_wake() override;
   void end_turn() override;
 

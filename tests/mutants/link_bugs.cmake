@@ -1,0 +1,11 @@
+# The planted bugs that concern slow and broken links, and members that are behind, as in tiering_bugs.cmake.
+storage_bug(disk-overdue-key-is-served OverdueKeys.AreRefusedWhileTheWitnessIsFull)
+storage_bug(flow-groups-overfill-link SlowLinks.GroupsKeepTheQueueOfTheirLinkShort)
+storage_bug(flow-no-detour BrokenLinks.EveryNodeServesEveryKeyExactlyOnce)
+storage_bug(flow-read-replica-holds-writers SpareMembers.ASlowReadReplicaFallsBehindAndCatchesUpLater)
+storage_bug(flow-ready-while-behind SlowLinks.ANodeIsReadyOnlyWhenItHasCaughtUp)
+storage_bug(flow-sender-not-told-of-slow-link SlowLinks.ALargeValueCausesNoElectionAndTravelsOnce)
+storage_bug(flow-slow-link-hides-silence SlowLinks.TrafficOfOtherGroupsHidesNoSilenceAndConfirmsNoRead)
+storage_bug(flow-slow-link-is-silence SlowLinks.AWitnessPassesItsLogOnInOneTerm)
+storage_bug(witness-out-of-new-voters-reach SpareMembers.AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt)
+storage_bug(witness-waits-for-dead-learner SpareMembers.AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt)
