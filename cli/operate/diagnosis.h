@@ -55,7 +55,7 @@ struct NodeReport {
   uint64_t id = 0;
   std::string zone;
   std::string machine;  // the host of its peer address
-  bool voter = true, read_replica = false, draining = false, standby = false;
+  bool voter = true, read_replica = false, draining = false, standby = false, witness = false;
   std::string failure;  // why it could not be asked; empty: it has answered
   bool runs = false;    // even so: it has refused the request, or another node has a link to it
   server::Protection protection;  // as it says, or else as the others do

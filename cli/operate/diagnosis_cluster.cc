@@ -114,11 +114,21 @@ class ClusterJudge {
         node.id);
   }
 
+  std::string advice_for_full(const NodeReport& node) const {
+    const auto absent = std::ranges::find_if(
+        voters_, [&](const NodeReport* one) { return !one->witness && !serves(*one); });
+    if (!node.witness || absent == voters_.end()) return free_space_advice;
+    return fmt::format(
+        "It keeps the log for node {0}. Bring that node back, or if it is gone for good: coterie "
+        "member remove {0}",
+        (*absent)->id);
+  }
+
   void one_node(const NodeReport& node) {
     if (!node.failure.empty())
       return alarm(node.id, "cannot be asked: " + node.failure, advice_for_silent(node));
     if (!node.ready && node.disk_full)
-      return alarm(node.id, "is not ready, and its disk is full", free_space_advice);
+      return alarm(node.id, "is not ready, and its disk is full", advice_for_full(node));
     if (!node.ready) {
       return alarm(node.id, "is not ready: " + node.not_ready_reason,
                    "docs/operate/monitoring.md explains each reason");
@@ -279,7 +289,7 @@ class ClusterJudge {
            fmt::format("has had to repair {} of the values on its disk", node.repaired_values),
            "Check that disk, and replace it if this recurs");
     }
-    if (node.tiering && !node.tiering_in_force) {
+    if (node.tiering && !node.witness && !node.tiering_in_force) {
       warn(node.id, "has tiering, but all data must still fit into memory",
            "Start every voter with `--tiering yes`, and without a feature-level-max below 14");
     }
@@ -291,7 +301,7 @@ class ClusterJudge {
       longest = std::max(longest, node->recent_sync);
       stored_values(*node);
       if (node->disk_full) {
-        alarm(node->id, "has a full disk", free_space_advice);
+        alarm(node->id, "has a full disk", advice_for_full(*node));
       } else if (node->recent_sync > milliseconds(150)) {
         warn(node->id, "has recently needed " + time_in_words(node->recent_sync) + " for a sync",
              "Run `coterie doctor --data DIR` there, and look for other load on its disk");
@@ -396,7 +406,9 @@ class ClusterJudge {
     if (any.memory_level == "full") alarm(0, text + ", and writes are refused", advice);
     if (any.memory_level == "nearly_full") warn(0, text, advice);
     for (const NodeReport* node : answered_) {
-      if (node->own_ceiling_bytes == 0 || node->own_ceiling_bytes >= any.data_limit_bytes) continue;
+      if (node->witness || node->own_ceiling_bytes == 0 ||
+          node->own_ceiling_bytes >= any.data_limit_bytes)
+        continue;
       warn(node->id,
            fmt::format("can hold {} of data, but the cluster allows {}",
                        size_in_words(node->own_ceiling_bytes), size_in_words(any.data_limit_bytes)),

@@ -119,6 +119,16 @@ class ClusterDiagnosis : public ::testing::Test {
 
 TEST_F(ClusterDiagnosis, NothingIsWrongWithAHealthyOne) { EXPECT_THAT(found(), IsEmpty()); }
 
+TEST_F(ClusterDiagnosis, AWitnessNeedsNoMemoryForDataAndFillsUpForAnAbsentNode) {
+  node(3).own_ceiling_bytes = gib / 8;
+  EXPECT_THAT(found(), ElementsAre("warning memory 3"));
+  node(3).witness = true;
+  EXPECT_THAT(found(), IsEmpty());
+  node(3).disk_full = true;
+  node(2).failure = "refused";
+  EXPECT_THAT(said(), HasSubstr("It keeps the log for node 2"));
+}
+
 TEST_F(ClusterDiagnosis, TheMajorityIsAtRiskWhenNoVoterIsToSpare) {
   resize(5);
   node(5).failure = "refused";

@@ -284,6 +284,7 @@ Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
     node.voter = member.flag("voter");
     node.read_replica = member.flag("read_replica");
     node.standby = member.flag("standby");
+    node.witness = member.flag("witness");
     node.draining = member.flag("draining");
     progress.show(fmt::format("asking node {}", node.id));
     const Result<NodeAnswer> answer = answers.contains(node.id) ? answers.at(node.id)
