@@ -2,6 +2,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {
 
@@ -9,6 +10,9 @@ namespace coterie::node {
 void Replica::drop_copies() {
   if (!COTERIE_MUTANT("copy-of-view-outlives-pressure")) core_.state.drop_pinning_views();
   core_.state.drop_trial_copies();
+  if (state::Activity* activity = core_.state.data().activity;
+      activity != nullptr && !COTERIE_MUTANT("copy-of-search-outlives-pressure"))
+    activity->search_copies.reset();
   state_checks_.drop_pending();
   backup_readers_.drop_copies();
 }
