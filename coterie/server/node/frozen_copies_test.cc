@@ -5,6 +5,7 @@
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/changes/view_figures.h"
+#include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node::testing {
@@ -109,6 +110,15 @@ TEST_F(ShortOfMemory, ASnapshotLetsGoOfWhatItHasWritten) {
   };
   EXPECT_TRUE(stays_in_place(0));
   EXPECT_FALSE(stays_in_place(keys - 1));
+}
+
+TEST_F(ShortOfMemory, TheCopiesOfSearchesAreDropped) {
+  const state::StateData& data = state_of(follower).data();
+  auto& copies = data.activity->search_copies;
+  copies = std::make_shared<state::SearchCopies>();
+  copies->keep(1, {Index(7), data.now_ms, nullptr, data.keyspace, data.now_ms});
+  submit(follower, [&] { return node(follower).replica()->drop_copies(), Ticket(); });
+  EXPECT_TRUE(copies == nullptr || copies->find(1, Index(7)) == nullptr);
 }
 
 TEST_F(ShortOfMemory, WritesWaitForTheSnapshotButNotForThePressureToEnd) {

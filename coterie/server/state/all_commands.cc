@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/search/search_commands.h"
+#include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
@@ -57,6 +58,7 @@ const CommandTable& command_table() {
                                         feed_commands(),
                                         view_commands(),
                                         shard_commands(),
+                                        rewrite_commands(),
                                         key_commands(),
                                         expiry_commands(),
                                         sort_commands(),

@@ -112,6 +112,8 @@ Reply GroupExecutor::begin_stage(const Origin& origin, const Stage& stage) {
     return short_vote(state_, StageOutcome::needs_rehearsal);
   if (own->epoch != shard.epoch && !COTERIE_MUTANT("shard-late-stage-votes"))
     return short_vote(state_, StageOutcome::stale_epoch);
+  if (!executor_.rewrites().admits(state_, origin.request))
+    return reply_error(rewrite_refused_error);
   if (shard.locks.is_free(stage.id, commands.locks)) return vote(origin, stage, commands, false);
   bool may_wait = true;
   uint64_t highest = 0;

@@ -2,6 +2,7 @@
 #include "coterie/server/state/needed_values.h"
 
 #include <algorithm>
+#include <string>
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_handlers.h"
@@ -10,6 +11,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/staging.h"
@@ -17,8 +19,6 @@
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
-
-namespace {
 
 bool uses_contents(const CommandDefinition& command, std::span<const std::string_view> args) {
   if (command.number == number::set) {
@@ -33,6 +33,8 @@ bool uses_contents(const CommandDefinition& command, std::span<const std::string
   });
 }
 
+namespace {
+
 // By a feed or an index, as after EXPIRE or RENAME.
 bool is_recorded_with_value(const StateData& state, const CommandDefinition& command, uint8_t db,
                             std::span<const std::string_view> args) {
@@ -44,6 +46,16 @@ bool is_recorded_with_value(const StateData& state, const CommandDefinition& com
            return feed.db == db && (feed.has_prefix_of(args[0]) ||
                                     (command.keys.size() > 1 && feed.has_prefix_of(args[1])));
          });
+}
+
+// A script uses its keys one after the other.
+bool reads_named_values(const CommandDefinition& command, std::span<const std::string_view> args) {
+  return !command.keys.empty() && command.reach == Reach::keys &&
+         arity_fits(command, args.size() + command.name_words) && uses_contents(command, args);
+}
+
+bool takes_any_number_of_keys(const CommandDefinition& command) {
+  return !command.keys.empty() && (command.keys.back().last != 0 || command.keys.back().counted);
 }
 
 // Calls visit(record, argument, keys) for the keys that exist. `keys`: how many there are in their run.
@@ -194,7 +206,24 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
   });
 }
 
-void want_for_any_entry(const StateData& state, WantedValues& wanted) {
+void visit_expiring_hashes(const StateData& state, int64_t stamp_ms,
+                           const std::function<void(const Value&)>& visit) {
+  const int64_t now_ms = std::max(state.now_ms, stamp_ms);
+  uint64_t left = Limits::expired_fields_removed_per_entry_max;
+  for (uint8_t db = 0; db < databases; ++db) {
+    const DeadlineIndex& hashes = *state.keyspace.due_indexes(db).back();
+    if (hashes.empty() || hashes.first_ms() > now_ms) continue;
+    for (auto due = hashes.first_from(INT64_MIN, {}); due && due->deadline_ms <= now_ms && left > 0;
+         --left) {
+      if (!due->record->expired(now_ms)) visit(due->record->value);
+      due = hashes.first_from(due->deadline_ms, std::string(due->record->key()) + '\0');
+    }
+  }
+}
+
+void want_for_any_entry(const StateData& state, int64_t stamp_ms, WantedValues& wanted) {
+  visit_expiring_hashes(state, stamp_ms,
+                        [&](const Value& hash) { want_content(hash, 0, 0, wanted); });
   if (is_indexing(state))
     state.keyspace.visit_next_to_index(
         [&](const Record& record) { want_content(record.value, 0, 0, wanted); });
@@ -209,17 +238,31 @@ void want_for_any_entry(const StateData& state, WantedValues& wanted) {
   }
 }
 
+std::vector<ValuePin> pin_named_values(const StateData& state, const CommandDefinition& command,
+                                       uint8_t db, std::span<const std::string_view> args) {
+  std::vector<ValuePin> pins;
+  if ((command.keys.size() < 2 && !takes_any_number_of_keys(command)) ||
+      command.has(trait_reads_in_turn) || !reads_named_values(command, args))
+    return pins;
+  for (const ArgumentRun& run : keys_of_request(command, args).keys) {
+    for (size_t i = 0, at = run.first; i < run.count; ++i, at += run.step) {
+      // An import also sees expired keys.
+      const Record* record = state.keyspace.find(db, KeyPlace(args[at]), INT64_MIN);
+      if (record != nullptr && record->value.is_stored()) pins.emplace_back(record->value);
+    }
+  }
+  return pins;
+}
+
 uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,
                                 uint8_t db, std::span<const std::string_view> args) {
-  // A script uses its keys one after the other.
-  if (command.keys.empty() || command.reach != Reach::keys ||
-      !arity_fits(command, args.size() + command.name_words) || !uses_contents(command, args))
+  if (!takes_any_number_of_keys(command) || !reads_named_values(command, args) ||
+      (command.has(trait_reads_in_turn) && state.has(Feature::bounded_loads)))
     return 0;
-  const KeySpecification& last = command.keys.back();
-  if (last.last == 0 && !last.counted) return 0;  // it has only a few
   uint64_t bytes = 0;
   visit_named_records(state, command, db, args, [&](const Record& record, size_t, size_t) {
-    if (!record.value.is(ValueType::stream)) bytes += record.footprint().storable;
+    if (!record.value.is(ValueType::stream))
+      bytes += record.footprint().storable_at(state.feature_level);
   });
   return bytes;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -21,9 +22,17 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
                  std::vector<std::string_view>& args);
 void want_values(const StateData& state, const CommandDefinition& command, uint8_t db,
                  std::span<const std::string_view> args, WantedValues& wanted);
-// The ends of feeds, and the keys that will be indexed next.
-void want_for_any_entry(const StateData& state, WantedValues& wanted);
+// The ends of feeds, the keys that will be indexed next, and the hashes that lose fields by that time.
+void want_for_any_entry(const StateData& state, int64_t stamp_ms, WantedValues& wanted);
+// Those hashes, as many as one entry usually deals with.
+void visit_expiring_hashes(const StateData& state, int64_t stamp_ms,
+                           const std::function<void(const Value&)>& visit);
 
+// False: it only looks at keys, or replaces their values. REQUIRES: the arity fits
+bool uses_contents(const CommandDefinition& command, std::span<const std::string_view> args);
+// Keeps the values in memory that a command may use side by side.
+std::vector<ValuePin> pin_named_values(const StateData& state, const CommandDefinition& command,
+                                       uint8_t db, std::span<const std::string_view> args);
 // What a command would have to hold in memory at once if all of its keys were stored. This is format.
 uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,
                                 uint8_t db, std::span<const std::string_view> args);

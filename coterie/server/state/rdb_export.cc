@@ -115,7 +115,9 @@ void RdbKeys::take(const Record& record) {
   constexpr uint64_t work_of_any_key = 32, step_bytes = 16'384, step_max = 256;
   work_ += work_of_any_key;
   const Value& value = record.value;
-  const bool may_raise_version = value.is(ValueType::stream) || record.has_field_deadlines();
+  const bool may_raise_version =
+      value.is(ValueType::stream) ||
+      (record.has_field_deadlines() && version_ < rdb::version_of_redis_7_4);
   if (record.expired(now_ms_) || (stage_ == Stage::version && !may_raise_version)) return;
   value_.emplace(value, now_ms_);
   version_ = std::max(version_, value_->version());

@@ -74,7 +74,7 @@ class MarkComparison {
     if (record->has_expired_fields(state_.now_ms)) {
       add_unrevised(record->value.hash().expired(state_.now_ms));
     } else if (record->has_field_deadlines()) {
-      next_deadline_ms_ = std::min(next_deadline_ms_, record->value.hash().first_deadline_ms());
+      next_deadline_ms_ = std::min(next_deadline_ms_, record->value.field_deadlines().first_ms);
     }
   }
 

@@ -1,6 +1,7 @@
 // A state whose values are stored behaves like one that has them in memory.
 #include "coterie/server/state/values/stored_values.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -28,13 +29,14 @@ struct StorageInMap : ValueStorage {
   }
   bool try_load(StoredValue& value) override {
     ++reads;
+    cache_bytes_peak = std::max(cache_bytes_peak, value.table->cache.bytes());
     return value.table->fill(value, contents.at(value.name));
   }
   void load(StoredValue& value) override { ASSERT_TRUE(try_load(value)); }
   void forget(const StoredValue& value) override { contents.erase(value.name); }
 
   std::map<ValueName, std::string> contents;
-  uint64_t reads = 0;
+  uint64_t reads = 0, cache_bytes_peak = 0;
 };
 
 class StoredState : public ::testing::Test {
@@ -56,6 +58,24 @@ class StoredState : public ::testing::Test {
     SnapshotLoader loader(SnapshotLoader::Keep::all, values_, checkpoint);
     while (const auto piece = source.next(700)) EXPECT_TRUE(loader.feed(piece->view()));
     return loader.finish().value_or(State());
+  }
+  std::string exec(const std::string& commands) { return run({"#5", encode_guards({}), commands}); }
+  uint64_t unstored_bytes() const { return log_.state.data().keyspace.footprint().unstored; }
+  void store_with_small_limits() {
+    sweep(log_.state);
+    values_->limits = {
+        .cache_bytes_max = 50'000, .unstored_bytes_max = 50'000, .changing_bytes_max = 20'000};
+  }
+  void fill_hashes() {
+    for (int i = 0; i < 200; ++i)
+      run({"hset", "h" + std::to_string(i), "n", std::to_string(-i), "body", large(i)});
+  }
+  // Two entries to a block, all of them pending.
+  void fill_stream() {
+    for (int i = 1; i <= 400; ++i)
+      run({"xadd", "s", std::to_string(i), "f", large(i).substr(0, 1'900)});
+    run({"xgroup", "create", "s", "g", "0"});
+    run({"xreadgroup", "GROUP", "g", "c", "STREAMS", "s", ">"});
   }
   static std::string large(int number) { return std::to_string(number) + std::string(4'000, 'v'); }
 
@@ -166,6 +186,118 @@ TEST_F(StoredState, AScriptThatChangesAllValuesStaysWithinTheLimits) {
   run({"eval", script, "0"});
   EXPECT_LT(log_.state.data().keyspace.footprint().unstored + values_->cache.bytes(), 120'000u);
   EXPECT_EQ(run({"get", "7"}), bulk(large(7) + "!"));
+}
+
+TEST_F(StoredState, ALoadEvictsWhatTheSameCommandHasRead) {
+  fill_stream();
+  const LogDriver::Words claim{"xautoclaim", "s", "g", "d", "0", "0", "COUNT", "1000"};
+  const std::string expected = run(claim);
+  store_with_small_limits();
+  EXPECT_TRUE(run(claim) == expected);
+  EXPECT_LE(storage_.cache_bytes_peak, 50'000u);
+}
+
+TEST_F(StoredState, BlocksAreStoredWhileOneCommandChangesThem) {
+  fill_stream();
+  store_with_small_limits();
+  LogDriver::Words thin_out{"xdel", "s"};
+  for (int i = 1; i <= 400; i += 2) thin_out.push_back(std::to_string(i));
+  EXPECT_EQ(run(thin_out), ":200\r\n");
+  EXPECT_LE(unstored_bytes(), 50'000u);
+}
+
+TEST_F(StoredState, TrimmingPassesOverTheBacklog) {
+  fill_stream();
+  store_with_small_limits();
+  run({"xack", "s", "g", "301"});
+  run({"xadd", "s", "ACKED", "MAXLEN", "~", "10", "*", "f", "v"});
+  EXPECT_LT(storage_.reads, 25u);
+  EXPECT_EQ(run({"xrange", "s", "301", "301"}), "*0\r\n");
+  // This block then has one entry and one pending id, which differ.
+  run({"xdel", "s", "201"});
+  run({"xack", "s", "g", "202"});
+  EXPECT_EQ(run({"xtrim", "s", "MAXLEN", "10", "ACKED"}), ":1\r\n");
+}
+
+TEST_F(StoredState, EarlierValuesWaitForTheirFeedOnTheDisk) {
+  fill_hashes();
+  run({"feed", "create", "changes", "PREFIX", "h", "WHOLE", "100"});
+  LogDriver plain = log_;
+  store_with_small_limits();
+  std::string commands;
+  for (int i = 0; i < 200; ++i) commands += encoded({"hdel", "h" + std::to_string(i), "body"});
+  exec(commands);
+  EXPECT_GT(storage_.reads, 380u) << "once for the command, and once for the feed";
+  EXPECT_LE(storage_.cache_bytes_peak, 50'000u);
+  plain.run(session_, {"#5", encode_guards({}), commands});
+  EXPECT_EQ(log_.state.digest(), plain.state.digest());
+}
+
+TEST_F(StoredState, UndoingChangesStaysWithinTheLimits) {
+  limit_memory(300'000);
+  for (int i = 0; i < 40; ++i) run({"set", std::to_string(i), large(i)});
+  store_with_small_limits();
+  const std::string script =
+      "for i = 0, 39 do redis.call('append', i, '!') end "
+      "for i = 0, 999 do redis.call('publish', 'too', 'many') end";
+  EXPECT_EQ(run({"eval", script, "0"})[0], '-');
+  EXPECT_LE(unstored_bytes(), 60'000u);
+  EXPECT_TRUE(run({"get", "7"}) == bulk(large(7)));
+}
+
+TEST_F(StoredState, HashesWithDeadlinesAreStoredAtEveryLevel) {
+  for (const bool is_older : {true, false}) {
+    log_ = {};
+    log_.feature_level = first_level_of(Feature::cold_field_deadlines);
+    if (is_older) --log_.feature_level;
+    session_ = log_.open(1);
+    limit_memory(300'000);
+    fill_hashes();
+    store_with_small_limits();
+    for (int i = 0; i < 200; ++i)
+      ASSERT_EQ(run({"hexpire", "h" + std::to_string(i), "10", "FIELDS", "1", "n"}),
+                "*1\r\n:1\r\n");
+    EXPECT_LT(log_.state.memory_bytes() - log_.state.data().keyspace.footprint().storable +
+                  unstored_bytes(),
+              150'000u);
+    EXPECT_EQ(is_out_of_memory(log_.state.data()), is_older);
+    storage_.reads = 0;
+    const uint64_t digest = log_.state.digest();
+    log_.state = through_snapshot(log_.state, 1);
+    EXPECT_EQ(log_.state.digest(), digest);
+    EXPECT_EQ(storage_.reads > 0, is_older) << "older versions need their contents";
+    EXPECT_EQ(log_.state.next_deadline_ms(), 11'000);
+    log_.stamp(11'000);
+    EXPECT_LE(unstored_bytes(), 60'000u);
+    EXPECT_EQ(run({"hvals", "h7"}), "*1\r\n" + bulk(large(7)));
+  }
+}
+
+TEST_F(StoredState, CommandsTakeManyValuesOneAtATime) {
+  fill_hashes();
+  LogDriver::Words strings, sets;
+  for (int i = 0; i < 100; ++i) {
+    run({"set", strings.emplace_back(std::to_string(i)), large(i * i)});
+    run({"sadd", sets.emplace_back("s" + std::to_string(i)), large(0), std::to_string(i)});
+    run({"sadd", "numbers", std::to_string(i)});
+  }
+  LogDriver plain = log_;
+  limit_memory(300'000);
+  sweep(log_.state);
+  const auto expect_same = [&](LogDriver::Words words, const LogDriver::Words& keys = {}) {
+    words.insert(words.end(), keys.begin(), keys.end());
+    EXPECT_TRUE(run(words) == plain.run(session_, words)) << words[0] << " " << words[1];
+  };
+  for (const char* operation : {"AND", "OR", "XOR", "DIFF", "DIFF1", "ANDOR", "ONE"}) {
+    expect_same({"bitop", operation, "result"}, strings);
+    expect_same({"get", "result"});
+  }
+  for (const std::string operation : {"union", "inter", "diff"}) {
+    expect_same({"s" + operation}, sets);
+    expect_same({"z" + operation, "100"}, sets);
+  }
+  expect_same({"sort", "numbers", "BY", "h*->n", "LIMIT", "0", "3", "GET", "h*->body"});
+  EXPECT_LE(storage_.cache_bytes_peak, 15'000u);
 }
 
 TEST_F(StoredState, TheCeilingCountsOnlyWhatMustStayInMemory) {

@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/log_time.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -136,6 +137,7 @@ class TimeShift {
   void shift_key(uint8_t db, const KeyPlace& place) {
     constexpr int64_t expired_too = INT64_MIN;
     Keyspace& keyspace = state_.keyspace;
+    make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
     const Record* found = keyspace.find(db, place, expired_too);
     if (found == nullptr) return;
     const bool has_more = has_times_inside(*found);

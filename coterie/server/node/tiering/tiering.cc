@@ -39,6 +39,7 @@ Tiering::Tiering(TieringIo io, TieringOptions options, uint64_t ceiling, uint64_
       store_(io_, options_, reserve_bytes) {
   // For loading a checkpoint, while it is not known what the keys will take.
   values().limits.unstored_bytes_max = ceiling_ / 16;
+  values().limits.changing_bytes_max = options_.burst_bytes / 4;
 }
 
 Tiering::~Tiering() {
@@ -55,10 +56,14 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
                        Instant now) {
   bool goes_on = false;
   share_memory(state, pressure, now);
+  rewrites_.end_turn(share_bytes_, now);
+  disk_is_tight |= rewrites_.is_holding();
   if (state.keys_dropped() || !state.has(Feature::tiering)) {
     sweep_.reset();
     preparation_ = Preparation::none;
-    values().limits = {.unstored_bytes_max = ceiling_ / 16};
+    values().limits = {
+        .unstored_bytes_max = ceiling_ / 16,
+        .changing_bytes_max = state.has(Feature::tiering) ? options_.burst_bytes / 4 : UINT64_MAX};
   } else {
     state::Keyspace& keyspace = state.store_values_in(store_.values());
     if (!sweep_) begin_sweep_if_due(state, now);
@@ -120,7 +125,8 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   values().limits = {cache_bytes, cache_bytes + options_.burst_bytes,
                      stores_ ? std::max(share_bytes_ / 2, keys.unstored) + options_.burst_bytes
                      : state.settings().tiering ? ceiling_
-                                                : UINT64_MAX};
+                                                : UINT64_MAX,
+                     stores_ ? options_.burst_bytes / 4 : UINT64_MAX, keys.unstored};
 }
 
 void Tiering::begin_sweep_if_due(const state::State& state, Instant now) {
@@ -180,6 +186,7 @@ void Tiering::consider_checkpoint(bool disk_is_tight, Instant now) {
     return values().find(name)->references == 0;
   };
   const bool is_urgent = (disk_is_tight && retired > stored / 64) ||
+                         (rewrites_.is_holding() && retired > 0) ||
                          (!stores_ && !sweep_ && values().retired() > 0) ||
                          (!store_.knows_checkpoint() && !store_.files().all().empty()) ||
                          (values().is_beyond_repair && !store_.damaged().empty() &&
@@ -192,7 +199,8 @@ uint64_t Tiering::checkpoint_bytes(const state::State& state) const {
   if (values().empty()) return state.nominal_bytes();
   const state::Footprint keys = footprint_of_keys(state);
   return std::min(state.nominal_bytes(),
-                  bytes_above(state.memory_bytes(), keys.storable - keys.unstored));
+                  bytes_above(state.memory_bytes(),
+                              bytes_above(keys.storable_at(state.feature_level()), keys.unstored)));
 }
 
 uint64_t Tiering::changed_bytes(const state::State& state) const {
@@ -214,7 +222,10 @@ bool Tiering::must_wait(const state::State& state, bool has_peers) const {
 
 bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State& state,
                            bool has_peers) {
-  holds_entries_ = must_wait(state, has_peers);
+  // No limit holds until end_turn() has given the state its table, and a replay applies many entries in a turn.
+  if (state.settings().tiering && state.data().stored_values == nullptr)
+    return holds_entries_ = false;
+  holds_entries_ = must_wait(state, has_peers) || rewrites_.holds(entries.front(), state);
   if (holds_entries_ || (ahead_.empty() && values().are_all_cached()) ||
       COTERIE_MUTANT("tiering-entries-not-prefetched"))
     return !holds_entries_;
@@ -241,7 +252,7 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
 
 void Tiering::fetch_for(const Entry& entry, const state::State& state,
                         state::WantedValues& wanted) {
-  state::want_for_any_entry(state.data(), wanted);
+  state::want_for_any_entry(state.data(), entry.stamp_ms, wanted);
   if (entry.kind != EntryKind::commands) return wanted.fetch();
   (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
     block.each([&](uint64_t, const state::CommandView& command) {

@@ -12,6 +12,7 @@
 #include "coterie/base/entry.h"
 #include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/tiering/file_care.h"
+#include "coterie/server/node/tiering/rewrite_gate.h"
 #include "coterie/server/node/tiering/value_exchange.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/state.h"
@@ -36,6 +37,7 @@ class Tiering {
   void applied();
   void forget_entries() {
     ahead_.clear();
+    rewrites_.forget_entry();
     holds_entries_ = false;
   }
   bool holds_entries() const { return holds_entries_; }  // the last answer was no
@@ -54,6 +56,7 @@ class Tiering {
   TieringStatus status(const state::State& state) const;
   ValueStore& store() { return store_; }
   ValueExchange& exchange() { return exchange_; }
+  RewriteGate& rewrites() { return rewrites_; }
 
  private:
   void share_memory(const state::State& state, MemoryPressure pressure, Instant now);
@@ -70,6 +73,7 @@ class Tiering {
   ValueStore store_;
   FileCare care_{io_, options_, store_};
   ValueExchange exchange_{store_};
+  RewriteGate rewrites_{io_, options_, store_};
 
   TieredMemory own_;  // as counted in the node's sums
   bool stores_ = false;

@@ -26,7 +26,8 @@ struct TieringOptions {
   bool on = false;
   // For values in memory. None: what the keys leave of the ceiling. 0: even the smallest values are stored.
   std::optional<uint64_t> cache_bytes = {};
-  uint64_t burst_bytes = 16u << 20;  // by which one turn may exceed that
+  uint64_t burst_bytes = 16u << 20;     // by which one turn may exceed that
+  uint64_t overflow_bytes = 16u << 20;  // further memory for changed values while the disk is full
   uint32_t file_bytes = 64u << 20;
   Duration first_scrub = seconds(10);           // after the start
   Duration scrub_pause = seconds(6 * 60 * 60);  // between two rounds

@@ -155,6 +155,77 @@ TEST(Tiering, DeletionsGiveSpaceBackAndPowerCutsLoseNothing) {
   }
 }
 
+// One node with 4 MB of lists, whose disk has room for `room_bytes` of further values.
+class NearlyFullDisk : public ::testing::Test {
+ protected:
+  static constexpr int lists = 200;
+  static constexpr uint64_t overflow_bytes = 200'000;
+
+  void fill_up_to(uint64_t room_bytes) {
+    cluster.options.replica.tiering.overflow_bytes = overflow_bytes;
+    cluster.options.log.reserve_bytes = 256u << 10;
+    cluster.restart(1);
+    for (int i = 0; i < lists; ++i)
+      ASSERT_EQ(
+          cluster.ask(1, "rpush",
+                      {std::to_string(i), "old", std::to_string(i) + std::string(20'000, 'v')}),
+          ":2\r\n");
+    cluster.save(1);
+    cluster.simulation.run_for(seconds(3));
+    uint64_t used = 0;
+    for (const std::string& name : cluster.disk(1).names())
+      used += cluster.disk(1).content(name).size();
+    cluster.disk(1).set_capacity(used + cluster.options.log.reserve_bytes + room_bytes);
+    cluster.simulation.run_for(seconds(1));
+  }
+  std::string trim(int list) {
+    return cluster.ask(1, "ltrim", {std::to_string(list), "1", "-1"}).value_or("");
+  }
+
+  TieredCluster cluster{1};
+};
+
+TEST_F(NearlyFullDisk, TrimmingWaitsUntilOldCopiesAreFreed) {
+  fill_up_to(600'000);
+  for (int i = 0; i < lists; ++i) {
+    ASSERT_EQ(trim(i), "+OK\r\n") << i;
+    ASSERT_LE(cluster.status(1).unstored_bytes, overflow_bytes);
+  }
+  cluster.restart(1);
+  EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":1\r\n");
+}
+
+TEST_F(NearlyFullDisk, WhatCannotFitIsRefusedAndKeysCanStillBeDeleted) {
+  fill_up_to(200'000);
+  cluster.simulation.poke(NodeId(1), [&] {
+    for (int i = 0; i < lists; ++i) {
+      const std::string key = std::to_string(i);
+      const std::string_view args[] = {key, "1", "-1"};
+      cluster.at(1)->node()->write(*state::find_command("ltrim"), 0, args);
+    }
+  });
+  ASSERT_EQ(cluster.ask(1, "del", {"100"}), ":1\r\n");
+  EXPECT_THAT(cluster.at(1)->replies,
+              ::testing::Contains(
+                  ::testing::Pair(::testing::_, ::testing::StartsWith("-DISKFULL not executed"))));
+  EXPECT_LE(cluster.status(1).unstored_bytes, overflow_bytes);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.ask(1, "llen", {"0"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":2\r\n");
+}
+
+TEST(Tiering, AHashIsFetchedBeforeItsFieldExpires) {
+  TieredCluster cluster(1);
+  cluster.ask(1, "hset", {"h", "token", "1", "body", TieredCluster::value(0)});
+  cluster.ask(1, "hexpire", {"h", "5", "FIELDS", "1", "token"});
+  cluster.save(1);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.status(1).stored_values, 1u);
+  cluster.simulation.run_for(seconds(6));
+  EXPECT_EQ(cluster.ask(1, "hlen", {"h"}), ":1\r\n");
+  EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
+}
+
 TEST(Tiering, AReadWaitsForTheRepairOfItsValue) {
   TieredCluster cluster(3);
   cluster.fill(0, 20);

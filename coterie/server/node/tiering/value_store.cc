@@ -225,6 +225,11 @@ bool ValueStore::write(state::StoredValue& value, std::string_view content) {
   return append(value, content, reserve_bytes_ + options_.file_bytes);
 }
 
+uint64_t ValueStore::room_bytes() const {
+  const uint64_t free_bytes = io_.disk.free_bytes().value_or(INT64_MAX);
+  return free_bytes - std::min(free_bytes, reserve_bytes_ + options_.file_bytes);
+}
+
 bool ValueStore::move(state::StoredValue& value, std::string_view content) {
   return append(value, content, reserve_bytes_ / 2);
 }

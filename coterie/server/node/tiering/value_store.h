@@ -61,6 +61,7 @@ class ValueStore final : public state::ValueStorage {
   bool move(state::StoredValue& value,
             std::string_view content);  // to the newest file. False: no room
 
+  uint64_t room_bytes() const;  // for write(). It asks the disk
   bool write(state::StoredValue& value, std::string_view content) override;
   bool try_load(state::StoredValue& value) override;
   void load(state::StoredValue& value) override;

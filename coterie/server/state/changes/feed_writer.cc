@@ -11,7 +11,9 @@
 #include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/values/stored_values.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
@@ -38,13 +40,17 @@ void trim_feed(StreamEntries& entries, uint64_t limit_bytes) {
 }
 
 void append_to_feed(Stream& stream, uint64_t epoch, StreamFields fields, uint64_t limit_bytes,
-                    uint16_t feature_level) {
+                    const StateData& state) {
   // No entry has the id at which the readers of an empty feed stand, and the next one will not tell it.
   if (stream.entries.size() == 0 && epoch > stream.last_id.ms &&
-      level_has(feature_level, Feature::empty_feed_epochs))
+      state.has(Feature::empty_feed_epochs))
     stream.highest_deleted = stream.last_id;
   stream.last_id = {std::max(epoch, stream.last_id.ms), stream.last_id.sequence + 1};
+  const uint64_t unstored_before = stream.entries.unstored_bytes();
   stream.entries.append(stream.last_id, fields, feed_block_size);
+  if (state.stored_values != nullptr && stream.entries.unstored_bytes() > unstored_before)
+    stream.entries.count_change(*state.stored_values,
+                                stream.entries.unstored_bytes() - unstored_before);
   ++stream.entries_added;
   trim_feed(stream.entries, limit_bytes);
 }
@@ -72,6 +78,7 @@ void trim_feeds(StateData& state) {
 void FeedWriter::write_journal() {
   if (state_.feeds != nullptr) {
     for (const Feed& feed : state_.feeds->all) {
+      make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
       find_changes(feed);
       if (changes_.empty()) continue;
       state_.shard == nullptr ? write_to(feed)
@@ -118,7 +125,7 @@ void FeedWriter::write_to(const Feed& feed) {
   Stream& stream = own->value.stream().change();
   for (const Change& change : changes_) {
     describe(feed, change, limit_bytes, &change == &changes_.back());
-    append_to_feed(stream, feed.epoch, fields_.views(), limit_bytes, state_.feature_level);
+    append_to_feed(stream, feed.epoch, fields_.views(), limit_bytes, state_);
   }
   announce_entries(feed, *own, bytes_before);
 }
@@ -157,7 +164,7 @@ void FeedWriter::append_collected(const AppendStep& step) {
     ++stream.entries_added;
   }
   visit_merged_entries(step.chunks, [&](StreamFields fields) {
-    append_to_feed(stream, step.epoch, fields, limit_bytes, state_.feature_level);
+    append_to_feed(stream, step.epoch, fields, limit_bytes, state_);
   });
   state_.revision = state_.revision.next();  // readers that wait in other groups look at it
   announce_entries(*feed, own, bytes_before);

@@ -1,6 +1,7 @@
 // BITOP combines strings bit by bit; a shorter one counts as if zeros followed it. The work is done
 // a page at a time.
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,22 +31,62 @@ struct Tally {
   }
 };
 
+// What an operation needs to know of the other sources.
+enum class Folding : uint8_t { any, all, odd, several };
+
 struct BitOperation {
   std::string_view name;
   uint16_t feature_level;
   size_t sources_least;
   uint64_t (*result)(const Tally& of);
+  Folding folding = Folding::any;
 };
 
 constexpr BitOperation operations[] = {
-    {"AND", 3, 1, [](const Tally& of) { return of.first & of.all; }},
+    {"AND", 3, 1, [](const Tally& of) { return of.first & of.all; }, Folding::all},
     {"OR", 3, 1, [](const Tally& of) { return of.first | of.any; }},
-    {"XOR", 3, 1, [](const Tally& of) { return of.first ^ of.odd; }},
+    {"XOR", 3, 1, [](const Tally& of) { return of.first ^ of.odd; }, Folding::odd},
     {"NOT", 3, 1, [](const Tally& of) { return ~of.first; }},
     {"DIFF", 5, 2, [](const Tally& of) { return of.first & ~of.any; }},
     {"DIFF1", 5, 2, [](const Tally& of) { return ~of.first & of.any; }},
     {"ANDOR", 5, 2, [](const Tally& of) { return of.first & of.any; }},
-    {"ONE", 5, 1, [](const Tally& of) { return (of.first ^ of.any) & ~of.several; }},
+    {"ONE", 5, 1, [](const Tally& of) { return (of.first ^ of.any) & ~of.several; },
+     Folding::several},
+};
+
+// Strings that stand for several sources in a Tally. Stored sources need not fit into memory together.
+class FoldedSources {
+ public:
+  FoldedSources(Folding folding, const std::vector<const Value*>& sources) {
+    size_t size = 0;
+    for (const Value* source : sources) size = std::max(size, source->string_size());
+    folded_ = std::string(size, folding == Folding::all ? '\xff' : '\0');
+    if (folding == Folding::several) repeated_ = std::string(size, '\0');
+    for (const Value* source : sources) fold(folding, source->string());
+  }
+
+  void add_to(std::vector<StringText>& sources) const {
+    sources.emplace_back(folded_);
+    if (repeated_.string_size() > 0) sources.emplace_back(repeated_);
+  }
+
+ private:
+  void fold(Folding folding, std::string_view source) {
+    char* const folded = folded_.string_for_write();
+    char* const repeated = repeated_.string_for_write();
+    for (size_t i = 0; folding == Folding::several && i < source.size(); ++i)
+      repeated[i] = static_cast<char>(repeated[i] | (folded[i] & source[i]));
+    const auto fold_with = [&](auto operation) {
+      return std::transform(source.begin(), source.end(), folded, folded, operation);
+    };
+    if (folding == Folding::all) {
+      std::fill(fold_with(std::bit_and<char>()), folded + folded_.string_size(), '\0');
+    } else {
+      folding == Folding::odd ? fold_with(std::bit_xor<char>()) : fold_with(std::bit_or<char>());
+    }
+  }
+
+  Value folded_, repeated_;
 };
 
 // Calls write(offset, bytes) for one page of the result after the other.
@@ -75,7 +116,19 @@ void combine_bits(const BitOperation& operation, const std::vector<StringText>& 
 }
 
 void store_combined_bits(Execution& x, const BitOperation& operation,
-                         const std::vector<StringText>& sources, uint64_t size) {
+                         const std::vector<const Record*>& records, uint64_t size) {
+  std::vector<StringText> sources;
+  std::vector<const Value*> stored;
+  for (const Record* record : std::span(records).subspan(1)) {
+    if (record != nullptr && record->value.is_stored()) {
+      stored.push_back(&record->value);
+    } else {
+      sources.emplace_back(record);
+    }
+  }
+  const FoldedSources folded(operation.folding, stored);
+  if (!stored.empty()) folded.add_to(sources);
+  sources.emplace(sources.begin(), records[0]);  // read last, so that it stays in memory
   if (size > Limits::value_bytes_max && x.has(Feature::long_strings)) {
     Value result(ValueType::paged_string);
     combine_bits(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
@@ -102,12 +155,15 @@ void bitop(Execution& x) {
     return x.reply().error(
         fmt::format("ERR BITOP {} must be called with at least two source keys.", operation->name));
   }
-  std::vector<StringText> sources;
+  std::vector<const Record*> sources;
   uint64_t size = 0;
   for (const std::string_view key : keys) {
     const auto record = find_string(x, key);
     if (!record) return;
-    size = std::max(size, sources.emplace_back(*record).size());
+    const Record* source = sources.emplace_back(*record);
+    const bool is_stored = source != nullptr && source->value.is_stored();
+    size = std::max<uint64_t>(size,
+                              is_stored ? source->value.string_size() : StringText(source).size());
   }
   if (size == 0) {
     x.delete_key(x.arg(1));
@@ -132,6 +188,7 @@ constexpr CommandDefinition bitop_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_bitop,
+     .traits = trait_reads_in_turn,
      .group = "bitmap",
      .script_cost = {CostUnit::values, 4},
      .summary = "Combines strings bit by bit, and stores the result.",

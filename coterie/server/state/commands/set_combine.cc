@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/sieve.h"
 #include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state {
@@ -12,77 +13,68 @@ namespace {
 
 enum class SetCombination : uint8_t { all, common, difference };
 
-// The sets of these keys, nullptr for absent ones. None: the error has been answered.
-std::optional<std::vector<const SetValue*>> find_sets(Execution& x,
-                                                      std::span<const std::string_view> keys) {
-  std::vector<const SetValue*> sets;
+// The sets of these keys. None: the error has been answered.
+std::optional<std::vector<SetSource>> find_sets(Execution& x,
+                                                std::span<const std::string_view> keys) {
+  std::vector<SetSource> sets;
   for (std::string_view key : keys) {
     const auto record = find_typed(x, key, ValueType::set);
     if (!record) return std::nullopt;
-    sets.push_back(*record == nullptr ? nullptr : &(*record)->value.set());
+    sets.push_back({*record == nullptr ? nullptr : &(*record)->value});
   }
   return sets;
 }
 
-template <class Visit>  // (member) -> bool
-void visit_members(const SetValue* set, Visit&& visit) {
-  if (set != nullptr)
-    set->visit_while(0, [&](const ElementText& member) { return visit(member.view()); });
-}
-
-bool contains(const SetValue* set, std::string_view member) {
-  return set != nullptr && set->contains(member);
-}
-
 // At most `limit` members; 0: all.
-Value intersection(const Execution& x, std::vector<const SetValue*> sets, uint64_t limit) {
+Value intersection(const Execution& x, std::vector<SetSource> sets, uint64_t limit) {
   Value result(ValueType::set);
-  std::stable_sort(sets.begin(), sets.end(), [](const SetValue* a, const SetValue* b) {
-    return (a == nullptr ? 0 : a->size()) < (b == nullptr ? 0 : b->size());
-  });
-  visit_members(sets[0], [&](std::string_view member) {
-    if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));
-    const bool common = std::all_of(sets.begin() + 1, sets.end(),
-                                    [&](const SetValue* set) { return contains(set, member); });
-    if (common) result.set().add(member);
-    return limit == 0 || result.set().size() < limit;
-  });
+  std::ranges::stable_sort(sets, {}, &SetSource::size);
+  sieve(
+      sets, std::identity(),
+      [](const SetSource& other, std::string_view member, double) { return other.score(member); },
+      [&](std::string_view member, std::optional<double> common) {
+        if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));
+        if (common) result.set().add(member);
+        return limit == 0 || result.set().size() < limit;
+      });
   return result;
 }
 
-Value combined_sets(const Execution& x, SetCombination how,
-                    const std::vector<const SetValue*>& sets) {
-  if (how == SetCombination::common) return intersection(x, sets, 0);
+// None: the error has been answered.
+std::optional<Value> combined_sets(Execution& x, SetCombination how,
+                                   std::span<const std::string_view> keys) {
+  const auto sets = find_sets(x, keys);
+  if (!sets) return std::nullopt;
+  if (how == SetCombination::common) return intersection(x, *sets, 0);
   Value result(ValueType::set);
-  if (how == SetCombination::all) {
-    for (const SetValue* set : sets)
-      visit_members(set, [&](std::string_view member) { return result.set().add(member), true; });
+  const auto add = [&](std::string_view member, double) { return result.set().add(member), true; };
+  if (how == SetCombination::difference) {
+    visit_difference(*sets, add);
     return result;
   }
-  visit_members(sets[0], [&](std::string_view member) {
-    const bool elsewhere = std::any_of(sets.begin() + 1, sets.end(),
-                                       [&](const SetValue* set) { return contains(set, member); });
-    if (!elsewhere) result.set().add(member);
-    return true;
-  });
+  Footprint read;
+  for (const SetSource& set : *sets) {
+    set.visit(0, add);
+    read += set.footprint();
+    if (!x.may_gather(result.footprint().heap, read)) return std::nullopt;
+  }
   return result;
 }
 
 void read_combined_sets(Execution& x, SetCombination how) {
-  const auto sets = find_sets(x, x.args());
-  if (!sets) return;
-  const Value result = combined_sets(x, how, *sets);
-  x.reply().set(result.set().size());
-  visit_members(&result.set(),
-                [&](std::string_view member) { return x.reply().bulk(member), true; });
+  const auto result = combined_sets(x, how, x.args());
+  if (!result) return;
+  x.reply().set(result->set().size());
+  result->set().visit_while(
+      0, [&](const ElementText& member) { return x.reply().bulk(member.view()), true; });
 }
 void sinter(Execution& x) { read_combined_sets(x, SetCombination::common); }
 void sunion(Execution& x) { read_combined_sets(x, SetCombination::all); }
 void sdiff(Execution& x) { read_combined_sets(x, SetCombination::difference); }
 
 void store_combined_sets(Execution& x, SetCombination how) {
-  const auto sets = find_sets(x, x.args().subspan(1));
-  if (sets) store_result(x, x.arg(0), combined_sets(x, how, *sets));
+  if (auto result = combined_sets(x, how, x.args().subspan(1)))
+    store_result(x, x.arg(0), *std::move(result));
 }
 void sinterstore(Execution& x) { store_combined_sets(x, SetCombination::common); }
 void sunionstore(Execution& x) { store_combined_sets(x, SetCombination::all); }
@@ -115,6 +107,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .tips = tip_nondeterministic_output_order,
      .script_cost = {CostUnit::smallest_value, 20, true},
@@ -127,6 +120,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_sinterstore,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .script_cost = {CostUnit::smallest_value, 20, true},
      .summary = "Stores the members that all sets have.",
@@ -138,6 +132,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .script_cost = {CostUnit::smallest_value, 20, true},
      .summary = "How many members all sets have.",
@@ -149,6 +144,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .tips = tip_nondeterministic_output_order,
      .script_cost = {CostUnit::values, 40},
@@ -161,6 +157,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_sunionstore,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .script_cost = {CostUnit::values, 40},
      .summary = "Stores the members that any of the sets has.",
@@ -172,6 +169,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .tips = tip_nondeterministic_output_order,
      .script_cost = {CostUnit::first_value, 20},
@@ -184,6 +182,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_sunionstore,
+     .traits = trait_reads_in_turn,
      .group = "set",
      .script_cost = {CostUnit::first_value, 20},
      .summary = "Stores the members that only the first set has.",

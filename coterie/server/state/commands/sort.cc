@@ -69,9 +69,11 @@ Result<SortOptions> parse_sort_options(Words words, bool may_store) {
   return options;
 }
 
-// What views point into where the keyspace has no text: packed values hold integers in binary.
+// What views point into where the keyspace has no text that lasts: packed values hold integers in binary, and
+// stored ones leave memory again.
 struct Texts {
   std::deque<ElementText> printed;
+  std::deque<Bytes> copied;
   std::vector<ScoredMember> members;
 
   std::string_view keep(const ElementText& text) {
@@ -126,10 +128,13 @@ class Lookups {
         field.empty() && record != nullptr && record->value.is(ValueType::paged_string);
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
       return std::nullopt;
-    if (field.empty()) return record->value.string();
-    if (x_.settings().tiering) bytes_ += record->footprint().storable;  // it is read as a whole
-    const auto value = record->value.hash().find(field, x_.expiry_ms());
-    return value ? texts_.keep(*value) : Found();
+    const Value& value = record->value;
+    if (!field.empty() && x_.settings().tiering && !x_.has(Feature::bounded_loads))
+      bytes_ += tiered_bytes(x_.state(), record->footprint());
+    const auto text =
+        field.empty() ? ElementText(value.string()) : value.hash().find(field, x_.expiry_ms());
+    if (!text) return std::nullopt;
+    return value.is_stored() ? texts_.copied.emplace_back(text->view()).view() : texts_.keep(*text);
   }
 
   const Execution& x_;

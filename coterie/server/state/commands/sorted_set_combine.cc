@@ -9,6 +9,7 @@
 
 #include "coterie/base/features.h"
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/sieve.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -19,38 +20,16 @@ namespace {
 enum class Combination : uint8_t { all, common, difference };
 enum class Aggregate : uint8_t { sum, least, greatest, count };
 
-struct Source {
-  const Value* value = nullptr;  // nullptr: the key is absent
-  double weight = 1;
-
-  uint64_t size() const { return value == nullptr ? 0 : value->elements(); }
-  std::optional<double> score(std::string_view member) const {
-    if (value == nullptr) return std::nullopt;
-    if (value->is(ValueType::set))
-      return value->set().contains(member) ? std::optional(1.0) : std::nullopt;
-    return value->sorted_set().score(member);
-  }
-  template <class Visit>  // (member, score) -> bool
-  void visit(Visit&& visit) const {
-    if (value == nullptr) return;
-    if (value->is(ValueType::set)) {
-      value->set().visit_while(
-          0, [&](const ElementText& member) { return visit(member.view(), 1.0); });
-    } else {
-      value->sorted_set().visit(0, [&](ScoredView one) { return visit(one.member, one.score); });
-    }
-  }
-  double weighted(double score, Aggregate how) const {
-    const double product = how == Aggregate::count ? weight : score * weight;
-    return std::isnan(product) ? 0 : product;
-  }
-};
+double weighted(const SetSource& source, double score, Aggregate how) {
+  const double product = how == Aggregate::count ? source.weight : score * source.weight;
+  return std::isnan(product) ? 0 : product;
+}
 
 struct Query {
   Combination how = Combination::all;
   bool store = false;
   bool only_count = false;
-  std::vector<Source> sources;
+  std::vector<SetSource> sources;
   Aggregate aggregate = Aggregate::sum;
   bool scores = false;
   uint64_t limit = 0;    // of what is counted; 0: none
@@ -147,53 +126,55 @@ double aggregated(Aggregate how, double a, double b) {
   return 0;
 }
 
-void unite(const Query& query, SortedSetValue& result) {
-  for (const Source& source : query.sources) {
-    source.visit([&](std::string_view member, double score) {
+// False: the error has been answered.
+bool unite(Execution& x, const Query& query, SortedSetValue& result) {
+  Footprint read;
+  for (const SetSource& source : query.sources) {
+    source.visit(0, [&](std::string_view member, double score) {
       const auto old = result.score(member);
-      const double own = source.weighted(score, query.aggregate);
+      const double own = weighted(source, score, query.aggregate);
       old ? result.update(member, aggregated(query.aggregate, *old, own))
           : result.insert(member, own);
       return true;
     });
+    read += source.footprint();
+    if (!x.may_gather(result.heap_bytes(), read)) return false;
   }
+  return true;
 }
 
 void intersect(Query& query, SortedSetValue& result) {
-  query.sources[0].visit([&](std::string_view member, double score) {
-    ++query.visited;
-    double combined = query.sources[0].weighted(score, query.aggregate);
-    for (size_t i = 1; i < query.sources.size(); ++i) {
-      const auto other = query.sources[i].score(member);
-      if (!other) return true;
-      combined =
-          aggregated(query.aggregate, combined, query.sources[i].weighted(*other, query.aggregate));
-    }
-    result.insert(member, combined);
-    return query.limit == 0 || result.size() < query.limit;
-  });
+  const Aggregate how = query.aggregate;
+  sieve(
+      query.sources, [&](double score) { return weighted(query.sources[0], score, how); },
+      [&](const SetSource& other, std::string_view member, double so_far) -> std::optional<double> {
+        const auto score = other.score(member);
+        if (!score) return std::nullopt;
+        return aggregated(how, so_far, weighted(other, *score, how));
+      },
+      [&](std::string_view member, std::optional<double> score) {
+        ++query.visited;
+        if (score) result.insert(member, *score);
+        return query.limit == 0 || result.size() < query.limit;
+      });
 }
 
 void subtract(const Query& query, SortedSetValue& result) {
-  query.sources[0].visit([&](std::string_view member, double score) {
-    for (size_t i = 1; i < query.sources.size(); ++i) {
-      if (query.sources[i].score(member)) return true;
-    }
-    result.insert(member, score);
-    return true;
-  });
+  visit_difference(query.sources,
+                   [&](std::string_view member, double score) { result.insert(member, score); });
 }
 
-Value combined(Query& query) {
+// None: the error has been answered.
+std::optional<Value> combined(Execution& x, Query& query) {
   // Sums of doubles depend on their order; Redis' is that of the sizes.
   if (query.how != Combination::difference) {
     std::stable_sort(query.sources.begin(), query.sources.end(),
-                     [](const Source& a, const Source& b) { return a.size() < b.size(); });
+                     [](const SetSource& a, const SetSource& b) { return a.size() < b.size(); });
   }
   Value result(ValueType::sorted_set);
   switch (query.how) {
     case Combination::all:
-      unite(query, result.sorted_set());
+      if (!unite(x, query, result.sorted_set())) return std::nullopt;
       break;
     case Combination::common:
       intersect(query, result.sorted_set());
@@ -209,9 +190,10 @@ void combine(Execution& x, Query query) {
   const size_t count_at = query.store ? 1 : 0;
   const auto options_at = parse_sources(x, count_at, query);
   if (!options_at || !parse_options(x, *options_at, query)) return;
-  Value result = combined(query);
-  if (query.store) return store_result(x, x.arg(0), std::move(result));
-  const SortedSetValue& set = result.sorted_set();
+  auto result = combined(x, query);
+  if (!result) return;
+  if (query.store) return store_result(x, x.arg(0), *std::move(result));
+  const SortedSetValue& set = result->sorted_set();
   if (query.only_count && x.has(Feature::noted_work))
     x.note_work(20 * query.visited * query.sources.size());
   if (query.only_count) return x.reply().integer(static_cast<int64_t>(set.size()));
@@ -264,6 +246,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::values, 40},
      .summary = "The members that any of the sorted sets has.",
@@ -276,6 +259,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::smallest_value, 20},
      .summary = "The members that all sorted sets have.",
@@ -288,6 +272,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::first_value, 20},
      .summary = "The members that only the first sorted set has.",
@@ -299,6 +284,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_zunionstore,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::values, 40},
      .summary = "Stores the members that any of the sorted sets has.",
@@ -311,6 +297,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_zunionstore,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::smallest_value, 20},
      .summary = "Stores the members that all sorted sets have.",
@@ -323,6 +310,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_zunionstore,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::first_value, 20},
      .summary = "Stores the members that only the first sorted set has.",
@@ -334,6 +322,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .traits = trait_reads_in_turn,
      .group = "sorted-set",
      .script_cost = {CostUnit::smallest_value, 20, true},
      .summary = "How many members all sorted sets have.",

@@ -434,6 +434,7 @@ constexpr CommandDefinition stream_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
+     .traits = trait_names_deleted_ids,
      .group = "stream",
      .summary = "Removes entries of a stream.",
      .arguments = "key id [id ...]",

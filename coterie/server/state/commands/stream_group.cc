@@ -168,8 +168,7 @@ class Claim {
 
   // An entry that the stream no longer has stops being pending.
   void attempt(StreamId id) {
-    const auto entry = edit_.stream().entries.find(id);
-    if (!entry) {
+    if (!edit_.stream().entries.find(id)) {
       if (edit_.group().acknowledge(id)) deleted_.push_back(id);
       return;
     }
@@ -182,15 +181,16 @@ class Claim {
     if (options_.deliveries >= 0) deliveries = static_cast<uint64_t>(options_.deliveries);
     edit_.group().assign(id, consumer_, options_.delivered_ms, deliveries);
     consumer_.active_ms = now_ms_;
-    claimed_.push_back(*entry);
+    claimed_.push_back(id);
   }
 
   const StreamGroup& group() const { return edit_.group(); }
   uint64_t found() const { return claimed_.size() + deleted_.size(); }
   void write_claimed(ReplyBuilder& reply) const {
     reply.array(claimed_.size());
-    for (const StreamEntry& entry : claimed_)
-      options_.only_ids ? write_id(reply, entry.id) : write_entry(reply, entry);
+    for (const StreamId id : claimed_)
+      options_.only_ids ? write_id(reply, id)
+                        : write_entry(reply, entry_for(reply, edit_.stream().entries, id));
   }
   void write_deleted(ReplyBuilder& reply) const {
     reply.array(deleted_.size());
@@ -203,7 +203,7 @@ class Claim {
   int64_t now_ms_;
   GroupEdit edit_;
   StreamConsumer& consumer_;
-  std::vector<StreamEntry> claimed_;
+  std::vector<StreamId> claimed_;
   std::vector<StreamId> deleted_;
 };
 

@@ -153,6 +153,10 @@ void write_entry(ReplyBuilder& reply, const StreamEntry& entry, size_t more) {
   });
 }
 
+StreamEntry entry_for(const ReplyBuilder& reply, const StreamEntries& entries, StreamId id) {
+  return reply.too_large() ? StreamEntry() : *entries.find(id);
+}
+
 EntriesReply::EntriesReply(StreamEntries entries, const StreamRange& range, uint64_t most,
                            StreamOrder order)
     : entries_(std::move(entries)),

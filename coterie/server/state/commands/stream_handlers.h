@@ -101,6 +101,8 @@ inline uint64_t one_more_delivery(const Execution& execution, uint64_t deliverie
 void write_id(ReplyBuilder& reply, StreamId id);
 // The caller writes `more` further elements of the entry's array.
 void write_entry(ReplyBuilder& reply, const StreamEntry& entry, size_t more = 0);
+// The entry with that id, which is not read if the reply is too large already. REQUIRES: it is there
+StreamEntry entry_for(const ReplyBuilder& reply, const StreamEntries& entries, StreamId id);
 
 // An array of the first `most` entries of a range.
 class EntriesReply final : public LargeReply {

@@ -255,14 +255,14 @@ void write_claimed(ReplyBuilder& reply, const StreamEntry& entry, int64_t idle_m
 }
 
 // The first `most` pending entries that have been idle for so long and are still in the stream.
-std::vector<StreamEntry> idle_entries(Execution& x, const GroupEdit& edit, int64_t idle_ms,
-                                      uint64_t most) {
-  std::vector<StreamEntry> entries;
+std::vector<StreamId> idle_entries(Execution& x, const GroupEdit& edit, int64_t idle_ms,
+                                   uint64_t most) {
+  std::vector<StreamId> entries;
   edit.group().index_deliveries();
   edit.group().by_delivery().visit(0, [&](const StreamGroup::Delivery& delivery) {
     if (!edit.group().pending().find(delivery.id)->is_idle_for(idle_ms, x.now_ms())) return false;
     x.note_work(40);
-    if (const auto entry = edit.stream().entries.find(delivery.id)) entries.push_back(*entry);
+    if (edit.stream().entries.find(delivery.id)) entries.push_back(delivery.id);
     return entries.size() < most;
   });
   return entries;
@@ -270,22 +270,28 @@ std::vector<StreamEntry> idle_entries(Execution& x, const GroupEdit& edit, int64
 
 // Writes pending entries of the group, and gives them to the consumer.
 void deliver_idle(Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
-                  std::span<const StreamEntry> entries, ReplyBuilder& reply) {
-  for (const StreamEntry& entry : entries) {
-    const PendingEntry& pending = *edit.group().pending().find(entry.id);
+                  std::span<const StreamId> ids, ReplyBuilder& reply) {
+  for (const StreamId id : ids) {
+    const StreamEntry entry = entry_for(reply, edit.stream().entries, id);
+    const PendingEntry& pending = *edit.group().pending().find(id);
     write_claimed(reply, entry, ms_since(std::max<int64_t>(pending.delivered_ms, 0), x.now_ms()),
                   pending.deliveries);
     const bool stays_idle = COTERIE_MUTANT("claimed-entry-stays-idle");
-    edit.group().assign(entry.id, consumer, stays_idle ? pending.delivered_ms : x.now_ms(),
+    edit.group().assign(id, consumer, stays_idle ? pending.delivered_ms : x.now_ms(),
                         one_more_delivery(x, pending.deliveries));
     consumer.active_ms = x.now_ms();
   }
 }
 
+// Going on could mean reading a whole stream from the disk, for a reply that nobody gets.
+bool is_in_vain(const Execution& x, const ReplyBuilder& reply) {
+  return reply.too_large() && x.has(Feature::bounded_loads);
+}
+
 // Writes the next `count` entries of the group, which there are. They become pending for the
 // consumer, unless the request says NOACK.
-void deliver_new(const ReadRequest& request, const GroupEdit& edit, StreamConsumer& consumer,
-                 uint64_t count, int64_t now_ms, ReplyBuilder& reply) {
+void deliver_new(const Execution& x, const ReadRequest& request, const GroupEdit& edit,
+                 StreamConsumer& consumer, uint64_t count, ReplyBuilder& reply) {
   if (count == 0) return;
   const Stream& stream = edit.stream();
   StreamGroup& group = edit.group();
@@ -297,11 +303,11 @@ void deliver_new(const ReadRequest& request, const GroupEdit& edit, StreamConsum
     group.entries_read = counts_on ? *group.entries_read + 1 : stream.entries_up_to(entry.id);
     group.last_delivered = entry.id;
     if (!request.acknowledged) {
-      group.assign(entry.id, consumer, now_ms, 1);
-      consumer.active_ms = now_ms;
+      group.assign(entry.id, consumer, x.now_ms(), 1);
+      consumer.active_ms = x.now_ms();
     }
     request.claim_idle_ms ? write_claimed(reply, entry, 0, 0) : write_entry(reply, entry);
-    return --count > 0;
+    return --count > 0 && !is_in_vain(x, reply);
   };
   stream.entries.visit(StreamRange::after(group.last_delivered), StreamOrder::rising, deliver);
 }
@@ -313,7 +319,7 @@ void deliver_again(const Execution& x, const GroupEdit& edit, StreamConsumer& co
   const uint64_t first = consumer.pending.rank_of(from);
   const uint64_t count = std::min(most, consumer.pending.size() - first);
   reply.array(count);
-  for (uint64_t rank = first; rank < first + count; ++rank) {
+  for (uint64_t rank = first; rank < first + count && !is_in_vain(x, reply); ++rank) {
     const StreamId id = *consumer.pending.at(rank);
     if (const auto entry = edit.stream().entries.find(id)) {
       group.assign(id, consumer, x.now_ms(),
@@ -382,7 +388,7 @@ Result<void> xreadgroup(Execution& x) {
     const bool wants_new = ids[i] == undelivered;
     // As in Redis, CLAIM has no effect from the first stream on whose history is asked for.
     if (!wants_new) request.claim_idle_ms.reset();
-    std::vector<StreamEntry> idle;
+    std::vector<StreamId> idle;
     if (request.claim_idle_ms) idle = idle_entries(x, edit, *request.claim_idle_ms, request.count);
     const uint64_t count =
         wants_new ? edit.stream().entries.count(unread, request.count - idle.size()) : 0;
@@ -393,7 +399,7 @@ Result<void> xreadgroup(Execution& x) {
     if (wants_new) {
       parts.array(idle.size() + count);
       deliver_idle(x, edit, consumer, idle, parts);
-      deliver_new(request, edit, consumer, count, x.now_ms(), parts);
+      deliver_new(x, request, edit, consumer, count, parts);
       if (COTERIE_MUTANT("woken-group-stays") && x.serving_key())
         edit.group().last_delivered = *unread.first.previous();
     } else {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 
 namespace coterie::state::streams {
@@ -44,30 +45,65 @@ StreamId last_read_by_all(const Execution& x, const Stream& stream) {
   return last;
 }
 
+// How many ids within the bounds of the block are pending in any group. That includes deleted entries.
+uint64_t pending_in(const Execution& x, const Stream& stream, const StreamBlock& block) {
+  std::vector<StreamId> ids;
+  stream.groups.all().visit(0, [&](const StreamGroup& group) {
+    const size_t before = ids.size();
+    group.pending().visit(group.pending().rank_of(block.base), [&](const PendingEntry& entry) {
+      return entry.id <= block.last_added && (ids.push_back(entry.id), true);
+    });
+    x.note_work(steps_per_lookup + ids.size() - before);
+    return ids.size() - before < block.entries;
+  });
+  std::sort(ids.begin(), ids.end());
+  return static_cast<uint64_t>(std::unique(ids.begin(), ids.end()) - ids.begin());
+}
+
 // As in Redis, it ends with the first block that could not go as a whole even without references.
+//
+// In a long backlog, a block is passed over unread if it has as many pending ids as entries. Where entries
+// were deleted, that count may hide an acknowledged one, so only approximate trimming relies on it there.
 uint64_t trim_acknowledged(const Execution& x, Stream& stream, const StreamTrim& trim) {
+  constexpr uint64_t backlog_bytes_read = 64u << 10;
   const auto below = trim.below ? trim.below->previous() : StreamId::highest();
   if (!below || stream.entries.size() <= trim.length) return 0;
   const StreamId last = std::min(*below, last_read_by_all(x, stream));
   const uint64_t excess = stream.entries.size() - trim.length;
   // A gap in a feed would go unnoticed by its other readers.
   const bool is_feed = x.executor() != nullptr && find_feed(x.state(), x.db(), x.arg(0)) != nullptr;
+  const bool passes_over =
+      x.has(Feature::bounded_loads) && !COTERIE_MUTANT("tiering-trim-reads-backlog");
+  const auto& blocks = stream.entries.blocks();
   std::vector<StreamId> going;
-  stream.entries.blocks().visit(0, [&](const StreamBlock& block) {
-    if (going.size() + block.entries > trim.most) return false;
-    const bool goes_on = going.size() + block.entries <= excess && block.last_added <= *below;
+  uint64_t removed = 0, backlog_bytes = 0;
+  bool goes_on = true;
+  for (uint64_t rank = 0; goes_on && rank < blocks.size(); going.clear()) {
+    const StreamBlock& block = *blocks.at(rank);
+    if (removed + block.entries > trim.most) break;
+    goes_on = removed + block.entries <= excess && block.last_added <= *below;
+    if (passes_over && backlog_bytes > backlog_bytes_read && block.last_added <= last &&
+        (trim.approximate || block.base > stream.highest_deleted) &&
+        pending_in(x, stream, block) >= block.entries) {
+      ++rank;
+      continue;
+    }
     StreamBlockReader reader(block);
     for (StreamEntry entry; reader.next(entry);) {
-      if (going.size() == excess || entry.id > last) return false;
-      const bool stays = is_referred_to(x, stream, entry.id);
-      if (stays && is_feed) return false;
-      if (!stays) going.push_back(entry.id);
+      const bool is_done = removed + going.size() == excess || entry.id > last;
+      if (!is_done && !is_referred_to(x, stream, entry.id)) {
+        going.push_back(entry.id);
+      } else if (is_done || is_feed) {
+        goes_on = false;
+        break;
+      }
     }
-    block.packed.end_reading();
-    return goes_on;
-  });
-  for (const StreamId id : going) stream.entries.erase(id);
-  return going.size();
+    if (going.empty()) backlog_bytes += block.packed.size();
+    if (going.size() < block.entries) ++rank;
+    for (const StreamId id : going) stream.entries.erase(id);
+    removed += going.size();
+  }
+  return removed;
 }
 
 }  // namespace

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -44,9 +46,8 @@ void copy_element(const Value& from, std::string_view name, Value& to) {
 }
 
 bool can_name(const ChangeNote& note, const Value& value, const NamedElements& elements) {
-  const bool has_names =
-      value.is(ValueType::set) || value.is(ValueType::sorted_set) ||
-      (value.is(ValueType::hash) && (value.is_stored() || !value.hash().has_deadlines()));
+  const bool has_names = value.is(ValueType::set) || value.is(ValueType::sorted_set) ||
+                         (value.is(ValueType::hash) && !value.has_field_deadlines());
   return has_names && !elements.words.empty() &&
          note.named.size() + elements.words.size() / elements.step <= named_elements_max;
 }
@@ -117,6 +118,7 @@ ChangeNote* ChangeJournal::add(uint8_t db, const KeyPlace& place, const NamedEle
   if (can_name(note, record->value, elements)) {
     note.before.emplace(record->value.type());
     keep_named(note, record->value, elements);
+    store_if_short(*note.before);
   } else {
     note.before = record->value;
   }
@@ -130,8 +132,20 @@ void ChangeJournal::before_change(uint8_t db, const KeyPlace& place,
   if (note == nullptr || note->named.empty() || note->replaced) return;
   const Record* record = state_.keyspace.find(db, place, INT64_MIN);
   if (record == nullptr) return;  // whatever comes next replaces it
-  if (can_name(*note, record->value, elements)) return keep_named(*note, record->value, elements);
-  keep_whole(*note, record->value);
+  const size_t named_before = note->named.size();
+  can_name(*note, record->value, elements) ? keep_named(*note, record->value, elements)
+                                           : keep_whole(*note, record->value);
+  if (note->named.size() != named_before) store_if_short(*note->before);
+}
+
+// A transaction can copy from more stored values than fit into memory.
+void ChangeJournal::store_if_short(Value& before) {
+  StoredValues* values = state_.stored_values.get();
+  if (values == nullptr || COTERIE_MUTANT("tiering-journal-fills-memory")) return;
+  const uint64_t bytes = before.footprint().unstored;
+  copied_bytes_ += bytes;
+  if (bytes == 0 || copied_bytes_ <= values->limits.changing_bytes_max) return;
+  if (StoredRef stored = values->store(before)) before = Value(std::move(stored));
 }
 
 void ChangeJournal::note_loss(uint8_t db, std::string_view key, std::string_view event) {
@@ -177,6 +191,7 @@ void ChangeJournal::clear() {
   by_hash_.clear();
   saved_.clear();
   first_valid_ = {};
+  copied_bytes_ = 0;
 }
 
 }  // namespace coterie::state

@@ -88,6 +88,7 @@ class ChangeJournal {
   // nullptr: no feed covers the key
   ChangeNote* add(uint8_t db, const KeyPlace& place, const NamedElements& elements = {});
   std::optional<size_t> index_of(uint8_t db, std::string_view key) const;
+  void store_if_short(Value& before);
 
   const StateData& state_;
   std::vector<ChangeNote> notes_;
@@ -95,6 +96,7 @@ class ChangeJournal {
   std::array<uint32_t, databases> first_valid_ = {};  // one behind the last flush or swap
   std::vector<std::pair<size_t, ChangeNote>> saved_;  // as they were at a mark
   uint32_t serial_ = 0;
+  uint64_t copied_bytes_ = 0;  // into earlier values
 };
 
 }  // namespace coterie::state

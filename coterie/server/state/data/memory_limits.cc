@@ -151,7 +151,7 @@ uint64_t credit_bytes(const StateData& state) {
 }
 
 uint64_t tiered_bytes(const StateData& state, Footprint keys) {
-  return state.settings.tiering ? keys.storable : 0;
+  return state.settings.tiering ? keys.storable_at(state.feature_level) : 0;
 }
 
 uint64_t tiered_bytes(const StateData& state) {

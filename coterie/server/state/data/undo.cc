@@ -5,6 +5,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
 
 namespace coterie::state {
 
@@ -109,6 +110,7 @@ void Undo::note_creations() {
 
 void Undo::restore_bytes() {
   const auto record_of = [&](const SavedBytes& saved) -> Record& {
+    make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
     return *state_.keyspace.find_for_write(saved.db, KeyPlace(saved.key.view()), state_.now_ms);
   };
   for (auto saved = saved_bytes_.rbegin(); saved != saved_bytes_.rend(); ++saved) {
@@ -121,7 +123,7 @@ void Undo::restore_bytes() {
   // The oldest first, so that each string is cut once.
   for (const SavedBytes& saved : saved_bytes_) {
     Record& record = record_of(saved);
-    if (record.value.string().size() <= saved.size || COTERIE_MUTANT("undo-keeps-appended-bytes"))
+    if (record.value.string_size() <= saved.size || COTERIE_MUTANT("undo-keeps-appended-bytes"))
       continue;
     const Footprint bytes_before = Keyspace::footprint_of(record);
     record.value = Value(record.value.string().substr(0, saved.size));
@@ -131,6 +133,7 @@ void Undo::restore_bytes() {
 
 void Undo::restore_members() {
   for (auto saved = saved_members_.rbegin(); saved != saved_members_.rend(); ++saved) {
+    make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
     Record& record =
         *state_.keyspace.find_for_write(saved->db, KeyPlace(saved->key.view()), state_.now_ms);
     const Footprint bytes_before = Keyspace::footprint_of(record);

@@ -127,6 +127,16 @@ bool Execution::may_use(uint64_t bytes) {
   return false;
 }
 
+bool Execution::may_gather(uint64_t bytes, Footprint sources) {
+  if (!has(Feature::bounded_loads) || context_.state == nullptr) return true;
+  const uint64_t most = tiered_bytes_of_command_max(state()),
+                 on_disk = tiered_bytes(state(), sources);
+  if (on_disk <= most || bytes <= most + sources.heap - on_disk) return true;
+  reply_.error(fmt::format(
+      "OOM with tiering, the result may take {} bytes: name fewer keys at a time", most));
+  return false;
+}
+
 bool Execution::may_reply(uint64_t bytes) {
   if (!has(Feature::memory_limits) || bytes <= reply_.room()) return true;
   reply_.error(reply_refused_error(reply_.bytes_max()));

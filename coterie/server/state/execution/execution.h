@@ -165,6 +165,8 @@ class Execution {
   bool may_grow(Footprint added, Footprint freed = {});
   // The same for a temporary result that is not part of the data.
   bool may_use(uint64_t bytes);
+  // The same for a result of `bytes` that is drawn from values which, with tiering, may exceed memory.
+  bool may_gather(uint64_t bytes, Footprint sources);
 
   // Changing. REQUIRES: the command's class is write or blocking (asserted).
   Edit edit(std::string_view key);  // an existing key; false when there is none

@@ -411,8 +411,7 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& 
 // Calls visit(tree, time) for each tree that the hash belongs in.
 template <class Visit>
 void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
-  const int64_t first_ms = record.value.hash().first_deadline_ms();
-  const int64_t last_ms = record.value.hash().last_deadline_ms();
+  const auto [first_ms, last_ms] = record.value.field_deadlines();
   visit(first_ms == last_ms ? by_only_time : by_first_field, first_ms);
   if (last_ms == no_deadline) return;
   if (first_ms != last_ms) visit(by_last_field, last_ms);
@@ -573,9 +572,9 @@ Footprint Keyspace::footprint_of(const Record& record) {
   if (has_deadline) sum += of_deadline;
   if (!record.has_field_deadlines()) return sum;
   sum.heap += of_deadline.heap;
-  const int64_t last_ms = record.value.hash().last_deadline_ms();
+  const auto [first_ms, last_ms] = record.value.field_deadlines();
   if (last_ms == no_deadline) return sum;
-  if (last_ms != record.value.hash().first_deadline_ms()) sum.heap += of_deadline.heap;
+  if (last_ms != first_ms) sum.heap += of_deadline.heap;
   if (has_deadline) sum.heap += of_deadline.heap;
   return sum;
 }

@@ -1,6 +1,7 @@
 // See value_sweep.h.
 #include "coterie/server/state/keyspace/value_sweep.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/base/mutant.h"
@@ -12,6 +13,15 @@ namespace coterie::state {
 namespace {
 // In bytes that take as long to store.
 constexpr int64_t work_of_looking = 16, work_of_moving = 512, work_of_reading = 16 << 10;
+
+void shrink_cache_for(uint64_t unstored_bytes, StoredValues::Limits& limits) {
+  if (unstored_bytes <= limits.unstored_bytes_beside_cache) return;
+  const uint64_t bytes =
+      std::min(unstored_bytes - limits.unstored_bytes_beside_cache, limits.cache_bytes);
+  limits.unstored_bytes_beside_cache += bytes;
+  limits.cache_bytes -= bytes;
+  limits.cache_bytes_max -= bytes;
+}
 }  // namespace
 
 bool ValueSweep::is_due(const Record& record) const {
@@ -121,18 +131,20 @@ void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank
   }
 }
 
-void make_room_between_commands(StoredValues& values, Keyspace* changing) {
+void make_room_between_keys(StoredValues* values, Keyspace* changing) {
   constexpr uint64_t step_bytes = 1u << 20;
-  if (COTERIE_MUTANT("tiering-script-fills-memory")) return;
-  if (values.cache.bytes() > values.limits.cache_bytes_max) values.trim();
-  const uint64_t most = values.limits.unstored_bytes_max;
+  if (values == nullptr || COTERIE_MUTANT("tiering-script-fills-memory")) return;
+  values->changing_bytes = 0;
+  if (changing != nullptr) shrink_cache_for(changing->footprint().unstored, values->limits);
+  if (values->cache.bytes() > values->limits.cache_bytes_max) values->trim();
+  const uint64_t most = values->limits.unstored_bytes_max;
   if (changing == nullptr || changing->footprint().unstored <= most) return;
-  ValueSweep sweep(values, ValueSweep::Goal::store);
+  ValueSweep sweep(*values, ValueSweep::Goal::store);
   ValueSweep::Outcome outcome = ValueSweep::Outcome::goes_on;
   while (outcome == ValueSweep::Outcome::goes_on && changing->footprint().unstored > most / 4 * 3)
     outcome = sweep.step(*changing, step_bytes);
   // Trying again before each command would only slow down those that make room.
-  if (outcome == ValueSweep::Outcome::failed) values.limits.unstored_bytes_max = UINT64_MAX;
+  if (outcome == ValueSweep::Outcome::failed) values->limits.unstored_bytes_max = UINT64_MAX;
 }
 
 }  // namespace coterie::state

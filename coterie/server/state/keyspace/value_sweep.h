@@ -49,7 +49,9 @@ class ValueSweep {
 void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank,
                   uint64_t bytes_max, WantedValues& wanted);
 
-// Keeps a long entry or script within the limits of the table. `changing`: nullptr before a read.
-void make_room_between_commands(StoredValues& values, Keyspace* changing);
+// Keeps a long entry or script within the limits of the table, if there is one. It is due before each command,
+// and in any other loop that changes many keys. `changing`: nullptr before a read.
+// REQUIRES: as StoredValues::trim(), and nobody points to a record of `changing`
+void make_room_between_keys(StoredValues* values, Keyspace* changing);
 
 }  // namespace coterie::state

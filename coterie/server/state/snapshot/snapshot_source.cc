@@ -325,7 +325,8 @@ bool SnapshotSource::Impl::pass_over(const Record& record) {
 }
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {
-  if (checkpoint != 0 && record.value.is_stored())
+  if (checkpoint != 0 && record.value.is_stored() &&
+      (!record.has_field_deadlines() || state.has(Feature::cold_field_deadlines)))
     return write_stored_record(frame, db, record, checkpoint, indexes);
   frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
   frame.put(db);

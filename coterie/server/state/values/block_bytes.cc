@@ -33,12 +33,6 @@ uint64_t BlockBytes::storable_bytes() const {
   return size() > storable::string_bytes_max ? 0 : storable::saving(estimate::slab_bytes(size()));
 }
 
-void BlockBytes::end_reading() const {
-  if (!is_stored()) return;
-  StoredValues& values = *stored().table;
-  if (values.cache.bytes() > values.limits.cache_bytes_max) values.cache.drop(stored());
-}
-
 void BlockBytes::append(std::string_view more) {
   if (is_stored()) *this = BlockBytes(view());
   as<Bytes>().append(more);

@@ -30,8 +30,6 @@ class BlockBytes {
   Bytes bytes() const { return is_stored() ? Bytes(view()) : as<Bytes>(); }
   bool operator==(const BlockBytes& other) const;
   uint64_t storable_bytes() const;  // as Footprint::storable
-  // For a command that reads any number of blocks, after each. Views of this one become invalid.
-  void end_reading() const;
 
   void append(std::string_view more);
   void defragment(Mover& mover);

@@ -16,26 +16,30 @@ struct Footprint {
   uint64_t storable = 0;  // the part of `heap` that can leave memory (stored_value.h)
   // The part of that which has not. Unlike the rest it differs between nodes, so no reply may depend on it.
   uint64_t unstored = 0;
+  uint64_t timed = 0;  // the part of `storable` that is in hashes with deadlines
 
   // What the limits of memory go by.
   uint64_t at(uint16_t feature_level) const {
     return level_has(feature_level, Feature::true_estimate) ? heap : nominal;
   }
+  uint64_t storable_at(uint16_t feature_level) const {
+    return level_has(feature_level, Feature::cold_field_deadlines) ? storable : storable - timed;
+  }
 
   Footprint operator+(Footprint other) const {
     return {nominal + other.nominal, heap + other.heap, storable + other.storable,
-            unstored + other.unstored};
+            unstored + other.unstored, timed + other.timed};
   }
   Footprint operator-(Footprint other) const {
     return {nominal - other.nominal, heap - other.heap, storable - other.storable,
-            unstored - other.unstored};
+            unstored - other.unstored, timed - other.timed};
   }
   Footprint& operator+=(Footprint other) { return *this = *this + other; }
   Footprint& operator-=(Footprint other) { return *this = *this - other; }
   bool operator==(const Footprint& other) const {
     return nominal == other.nominal && heap == other.heap;
   }
-  bool is_zero() const { return (nominal | heap | storable | unstored) == 0; }
+  bool is_zero() const { return (nominal | heap | storable | unstored | timed) == 0; }
 };
 
 }  // namespace coterie::state

@@ -231,7 +231,7 @@ void HashValue::pack_if_small() {
 }
 
 uint64_t HashValue::content_bytes() const {
-  constexpr uint64_t field_allowance = 40, deadline_allowance = 40;
+  constexpr uint64_t field_allowance = 40;
   return text_bytes() + size() * field_allowance + expiring_size() * deadline_allowance;
 }
 

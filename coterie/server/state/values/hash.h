@@ -96,6 +96,7 @@ class HashValue {
 
   static constexpr std::string_view type_name = "hash";
   static constexpr int64_t deadline_ms_max = (int64_t{1} << 46) - 1;  // of a field, as in Redis
+  static constexpr uint64_t deadline_allowance = 40;                  // in content_bytes()
 
   bool is_packed() const { return form_.is_packed(); }  // no reply may depend on it
   // The value. None: the field is absent or expired.

@@ -35,15 +35,13 @@ class Record {
     if (value.has_deadline_) std::memcpy(&ms, key().data() + key().size(), sizeof ms);
     return ms;
   }
-  bool has_field_deadlines() const {
-    return value.is(ValueType::hash) && !value.is_stored() && value.hash().has_deadlines();
-  }
+  bool has_field_deadlines() const { return value.has_field_deadlines(); }
   bool has_expired_fields(int64_t now_ms) const {
-    return has_field_deadlines() && value.hash().first_deadline_ms() <= now_ms;
+    return has_field_deadlines() && value.field_deadlines().first_ms <= now_ms;
   }
   // From when on the key is absent.
   int64_t end_ms() const {
-    return has_field_deadlines() ? std::min(deadline_ms(), value.hash().last_deadline_ms())
+    return has_field_deadlines() ? std::min(deadline_ms(), value.field_deadlines().last_ms)
                                  : deadline_ms();
   }
   bool expired(int64_t now_ms) const { return end_ms() <= now_ms; }

@@ -5,6 +5,8 @@
 
 #include <compare>
 #include <cstdint>
+#include <new>
+#include <optional>
 #include <utility>
 
 namespace coterie::state {
@@ -21,6 +23,13 @@ struct ValueName {
   auto operator<=>(const ValueName&) const = default;
 };
 
+// Of a hash whose fields expire, as HashValue has them.
+struct FieldDeadlines {
+  int64_t first_ms = 0, last_ms = 0;
+
+  bool operator==(const FieldDeadlines&) const = default;
+};
+
 // What a checkpoint holds in place of the content.
 struct ValueSummary {
   ValueName name = {};
@@ -28,6 +37,7 @@ struct ValueSummary {
   uint32_t count = 0;              // the elements of a collection; the bytes of a string or a block
   uint32_t nominal = 0, heap = 0;  // as in Footprint
   uint8_t type = 0;                // a ValueType; that of streams stands for one block
+  std::optional<FieldDeadlines> deadlines = {};
 
   bool operator==(const ValueSummary&) const = default;
 };
@@ -42,11 +52,14 @@ struct FilePlace {
 struct StoredValue {
   static constexpr unsigned size_bits = 28;
 
-  // Waits for the disk unless it is cached. Valid until StoredValues::trim().
+  // Waits for the disk unless it is cached, and then evicts others if the cache is full. Without a ValuePin, the
+  // result is valid only until two other stored values have been used, or StoredValues::trim() is called.
   const Value& content();
   bool is_cached() const;
-  ValueSummary summary() const {
-    return {name, digest, count, nominal, heap, static_cast<uint8_t>(type)};
+  ValueSummary summary() const;
+  // They follow this object in its allocation. REQUIRES: has_deadlines
+  const FieldDeadlines& deadlines() const {
+    return *std::launder(reinterpret_cast<const FieldDeadlines*>(this + 1));
   }
 
   StoredValues* table = nullptr;
@@ -59,6 +72,7 @@ struct StoredValue {
   uint32_t is_missing : 1 = true;  // the disk has no copy that is believed to be good
   uint32_t is_retired : 1 =
       false;  // it is on the table's list of those that only checkpoints may need
+  uint32_t has_deadlines : 1 = false;
   uint64_t digest = 0;
   ValueName name = {};
   StoredValue* next = nullptr;  // in its bucket
@@ -92,6 +106,28 @@ class StoredRef {
   static void release(StoredValue& value);
 
   StoredValue* value_ = nullptr;
+};
+
+// While it exists, a content that has been loaded stays in memory. It loads nothing itself.
+class ValuePin {
+ public:
+  // Of a Value or BlockBytes. It does nothing unless that is stored.
+  template <class Holder>
+  explicit ValuePin(const Holder& holder) {
+    if (holder.is_stored()) [[unlikely]]
+      hold(holder.stored());
+  }
+  ValuePin(ValuePin&&) noexcept = default;
+  ~ValuePin() {
+    if (value_) [[unlikely]]
+      let_go();
+  }
+
+ private:
+  void hold(StoredValue& value);
+  void let_go();
+
+  StoredRef value_;
 };
 
 // Which values can leave memory. These numbers are format (docs/formats/estimate.md).

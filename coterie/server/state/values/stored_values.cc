@@ -10,6 +10,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/containers/mover.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/containers/reclaim_pace.h"
 #include "coterie/server/state/values/stream_entries.h"
 #include "coterie/server/state/values/value_content.h"
 
@@ -17,25 +19,46 @@ namespace coterie::state {
 
 static_assert(sizeof(StoredValue) + 2 * sizeof(void*) <= storable::overhead_bytes);
 
+namespace {
+constexpr size_t bytes_of_stored_value(bool has_deadlines) {
+  return sizeof(StoredValue) + (has_deadlines ? sizeof(FieldDeadlines) : 0);
+}
+}  // namespace
+
+ValueSummary StoredValue::summary() const {
+  ValueSummary own{name, digest, count, nominal, heap, static_cast<uint8_t>(type)};
+  if (has_deadlines) own.deadlines = deadlines();
+  return own;
+}
+
 bool StoredValue::is_cached() const { return cached != nullptr && cached->is_loaded; }
 
 const Value& StoredValue::content() {
   if (!is_cached()) {
     COTERIE_ASSERT(table->storage() != nullptr);
+    if (!COTERIE_MUTANT("tiering-load-evicts-nothing")) table->make_room_for(heap);
     table->storage()->load(*this);
   } else if (!cached->is_fetched || cached->holds == 0) {  // the first use earns no second chance
     cached->is_used = true;
   }
   cached->is_fetched = false;
+  table->last_used_ = name;
   return cached->value;
 }
+
+void ValuePin::hold(StoredValue& value) {
+  value_ = StoredRef(&value);
+  ValueCache::hold(value);
+}
+
+void ValuePin::let_go() { value_->table->cache.let_go(*value_); }
 
 void StoredRef::release(StoredValue& value) { value.table->release(value); }
 
 bool StoredRef::defragment(Mover& mover) {
   if (value_->references == 1 && !value_->is_retired) {
     StoredValue*& link = value_->table->link_to(value_->name);
-    mover.offer(value_);
+    mover.offer(value_, bytes_of_stored_value(value_->has_deadlines));
     link = value_;
   }
   return ValueCache::defragment(*value_, mover);
@@ -46,6 +69,25 @@ void StoredValues::close() {
   cache.trim(0);
   keep_checkpoints_from(UINT32_MAX);
   free_retired(UINT64_MAX);
+}
+
+// The trees of collections are normally freed between entries, which is too late for a long one. Only what
+// a sudden fall of the limit evicts is left to that.
+void StoredValues::trim() {
+  constexpr uint64_t freed_at_once_bytes_max = 64u << 20;
+  if (cache.bytes() <= limits.cache_bytes) return;
+  const bool frees_at_once = cache.bytes() - limits.cache_bytes <= freed_at_once_bytes_max;
+  const size_t pieces_before = reclaim_backlog();
+  cache.trim(limits.cache_bytes);
+  if (frees_at_once) pace_reclaiming(pieces_before, 0, UINT64_MAX);
+}
+
+void StoredValues::make_room_for(uint64_t bytes) {
+  if (cache.bytes() + bytes <= limits.cache_bytes_max) return;
+  StoredValue* last = find(last_used_);
+  if (last != nullptr) ValueCache::hold(*last);
+  trim();
+  if (last != nullptr) cache.let_go(*last);
 }
 
 StoredValue*& StoredValues::link_to(const ValueName& name) const {
@@ -81,14 +123,16 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
   StoredValue*& link = link_to(summary.name);
   StoredValue* value = link;
   if (value == nullptr) {
-    value = link =
-        new (allocate_or_stop(sizeof(StoredValue))) StoredValue{.table = this,
-                                                                .count = summary.count,
-                                                                .nominal = summary.nominal,
-                                                                .type = summary.type,
-                                                                .heap = summary.heap,
-                                                                .digest = summary.digest,
-                                                                .name = summary.name};
+    void* memory = allocate_or_stop(bytes_of_stored_value(summary.deadlines.has_value()));
+    value = link = new (memory) StoredValue{.table = this,
+                                            .count = summary.count,
+                                            .nominal = summary.nominal,
+                                            .type = summary.type,
+                                            .heap = summary.heap,
+                                            .has_deadlines = summary.deadlines.has_value(),
+                                            .digest = summary.digest,
+                                            .name = summary.name};
+    if (summary.deadlines) new (value + 1) FieldDeadlines(*summary.deadlines);
     if (size_++ == 0) self_ = shared_from_this();
     Part& part = parts_[summary.name.high % parts];
     if (++part.size > part.buckets.size()) resize(part, part.buckets.size() * 2);
@@ -119,6 +163,7 @@ StoredRef StoredValues::store(ValueSummary summary, const Value& value) {
   const Footprint bytes = value.footprint();
   summary.nominal = static_cast<uint32_t>(bytes.nominal);
   summary.heap = static_cast<uint32_t>(bytes.heap);
+  if (value.has_field_deadlines()) summary.deadlines = value.field_deadlines();
   const Payload content = encode_content(summary, value);
   summary.name = name_of_content(content.view());
   StoredRef stored = adopt(summary, 0);

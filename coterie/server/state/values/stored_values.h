@@ -36,9 +36,12 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
  public:
   struct Limits {
     uint64_t cache_bytes = 0;
-    // Beyond these, values leave memory even between the commands of one entry or script.
+    // Beyond these, values leave memory even in the middle of an entry.
     uint64_t cache_bytes_max = 0;
     uint64_t unstored_bytes_max = UINT64_MAX;
+    // For changes that no sweep can reach yet, since their command or transaction is still running.
+    uint64_t changing_bytes_max = UINT64_MAX;
+    uint64_t unstored_bytes_beside_cache = UINT64_MAX;  // the cache shrinks as they grow further
   };
 
   // Without a storage it only keeps names. With one that it does not own, close() is due before that ends.
@@ -61,8 +64,10 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   // For a checkpoint that is being read. A new value is missing. None: the name has another summary.
   StoredRef adopt(const ValueSummary& summary, uint32_t checkpoint);
   bool fill(StoredValue& value, std::string_view content);  // of the cache. False: it is malformed
-  // REQUIRES: nobody has a reference into the cache, as between commands
-  void trim() { cache.trim(limits.cache_bytes); }
+  // REQUIRES: nobody refers to a content without a pin, as between commands
+  void trim();
+  // Trims if so many more bytes would overfill the cache. The value that was used last stays.
+  void make_room_for(uint64_t bytes);
 
   // Checkpoints are numbered from 1 in the order in which they are begun. Those before this one are gone.
   void keep_checkpoints_from(uint32_t oldest);
@@ -73,10 +78,12 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
 
   Limits limits;
   ValueCache cache;
+  uint64_t changing_bytes = 0;    // in blocks of streams, by the running command
   bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
 
  private:
   friend class StoredRef;
+  friend struct StoredValue;
   // The table is divided, so that growing it never takes long.
   struct Part {
     std::vector<StoredValue*> buckets = std::vector<StoredValue*>(1);
@@ -94,6 +101,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   std::shared_ptr<StoredValues> self_;  // while there are values
   mutable std::vector<Part> parts_;
   uint64_t size_ = 0;
+  ValueName last_used_;
   uint32_t oldest_checkpoint_ = 1;
   std::deque<StoredValue*> retired_;
   uint64_t retired_bytes_ = 0;

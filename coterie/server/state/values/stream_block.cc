@@ -95,7 +95,10 @@ std::string_view PackedReader::text() {
 }
 
 StreamBlockReader::StreamBlockReader(const StreamBlock& block)
-    : in_(block.packed.view()), base_(block.base), shared_names_(in_.bytes(in_.number())) {}
+    : pin_(block.packed),
+      in_(block.packed.view()),
+      base_(block.base),
+      shared_names_(in_.bytes(in_.number())) {}
 
 bool StreamBlockReader::next(StreamEntry& entry) {
   if (in_.rest().empty()) return false;

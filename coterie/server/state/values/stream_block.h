@@ -35,7 +35,8 @@ class PackedReader {
   bool ok_ = true;
 };
 
-// An entry, looked at in place: valid until its stream is changed.
+// An entry, looked at in place: valid until its stream is changed. Once its reader is gone, that of a stored
+// block lasts only as StoredValue::content() says: keep ids, not entries.
 struct StreamEntry {
   StreamId id;
   std::string_view names;   // packed: their number, then each
@@ -78,6 +79,7 @@ class StreamBlockReader {
   const PackedReader& input() const { return in_; }
 
  private:
+  ValuePin pin_;
   PackedReader in_;
   StreamId base_;
   std::string_view shared_names_;

@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -148,6 +150,25 @@ void StreamEntries::change_form(uint64_t rank, BlockBytes packed) {
   count_in(own);
 }
 
+void StreamEntries::count_change(StoredValues& values, uint64_t bytes) {
+  values.changing_bytes += bytes;
+  if (values.changing_bytes <= values.limits.changing_bytes_max ||
+      COTERIE_MUTANT("tiering-changed-blocks-stay"))
+    return;
+  const uint64_t kept_bytes =
+      unstored_bytes_ - std::min(unstored_bytes_, std::exchange(values.changing_bytes, 0));
+  for (uint64_t rank = 0; unstored_bytes_ > kept_bytes; ++rank) {
+    blocks_.visit(rank, [&](const StreamBlock& block) {
+      if (!block.packed.is_stored() && block.packed.storable_bytes() > 0) return false;
+      return ++rank, true;
+    });
+    StoredRef stored = values.store(*blocks_.at(rank));
+    if (!stored) return;
+    change_form(rank, BlockBytes(std::move(stored)));
+    values.make_room_for(0);
+  }
+}
+
 void StreamEntries::add_block(StreamBlock block) {
   size_ += block.entries;
   count_in(block.packed);
@@ -161,6 +182,8 @@ void StreamEntries::erase_block(uint64_t rank) {
 }
 
 uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most) {
+  if (const BlockBytes& packed = blocks_.at(rank)->packed; packed.is_stored())
+    count_change(*packed.stored().table, packed.storable_bytes());
   StreamBlock& block = *blocks_.at_for_write(rank);
   count_out(block.packed);
   const uint64_t erased = block.erase(range, most);

@@ -65,6 +65,9 @@ class StreamEntries {
   // The rank of the only block that can hold the id; 0 if none can.
   uint64_t block_of(StreamId id) const;
   void change_form(uint64_t rank, BlockBytes packed);  // REQUIRES: the bytes are the same
+  // For a command that changes or adds any number of blocks. When their bytes exceed the limit of `values`,
+  // as many are stored.
+  void count_change(StoredValues& values, uint64_t bytes);
   // Appends a block of a snapshot. False: it is malformed, or not behind all entries.
   bool restore(StreamBlock block);
   // For making the blocks equal to those of another stream; in between they may overlap.

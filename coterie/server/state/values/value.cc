@@ -70,11 +70,19 @@ const HashValue& Value::fields() const {
   return is(ValueType::bloom_filter) ? as<BloomFilterValue>() : hash();
 }
 
+FieldDeadlines Value::field_deadlines() const {
+  if (stored_) return stored().deadlines();
+  return {hash().first_deadline_ms(), hash().last_deadline_ms()};
+}
+
 bool Value::can_be_stored() const {
   if (is(ValueType::string)) return string_size() <= storable::string_bytes_max;
   if (is(ValueType::stream) || is(ValueType::paged_string)) return false;
-  return stored_ || (content_bytes() <= storable::collection_bytes_max &&
-                     !(is(ValueType::hash) && hash().has_deadlines()));
+  if (stored_) return true;
+  // Setting deadlines is never refused, so it must not keep a hash in memory.
+  const uint64_t deadlines = is(ValueType::hash) ? hash().expiring_size() : 0;
+  return content_bytes() - deadlines * HashValue::deadline_allowance <=
+         storable::collection_bytes_max;
 }
 
 void Value::clear() {
@@ -165,7 +173,10 @@ uint64_t Value::content_bytes() const {
 }
 
 Footprint Value::footprint() const {
-  if (stored_) return {stored().nominal, stored().heap, storable::saving(stored().heap)};
+  if (stored_) {
+    const uint64_t saved = storable::saving(stored().heap);
+    return {stored().nominal, stored().heap, saved, 0, stored().has_deadlines ? saved : 0};
+  }
   Footprint bytes = embedded_ ? Footprint{content_bytes(), estimate::slab_bytes(embedded_bytes_)}
                               : with_content(*this, [](const auto& content) {
                                   return Footprint{content.content_bytes(), content.heap_bytes()};
@@ -175,6 +186,7 @@ Footprint Value::footprint() const {
     bytes.unstored = stream().get().entries.unstored_bytes();
   } else if (bytes.heap >= storable::bytes_least && can_be_stored()) {
     bytes.storable = bytes.unstored = storable::saving(bytes.heap);
+    if (has_field_deadlines()) bytes.timed = bytes.storable;
   }
   return bytes;
 }

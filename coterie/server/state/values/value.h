@@ -4,7 +4,7 @@
 // the end of a record (record.h).
 //
 // A value may be stored (stored_value.h). Its content is then read from the disk when it is needed, and
-// views of it are valid only until the next command. An accessor that is not const brings it back for good.
+// views of it are valid only as StoredValue::content() says. An accessor that is not const brings it back for good.
 //
 // A type of value is a class in a header of its own, and a row below. The class takes 16 bytes at most, and has
 //   type_name                        as TYPE answers it
@@ -104,6 +104,11 @@ class Value {
   bool has_fields() const { return is(ValueType::hash) || type() >= ValueType::vector_set; }
   const HashValue& fields() const;
   HashValue& fields() { return load(), const_cast<HashValue&>(std::as_const(*this).fields()); }
+  // Neither reads a stored value.
+  bool has_field_deadlines() const {
+    return is(ValueType::hash) && (stored_ ? stored().has_deadlines != 0 : hash().has_deadlines());
+  }
+  FieldDeadlines field_deadlines() const;  // REQUIRES: has_field_deadlines()
   char* string_for_write() {
     load();
     return embedded_ ? room() : as<StringValue>().mutable_data();

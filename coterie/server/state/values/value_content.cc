@@ -1,6 +1,7 @@
 // See value_content.h.
 #include "coterie/server/state/values/value_content.h"
 
+#include <algorithm>
 #include <string>
 
 #include "coterie/server/hashing/sha256.h"
@@ -10,10 +11,18 @@
 
 namespace coterie::state {
 
+namespace {
+constexpr uint8_t type_of_timed_hash = 0x80 | static_cast<uint8_t>(ValueType::hash);
+
+uint8_t encoded_type(const ValueSummary& summary) {
+  return summary.deadlines ? type_of_timed_hash : summary.type;
+}
+}  // namespace
+
 Payload encode_content(const ValueSummary& summary, const Value& value) {
   PayloadBuilder out(summary.nominal + 32);
   snapshot::FrameWriter head(out);
-  head.put(summary.type);
+  head.put(encoded_type(summary));
   if (static_cast<ValueType>(summary.type) == ValueType::stream) head.put(summary.digest);
   if (value.is(ValueType::string)) {
     head.put_bytes(value.string());
@@ -34,7 +43,7 @@ Payload encode_content(const ValueSummary& summary, const Value& value) {
 std::optional<Value> decode_content(const ValueSummary& summary, std::string_view content) {
   snapshot::FrameReader in(content);
   const auto type = static_cast<ValueType>(summary.type);
-  if (in.get<uint8_t>() != summary.type) return std::nullopt;
+  if (in.get<uint8_t>() != encoded_type(summary)) return std::nullopt;
   if (type == ValueType::stream && in.get<uint64_t>() != summary.digest) return std::nullopt;
   Value value;
   if (type == ValueType::string || type == ValueType::stream) {
@@ -43,7 +52,7 @@ std::optional<Value> decode_content(const ValueSummary& summary, std::string_vie
   } else {
     value = Value(type);
     for (uint64_t left = summary.count; left > 0;) {
-      const uint64_t read = value.read_elements(in, left, false);
+      const uint64_t read = value.read_elements(in, left, summary.deadlines.has_value());
       if (read == 0 || !in.ok()) return std::nullopt;
       left -= read;
     }
@@ -98,16 +107,27 @@ void write_summary(snapshot::FrameWriter& frame, const ValueSummary& summary) {
   frame.put(summary.count);
   frame.put(summary.nominal);
   frame.put(summary.heap);
-  frame.put(summary.type);
+  frame.put(encoded_type(summary));
+  if (!summary.deadlines) return;
+  frame.put(summary.deadlines->first_ms);
+  frame.put(summary.deadlines->last_ms);
 }
 
 std::optional<ValueSummary> read_summary(snapshot::FrameReader& in) {
-  const ValueSummary summary{{in.get<uint64_t>(), in.get<uint64_t>()},
-                             in.get<uint64_t>(),
-                             in.get<uint32_t>(),
-                             in.get<uint32_t>(),
-                             in.get<uint32_t>(),
-                             in.get<uint8_t>()};
+  ValueSummary summary{{in.get<uint64_t>(), in.get<uint64_t>()},
+                       in.get<uint64_t>(),
+                       in.get<uint32_t>(),
+                       in.get<uint32_t>(),
+                       in.get<uint32_t>(),
+                       in.get<uint8_t>()};
+  if (summary.type == type_of_timed_hash) {
+    const FieldDeadlines deadlines{in.get<int64_t>(), in.get<int64_t>()};
+    if (deadlines.first_ms <= 0 ||
+        deadlines.first_ms > std::min(deadlines.last_ms, HashValue::deadline_ms_max))
+      return std::nullopt;
+    summary.type = static_cast<uint8_t>(ValueType::hash);
+    summary.deadlines = deadlines;
+  }
   const auto type = static_cast<ValueType>(summary.type);
   if (!in.ok() || summary.type == 0 || summary.type > value_classes ||
       type == ValueType::paged_string || (summary.count == 0 && type != ValueType::string) ||

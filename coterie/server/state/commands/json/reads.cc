@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/json/replies.h"
 #include "coterie/server/state/commands/json/request.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
@@ -90,10 +91,19 @@ Result<void> json_mget(Request& request) {
   const size_t keys = request.x.argc() - 1;
   COTERIE_TRY(path, request.path(keys));
   Shown shown{.in_array = true, .nodes = std::vector<std::optional<Node>>(keys)};
+  Footprint sources;
+  uint64_t bytes = 0;
   for (size_t i = 0; i < keys; ++i) {
     const Node* root = request.document(i).value_or(nullptr);
     if (root == nullptr) continue;
     COTERIE_TRY(selected, selection(request, path, *root, !path.is_legacy()));
+    if (selected && request.x.settings().tiering) {
+      constexpr uint64_t bytes_of_any_node = 32;
+      const Execution& x = request.x;
+      sources += x.keyspace().find(x.db(), KeyPlace(x.arg(i)), INT64_MIN)->footprint();
+      bytes += selected->weight().text_bytes + selected->weight().nodes * bytes_of_any_node;
+      if (!request.x.may_gather(bytes, sources)) return {};
+    }
     shown.nodes[i] = std::move(selected);
   }
   return reply_nodes(request, std::move(shown));
@@ -228,6 +238,7 @@ constexpr CommandDefinition read_definitions[] = {
      .feature_level = 8,
      .keys = keys_before_path,
      .split = Split::array,
+     .traits = trait_reads_in_turn,
      .group = "json",
      .summary = "The values at one path of several documents.",
      .arguments = "key [key ...] path",

@@ -1,0 +1,74 @@
+// See rewrite_gate.h.
+#include "coterie/server/node/tiering/rewrite_gate.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/rewrite_budget.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration room_measure_interval = milliseconds(20);
+constexpr Duration room_patience = seconds(4);  // longer than the pause between urgent snapshots
+constexpr uint64_t entries_sharing_room = 4;    // others may be proposed before this one is applied
+}  // namespace
+
+void RewriteGate::end_turn(uint64_t share_bytes, Instant now) {
+  share_bytes_ = share_bytes;
+  const bool is_first_turn = std::exchange(now_, now) == Instant{0};
+  if (now - measured_at_ >= room_measure_interval) room_until_.reset();
+  if (is_first_turn || !is_short_ || store_.files().appended() != appended_) progress_at_ = now;
+  appended_ = store_.files().appended();
+}
+
+uint64_t RewriteGate::room_bytes() {
+  if (!room_until_) {
+    room_until_ = store_.files().appended() + store_.room_bytes();
+    measured_at_ = now_;
+  }
+  return state::bytes_above(*room_until_, store_.files().appended());
+}
+
+bool RewriteGate::holds(const Entry& next, const state::State& state) {
+  is_holding_ = false;
+  if (!state.settings().tiering || COTERIE_MUTANT("tiering-rewrites-never-wait")) return false;
+  const state::Footprint keys = state.data().keyspace.footprint();
+  const uint64_t room = room_bytes() + options_.overflow_bytes / 4;
+  if (keys.storable <= room) return is_short_ = false;
+  if (std::exchange(estimated_, next.index) != next.index) {
+    estimate_bytes_ = state::rewritten_bytes(state.data(), next);
+    has_complained_ = false;
+  }
+  if (estimate_bytes_ == 0) return false;
+  is_short_ = keys.unstored + estimate_bytes_ > room;
+  if (!is_short_ || now_ - progress_at_ < room_patience) return is_holding_ = is_short_;
+  const uint64_t most = room + share_bytes_ + options_.overflow_bytes;
+  // No leader has limited an older entry, and its values may shrink to nothing. So it gets its chance.
+  const uint64_t coming = state.has(Feature::bounded_loads) ? estimate_bytes_ : 0;
+  is_holding_ = keys.unstored + coming > most;
+  if (!std::exchange(has_complained_, true) && keys.unstored + estimate_bytes_ > most) {
+    io_.log(
+        world::LogLevel::error,
+        fmt::format("entry {} changes more values than the disk and memory have room for: free {} "
+                    "MiB on the disk",
+                    next.index.value,
+                    1 + ((keys.unstored + estimate_bytes_ + options_.file_bytes - room) >> 20)));
+  }
+  return is_holding_;
+}
+
+std::optional<uint64_t> RewriteGate::limit_for_entry(const state::State& state) {
+  if (!state.settings().tiering || COTERIE_MUTANT("tiering-rewrites-unlimited"))
+    return std::nullopt;
+  const state::Footprint keys = state.data().keyspace.footprint();
+  const uint64_t room = room_bytes() + share_bytes_ / 2 + options_.overflow_bytes;
+  if (keys.storable <= room) return std::nullopt;
+  return is_holding_ ? 0 : state::bytes_above(room, keys.unstored) / entries_sharing_room;
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,48 @@
+// Keeps changed values from filling memory when the disk cannot take them (state/rewrite_budget.h). An entry
+// that would change more than fits waits, while a snapshot and compaction free the old copies of earlier
+// changes. If that gains nothing, the entry is applied as long as memory has room.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "coterie/base/entry.h"
+#include "coterie/server/node/tiering/value_store.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::node {
+
+class RewriteGate {
+ public:
+  // All three outlive it.
+  RewriteGate(const TieringIo& io, const TieringOptions& options, const ValueStore& store)
+      : io_(io), options_(options), store_(store) {}
+
+  // `share_bytes`: the replica's memory for changed values and the cache.
+  void end_turn(uint64_t share_bytes, Instant now);
+  bool holds(const Entry& next, const state::State& state);
+  bool is_holding() const { return is_holding_; }  // the last answer was yes
+  void forget_entry() { is_holding_ = false; }
+  // For an entry that this replica proposes. None: it needs no limit.
+  std::optional<uint64_t> limit_for_entry(const state::State& state);
+
+ private:
+  uint64_t room_bytes();
+
+  const TieringIo& io_;
+  const TieringOptions& options_;
+  const ValueStore& store_;
+  uint64_t share_bytes_ = 0;
+  Instant now_{0};
+
+  std::optional<uint64_t> room_until_;  // by ValueFiles::appended()
+  Instant measured_at_{0};
+  Index estimated_;
+  uint64_t estimate_bytes_ = 0;
+
+  bool is_holding_ = false, is_short_ = false, has_complained_ = false;
+  uint64_t appended_ = 0;
+  Instant progress_at_{0};  // when room last sufficed, or values were written
+};
+
+}  // namespace coterie::node

@@ -1,0 +1,172 @@
+// See rewrite_budget.h.
+#include "coterie/server/state/rewrite_budget.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "coterie/base/random.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/stream_handlers.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/staging.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr int rewrite_nesting_max = 2;  // a transaction within a staged request
+
+// Calls visit(const CommandView&) for one encoding after the other.
+template <class Visit>
+void visit_encoded_commands(std::string_view rest, const Visit& visit) {
+  while (!rest.empty()) {
+    const auto command = CommandView::check(rest);
+    if (!command) return;
+    rest.remove_prefix(command->size_bytes());
+    visit(*command);
+  }
+}
+
+// What one request adds to those that are counted already.
+struct Rewrites {
+  using Args = std::span<const std::string_view>;
+
+  void add_request(const CommandView& request, int depth = 0) {
+    const CommandDefinition* command = command_by_number(request.command());
+    if (command == nullptr) return;
+    if (command->kind == CommandClass::internal) {
+      const bool holds_commands =
+          command->number == number::exec || command->number == number::staging;
+      if (holds_commands && request.argc() == 2 && depth < rewrite_nesting_max)
+        visit_encoded_commands(request.arg(1),
+                               [&](const CommandView& inner) { add_request(inner, depth + 1); });
+      return;
+    }
+    request.args(words);
+    words.insert(words.begin(), command->name_words, command->name);
+    const Request inner = innermost_request(command_table(), {command, words});
+    if (inner.command != nullptr && is_known_at(*inner.command, state.feature_level) &&
+        arity_fits(*inner.command, inner.words.size()))
+      add_command(*inner.command, request.db(), inner.words.subspan(inner.command->name_words));
+  }
+
+  void add_command(const CommandDefinition& command, uint8_t db, Args args) {
+    const bool is_script = command.reach == Reach::script && !command.has(flag_readonly);
+    if (!is_script && !(command.has(flag_write) && uses_contents(command, args))) return;
+    if (is_script) ++bytes;  // it may change keys that it has not declared
+    for (const ArgumentRun& run : keys_of_request(command, args).keys) {
+      if (!acl::grants(run.needed, acl::Access::write)) continue;
+      for (size_t i = 0, at = run.first; i < run.count; ++i, at += run.step) {
+        const KeyPlace place(args[at]);
+        const Record* record = state.keyspace.find(db, place, state.now_ms);
+        if (record == nullptr) continue;
+        if (record->value.is(ValueType::stream)) {
+          add_blocks(command, args, place.hash + db, record->value.stream().get());
+        } else if (!record->value.is(ValueType::string) || is_script || command.has(flag_denyoom)) {
+          add(place.hash + db, record->footprint().storable);
+        }
+        if (command.split == Split::first_pop) return;
+      }
+    }
+  }
+
+  void add_blocks(const CommandDefinition& command, Args args, uint64_t key, const Stream& stream) {
+    const StreamEntries& entries = stream.entries;
+    if (entries.size() == 0) return;
+    const auto add_block = [&](uint64_t rank) {
+      const StreamBlock& block = *entries.blocks().at(rank);
+      add(mix_seed(mix_seed(key, block.base.ms), block.base.sequence),
+          block.packed.storable_bytes());
+    };
+    if (command.has(flag_denyoom)) add_block(entries.blocks().size() - 1);
+    if (command.has(trait_names_deleted_ids)) {
+      for (const std::string_view word : args.subspan(1)) {
+        if (const auto id = streams::parse_id(word)) add_block(entries.block_of(*id));
+      }
+      return;
+    }
+    const auto has_word = [&](std::string_view wanted) {
+      return std::ranges::any_of(args,
+                                 [&](std::string_view word) { return same_word(word, wanted); });
+    };
+    if (!has_word("MAXLEN") && !has_word("MINID")) return;
+    if (!has_word("~")) add_block(0);
+    if (!has_word("ACKED") || (has_word("~") && !has_word("LIMIT"))) return;
+    // A block is left in part only if it has both a pending entry and another.
+    uint64_t pending = 0, others = entries.size();
+    stream.groups.all().visit(0, [&](const StreamGroup& group) {
+      pending += group.pending().size();
+      others = std::min(others, entries.size() - std::min(entries.size(), group.pending().size()));
+      return true;
+    });
+    const uint64_t blocks = entries.blocks().size();
+    add(key, entries.storable_bytes() / blocks * std::min({blocks, pending, others}));
+  }
+
+  void add(uint64_t name, uint64_t size) {
+    if (size > 0 && !counted.contains(name) && added.insert(name).second) bytes += size;
+  }
+
+  const StateData& state;
+  const std::set<uint64_t>& counted;
+  std::set<uint64_t> added = {};
+  uint64_t bytes = 0;
+  std::vector<std::string_view> words = {};
+};
+
+constexpr CommandDefinition rewrite_definitions[] = {
+    {.number = limit_rewrites_number,
+     .name = "limit-rewrites",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::bounded_loads),
+     .group = "internal",
+     .summary = "Limits the size of the storable values that the rest of this entry may change.",
+     .arguments = "bytes"},
+};
+
+}  // namespace
+
+void RewriteBudget::limit_by(const StateData& state, const CommandView& limit_rewrites) {
+  uint64_t most = 0;
+  if (state.has(Feature::bounded_loads) && limit_rewrites.argc() == 1 &&
+      parse_unsigned(limit_rewrites.arg(0), most))
+    bytes_max_ = most;
+}
+
+bool RewriteBudget::take(const StateData& state, const CommandView& request) {
+  Rewrites rewrites{state, counted_};
+  rewrites.add_request(request);
+  if (bytes_ + rewrites.bytes > *bytes_max_) return false;
+  bytes_ += rewrites.bytes;
+  counted_.merge(rewrites.added);
+  return true;
+}
+
+uint64_t rewritten_bytes(const StateData& state, const Entry& entry) {
+  uint64_t expiring = 0;
+  visit_expiring_hashes(state, entry.stamp_ms, [&](const Value& hash) {
+    if (hash.is_stored()) expiring += hash.footprint().storable;
+  });
+  if (entry.kind != EntryKind::commands) return expiring;
+  RewriteBudget budget(UINT64_MAX);
+  const auto count = [&](const CommandView& request) { budget.admits(state, request); };
+  (void)each_block(entry.body().view(), [&](const BlockView& block) {
+    block.each([&](uint64_t, const CommandView& request) {
+      if (request.command() == limit_rewrites_number) return budget.limit_by(state, request);
+      const bool is_routed = request.command() == number::routed && request.argc() == 2;
+      is_routed ? visit_encoded_commands(request.arg(1), count) : count(request);
+    });
+  });
+  return expiring + budget.bytes();
+}
+
+std::span<const CommandDefinition> rewrite_commands() { return rewrite_definitions; }
+
+}  // namespace coterie::state
