@@ -117,7 +117,8 @@ TEST_F(ShortOfMemory, TheCopiesOfSearchesAreDropped) {
   auto& copies = data.activity->search_copies;
   copies = std::make_shared<state::SearchCopies>();
   copies->keep(1, {Index(7), data.now_ms, nullptr, data.keyspace, data.now_ms});
-  submit(follower, [&] { return node(follower).replica()->drop_copies(), Ticket(); });
+  press(follower, MemoryPressure::critical);
+  cluster.simulation.run_for(milliseconds(100));
   EXPECT_TRUE(copies == nullptr || copies->find(1, Index(7)) == nullptr);
 }
 
