@@ -27,6 +27,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/name_operations.h"
@@ -124,6 +125,7 @@ class Application {
     });
     const auto on_loss = [this](uint8_t db, std::string_view key, Keyspace::Loss loss) {
       announce(db, key, loss);
+      make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
     };
     const auto before_loss = [this](uint8_t db, std::string_view key) {
       if (ChangeJournal* journal = executor_.journal()) journal->before_change(db, KeyPlace(key));
@@ -232,6 +234,8 @@ class Application {
         if (state_.has(Feature::tiering) && command.argc() == 1)
           state_.settings.tiering = command.arg(0) == "1";
         return;
+      case limit_rewrites_number:
+        return executor_.rewrites().limit_by(state_, command);
       case skip_revisions_number:
         return skip_revisions(command);
       case control_recovered_number:

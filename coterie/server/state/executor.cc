@@ -118,8 +118,8 @@ bool answers_with_data(const CommandDefinition& command) {
 bool has_room_for_values(Execution& x) {
   const StateData& state = x.state();
   if (state.stored_values != nullptr) {
-    make_room_between_commands(*state.stored_values,
-                               x.command().has(flag_write) ? x.context().writable : nullptr);
+    make_room_between_keys(state.stored_values.get(),
+                           x.command().has(flag_write) ? x.context().writable : nullptr);
   }
   if (!state.settings.tiering || x.argc() < 2) return true;
   const uint64_t bytes = storable_bytes_of_keys(state, x.command(), x.db(), x.args());
@@ -129,6 +129,11 @@ bool has_room_for_values(Execution& x) {
       "fewer keys at a time",
       bytes, tiered_bytes_of_command_max(state)));
   return false;
+}
+
+void run_with_pins(Execution& x) {
+  const auto pins = pin_named_values(x.state(), x.command(), x.db(), x.args());
+  x.command().run(x);
 }
 
 }  // namespace
@@ -154,7 +159,9 @@ void run_handler(Execution& execution) {
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
   const size_t pieces_before = reclaim_backlog();
   if (command.run != nullptr) {
-    command.run(execution);
+    const StateData* state = execution.context().state;
+    state != nullptr && state->stored_values != nullptr ? run_with_pins(execution)
+                                                        : command.run(execution);
   } else {
     reply.error(fmt::format("ERR unknown command '{}'", command.name));
   }
@@ -258,6 +265,8 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
       return reply.take();
     user_ = caller.user;
   }
+  if (rehearsal_ == nullptr && !rewrites_.admits(state_, request))
+    return reply_error(rewrite_refused_error);
   if (command == nullptr) {
     COTERIE_COVERAGE_MARK("apply: a command this version does not know");
     reply.error(fmt::format("ERR unknown command number {}", request.command()));

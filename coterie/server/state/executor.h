@@ -17,6 +17,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/scripting/script_host.h"
 #include "coterie/server/state/scripting/script_verdict.h"
 
@@ -92,6 +93,7 @@ class Executor {
   void set_importing(bool importing) { in_import_ = importing; }
   bool is_importing() const { return in_import_; }
   FeedWriter& feeds() { return feeds_; }
+  RewriteBudget& rewrites() { return rewrites_; }
 
  private:
   void fill_context(Execution::Context& context, const CommandDefinition& command);
@@ -162,6 +164,7 @@ class Executor {
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   FeedWriter feeds_{state_, effects_, pushed_};
+  RewriteBudget rewrites_;
   const CommandTable& commands_ = command_table();
   uint64_t entry_seed_;
   uint64_t chances_ = 0;  // given out

@@ -282,7 +282,7 @@ void StageTrial::note_deadline(uint8_t db, std::string_view key) {
   int64_t& before_ms = tried_.vote.terms.before_ms;
   before_ms = std::min(before_ms, record->deadline_ms());
   if (record->has_field_deadlines())
-    before_ms = std::min(before_ms, record->value.hash().first_deadline_ms());
+    before_ms = std::min(before_ms, record->value.field_deadlines().first_ms);
 }
 
 // Waiters are served only after the verdict. One server would serve them between two commands of a pipeline,

@@ -10,10 +10,12 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/successor_vote.h"
+#include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/format/log_time.h"
+#include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::node {
@@ -140,6 +142,10 @@ void Proposer::propose_batches(Now now) {
     const uint64_t bytes_max = std::min(core_.options.entry_bytes, room_bytes());
     PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
     reserve_entry_header(body);
+    if (level_has(levels_.of_proposals(), Feature::bounded_loads)) {
+      if (const auto limit = core_.tiering->rewrites().limit_for_entry(core_.state))
+        state::encode_leader_block(body, state::limit_rewrites_number, *limit);
+    }
     std::set<NodeId> from;
     proposals_.fill(body, bytes_max, core_.raft.last_index().next(), from);
     catch_up_.proposed(body.size());

@@ -106,7 +106,11 @@ enum CommandTrait : uint32_t {
   // Outside a transaction, the nodes answer these themselves (scripting/long_scripts.h).
   trait_kills_scripts = 1 << 30,
   trait_kills_functions = 1u << 31,
+  trait_names_deleted_ids = 1 << 28,  // it deletes the entries of a stream whose ids are among them
   // What it does.
+  // It uses one value after the other, and pins those that it keeps (ValuePin). The keys of any other command
+  // are pinned for it, so with tiering their size is limited.
+  trait_reads_in_turn = 1 << 29,
   trait_changes_catalog = 1 << 10,  // which the other groups copy from the control group
   trait_flushes_scripts = 1 << 11,
   trait_flushes_all_keys = 1 << 12,
