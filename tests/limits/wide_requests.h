@@ -1,0 +1,34 @@
+// Data of every type, and the requests that reach as much of them as a command can. The requests are derived
+// from the synopsis in the command's definition.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/state/execution/command.h"
+
+namespace coterie::state::wide {
+
+using Words = std::vector<std::string>;
+
+inline constexpr int family_bytes = 3 << 20;  // of the values, at least
+
+// Keys of one type.
+struct Family {
+  std::string_view name;
+  std::string_view groups;  // of the commands that work on it, besides the generic ones
+  int keys;
+  std::vector<Words> (*fill)(int key);
+};
+
+const std::vector<Family>& families();
+std::vector<Words> requests_to_fill(const Family& family);
+bool works_on(const CommandDefinition& command, const Family& family);
+
+// Without options, with each of them, and with all. Some of these combinations are syntax errors.
+std::vector<Words> forms_of(const CommandDefinition& command);
+// One request for each key of the family, or a single one if the form names all of them or none.
+std::vector<Words> requests_of(const Words& form, const Family& family);
+
+}  // namespace coterie::state::wide
