@@ -23,6 +23,9 @@ else()
   add_compile_options(-w)  # the warnings, and errors, of another project are for its own sources
 endif()
 add_compile_options(-ffp-contract=off -fno-omit-frame-pointer)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options(-fsigned-char)  # as on x86-64, so that bytes compare and widen alike on all replicas
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 miscompiles coroutines: they are switched off, so that nobody starts using them.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-coroutines>)

@@ -7,7 +7,7 @@ pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
 
 set(lua_object ${CMAKE_CURRENT_BINARY_DIR}/lua.o)
 set(link_lua ${CMAKE_CURRENT_SOURCE_DIR}/link_lua.cmake)
-add_custom_command(OUTPUT ${lua_object} DEPENDS ${COTERIE_LUA_ARCHIVE} ${link_lua} VERBATIM
+add_custom_command(OUTPUT ${lua_object} DEPENDS ${COTERIE_LUA_ARCHIVE} ${link_lua} unfuse_arm64.cmake VERBATIM
                    COMMAND ${CMAKE_COMMAND} -DLINKER=${COTERIE_GNU_LINKER} -DNM=${COTERIE_GNU_NM} -DARCHIVE=${COTERIE_LUA_ARCHIVE}
                            -DOBJECT=${lua_object} -P ${link_lua})
 

@@ -218,6 +218,8 @@ class Interpreter {
     if (!program) return {Ending::answered, reply_error(program.error().message), 0};
     Run run(heap_, invocation.steps_max, invocation.bytes_max);
     run.feature_level = invocation.feature_level;
+    run.fuses_arithmetic = !invocation.always_portable &&
+                           !level_has(invocation.feature_level, Feature::portable_arithmetic);
     run.source_bytes = invocation.source.size();
     run.host = &host;
     run.name = invocation.name;

@@ -73,6 +73,7 @@ struct Invocation {
   // Of the heap, and also of the reply. REQUIRES: at most Limits::heap_bytes_max
   uint64_t bytes_max = Limits::heap_bytes_max;
   uint16_t feature_level = 4;
+  bool always_portable = false;  // has Feature::portable_arithmetic at any level
 };
 
 enum class Ending : uint8_t {

@@ -39,4 +39,7 @@ if(called)
   message(FATAL_ERROR "${ARCHIVE} calls ${called}, whose results may differ from node to node. Build with the archive from Debian's "
                       "liblua5.1-0-dev (-DCOTERIE_LUA_ARCHIVE=PATH), or add these names to one of the lists in ${CMAKE_CURRENT_LIST_FILE}")
 endif()
+
+include(${CMAKE_CURRENT_LIST_DIR}/unfuse_arm64.cmake)
+unfuse_arm64(${OBJECT}.new)
 file(RENAME ${OBJECT}.new ${OBJECT})

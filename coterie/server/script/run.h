@@ -6,6 +6,7 @@
 #pragma once
 
 #include <csetjmp>
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,8 @@ struct Run {
 
   uint64_t budget_left() const { return steps_left + later_steps; }
 
+  // Whether `%` rounds only once on ARM64. The code from unfuse_arm64.cmake reads it through `current`.
+  bool fuses_arithmetic = false;
   Heap* heap;
   uint64_t steps_left;       // until the next pause
   uint64_t later_steps = 0;  // the rest of the budget; 0 without a pacer
@@ -48,6 +51,8 @@ struct Run {
   Ending ending = Ending::answered;
   std::jmp_buf exit;
 };
+
+static_assert(offsetof(Run, fuses_arithmetic) == 0);
 
 inline constinit thread_local Run* current = nullptr;
 

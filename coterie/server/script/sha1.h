@@ -7,6 +7,7 @@
 
 #include <nettle/base16.h>
 #include <nettle/sha1.h>
+#include <nettle/version.h>
 
 namespace coterie::script {
 
@@ -19,7 +20,11 @@ class Sha1 {
     uint8_t digest[SHA1_DIGEST_SIZE];
     sha1_init(&context);
     sha1_update(&context, bytes.size(), reinterpret_cast<const uint8_t*>(bytes.data()));
+#if NETTLE_VERSION_MAJOR >= 4
+    sha1_digest(&context, digest);
+#else
     sha1_digest(&context, sizeof digest, digest);
+#endif
     base16_encode_update(text_.data(), sizeof digest, digest);
   }
   std::string_view text() const { return {text_.data(), digits}; }  // hexadecimal, lower case

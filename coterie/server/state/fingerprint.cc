@@ -69,7 +69,7 @@ constexpr Probe probes[] = {
       show(loadstring('local a, b = ... return a and b or a and 1 + (b or 2) or 3')(1, 2))
       for i = 1, 3 do if i == 1 then elseif i == 2 then break elseif i == 3 then break end end
       show(loadstring(string.dump(count))))"},
-    // The compiler of Lua's archive may have fused the multiplication with the subtraction.
+    // On processors other than x86-64 and ARM64, the multiplication may be fused with the subtraction.
     {"% in Lua", 0, "for i = 1, 20 do show(i % 0.1, (2^60 + i * 1024) % 1000003) end"},
 };
 
@@ -113,6 +113,7 @@ uint64_t digest_of_script(std::string_view body) {
   invocation.name = invocation.source_name = "probe";
   invocation.steps_max = 1'000'000;
   invocation.feature_level = probed_level;
+  invocation.always_portable = true;
   NoHost host;
   const script::Outcome outcome = script::run(invocation, host);
   digest.add(outcome.reply.view());

@@ -1,4 +1,4 @@
-// The fingerprint is part of the format: every build for x86-64 must come to the same one.
+// The fingerprint is part of the format: every build for x86-64 or ARM64 must come to the same one.
 #include "coterie/server/state/fingerprint.h"
 
 #include <gtest/gtest.h>
@@ -13,8 +13,8 @@ TEST(Fingerprint, ThisBuildBehavesAsEveryCorrectOne) {
 
 // If it fails after a change, nodes with that change cannot join a cluster of released ones.
 TEST(Fingerprint, IsThatOfReleasedBuilds) {
-#ifndef __x86_64__
-  GTEST_SKIP() << "the fingerprint is known only for x86-64";
+#if !defined(__x86_64__) && !defined(__aarch64__)
+  GTEST_SKIP() << "the fingerprint is known only for x86-64 and ARM64";
 #endif
   EXPECT_EQ(behaviour_fingerprint(), 3640257952715170939u);
 }
