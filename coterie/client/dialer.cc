@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "coterie/client/threads.h"
@@ -53,38 +51,22 @@ Result<void> Dialer::begin_lookup() {
   return {};
 }
 
-// Returns an errno, or 0.
-int Dialer::begin_connecting(const addrinfo& address) {
-  const int socket = ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (socket < 0) return errno;
-  stream_ = Stream(socket);
-  const int on = 1;
-  setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  awaited_ = {.fd = socket, .events = POLLOUT, .revents = 0};
-  return ::connect(socket, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
-             ? 0
-             : errno;
-}
-
 Result<bool> Dialer::connect() {
-  if (!stream_) address_ = lookup_->found;
-  int error = 0;
-  for (; address_ != nullptr; address_ = address_->ai_next, stream_.reset()) {
-    error = stream_ ? 0 : begin_connecting(*address_);
-    if (error != 0) continue;
-    if (::poll(&awaited_, 1, 0) <= 0) return false;
-    socklen_t size = sizeof error;
-    getsockopt(stream_->socket(), SOL_SOCKET, SO_ERROR, &error, &size);
-    if (error == 0) return true;
-  }
-  return fail(Fault::io, error == 0 ? "the name has no address" : std::strerror(error));
+  if (!race_) race_ = std::make_unique<AddressRace>(lookup_->found);
+  COTERIE_TRY(socket, race_->advance());
+  awaited_ = race_->awaited();
+  if (!socket) return false;
+  race_.reset();
+  stream_ = Stream(*socket);
+  awaited_.fd = *socket;
+  return true;
 }
 
 Result<std::optional<Stream>> Dialer::advance() {
   if (!lookup_) COTERIE_CHECK(begin_lookup());
   if (!lookup_->done) return std::nullopt;
   if (lookup_->code != 0) return fail(Fault::io, gai_strerror(lookup_->code));
-  if (!stream_ || !stream_->session_) {
+  if (!stream_) {
     COTERIE_TRY(connected, connect());
     if (!connected) return std::nullopt;
     if (!context_) return std::move(stream_);
@@ -100,7 +82,7 @@ Result<std::optional<Stream>> Dialer::advance() {
 
 Error Dialer::timed_out() const {
   if (is_resolving()) return {Fault::timed_out, "its name was not resolved in time"};
-  if (!stream_->session_) return {Fault::timed_out, "no answer in time"};
+  if (!stream_) return {Fault::timed_out, "no answer in time"};
   return {Fault::timed_out,
           fmt::format("no answer to the TLS handshake in time{}", maybe_plaintext)};
 }

@@ -1,4 +1,4 @@
-// Opens a Stream without ever blocking: it resolves the name, tries its addresses in turn, and shakes
+// Opens a Stream without ever blocking: it resolves the name, races its addresses, and shakes
 // hands for TLS. One thread uses a dialer at a time.
 #pragma once
 
@@ -9,10 +9,9 @@
 #include <poll.h>
 
 #include "coterie/base/result.h"
+#include "coterie/client/address_race.h"
 #include "coterie/client/stream.h"
 #include "coterie/server/tls/context.h"
-
-struct addrinfo;  // NOLINT(readability-identifier-naming): the system names it
 
 namespace coterie::client {
 
@@ -27,7 +26,7 @@ class Dialer {
   pollfd awaited() const { return awaited_; }
   // For a caller who will wait no longer.
   Error timed_out() const;
-  bool is_resolving() const { return !stream_; }
+  bool is_resolving() const { return !race_ && !stream_; }
 
  private:
   struct Lookup;
@@ -35,12 +34,11 @@ class Dialer {
   Result<void> begin_lookup();
   // False: it is still connecting.
   Result<bool> connect();
-  int begin_connecting(const addrinfo& address);
 
   std::string host_, port_;
   std::optional<tls::Context> context_;
   std::shared_ptr<Lookup> lookup_;
-  const addrinfo* address_ = nullptr;  // that is being tried
+  std::unique_ptr<AddressRace> race_;
   std::optional<Stream> stream_;
   pollfd awaited_{.fd = -1, .events = 0, .revents = 0};
 };

@@ -17,6 +17,8 @@ from .steps import NEVER, Event, Steps, T, Wait, now, sleep_until
 
 NO_DESCRIPTORS = "this process has too many open files to connect: close some, or raise the limit with ulimit -n"
 _CHUNK = 1 << 16
+# How long an address is tried alone. It halves with each one, so that many silent addresses fit into a short deadline.
+_FIRST_HEAD_START, _LEAST_HEAD_START = 0.1, 0.01
 # The ways in which TLS reports that a connection has merely ended.
 _TLS_ENDED = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
 
@@ -59,6 +61,48 @@ def _is_ready(descriptor: int, event: int) -> bool:
     return bool(poll.poll(0))
 
 
+def _begin_connecting(family: int, target: Any) -> socket.socket:
+    with contextlib.ExitStack() as on_failure:
+        attempt = on_failure.enter_context(socket.socket(family, socket.SOCK_STREAM))
+        attempt.setblocking(False)
+        attempt.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        attempt.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        if (code := attempt.connect_ex(target)) not in (0, errno.EINPROGRESS):
+            raise OSError(code, os.strerror(code))
+        on_failure.pop_all()
+    return attempt
+
+
+def dial(address: Address, deadline: float = NEVER) -> Steps[socket.socket]:
+    """A non-blocking socket to whichever address of the name accepts first (RFC 8305, section 5). Raises OSError."""
+    untried = list((yield from _resolve(address)))
+    attempts: list[socket.socket] = []
+    code, next_at, head_start = 0, -NEVER, _FIRST_HEAD_START
+    try:
+        while attempts or untried:
+            if ended := next((attempt for attempt in attempts if _is_ready(attempt.fileno(), select.POLLOUT)), None):
+                code, next_at = ended.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), -NEVER
+                attempts.remove(ended)
+                if code == 0:
+                    return ended
+                ended.close()
+            elif untried and now() >= next_at:
+                family, *_, target = untried.pop(0)
+                try:
+                    attempts.append(_begin_connecting(family, target))
+                    next_at, head_start = now() + head_start, max(head_start / 2, _LEAST_HEAD_START)
+                except OSError as error:  # IPv6 may be switched off
+                    code = error.errno or errno.EINVAL
+            elif now() >= deadline:
+                raise TimeoutError("timed out")
+            else:
+                yield Wait(min(deadline, next_at if untried else NEVER), writable=tuple(attempt.fileno() for attempt in attempts))
+        raise OSError(code, os.strerror(code))
+    finally:
+        for attempt in attempts:
+            attempt.close()
+
+
 def _is_protocol_error(replies: list[Any]) -> bool:
     """An argument that is too long, for instance. The node reads no further, so it is the answer to all remaining commands."""
     return bool(replies) and isinstance(replies[-1], ReplyError) and str(replies[-1]).startswith("ERR Protocol error")
@@ -77,29 +121,11 @@ class Connection:
         self._pid = os.getpid()
 
     def open(self, tls: ssl.SSLContext | None) -> Steps[None]:
-        code = 0
-        for family, kind, protocol, _, target in (yield from _resolve(self.address)):
-            try:
-                self._socket = socket.socket(family, kind, protocol)
-            except OSError as error:  # IPv6 may be switched off
-                code = error.errno or errno.EINVAL
-                continue
-            self.is_open = True
-            self._socket.setblocking(False)
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-            code = self._socket.connect_ex(target)
-            if code == errno.EINPROGRESS:
-                while not _is_ready(self._socket.fileno(), select.POLLOUT):
-                    yield Wait(writable=(self._socket.fileno(),))
-                code = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-            if code == 0:
-                self.active_at = now()
-                if tls is not None:
-                    yield from self._shake_hands(tls)
-                return
-            self.close()
-        raise OSError(code, os.strerror(code))
+        self._socket = yield from dial(self.address)
+        self.is_open = True
+        self.active_at = now()
+        if tls is not None:
+            yield from self._shake_hands(tls)
 
     def _shake_hands(self, tls: ssl.SSLContext) -> Steps[None]:
         self._socket = secured = tls.wrap_socket(self._socket, server_hostname=self.address.host, do_handshake_on_connect=False)

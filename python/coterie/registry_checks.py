@@ -15,6 +15,8 @@ import urllib.parse
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, Union
 
+from . import steps
+from ._connection import Address, dial
 from .steps import Event
 
 
@@ -26,12 +28,19 @@ class BuiltInCheck(NamedTuple):
 HealthCheck = Union[BuiltInCheck, Callable[[], object]]
 
 
+def _connect(host: str, port: int, timeout: float) -> socket.socket:
+    connected = steps.run(dial(Address(host, port), steps.deadline_in(timeout)))
+    connected.settimeout(timeout)
+    return connected
+
+
 def tcp_check(address: str) -> HealthCheck:
     """Passes if HOST:PORT accepts a connection."""
     parts = urllib.parse.urlsplit("//" + address)
     if parts.netloc != address or not parts.hostname or not parts.port:
         raise ValueError(f"{address!r} is not HOST:PORT, such as 10.0.0.7:8080 or [fd00::7]:8080")
-    return BuiltInCheck(lambda timeout: socket.create_connection((parts.hostname, parts.port or 0), timeout).close())
+    host, port = parts.hostname, parts.port
+    return BuiltInCheck(lambda timeout: _connect(host, port, timeout).close())
 
 
 def http_check(url: str) -> HealthCheck:
@@ -43,6 +52,7 @@ def http_check(url: str) -> HealthCheck:
 
     def run(timeout: float) -> None:
         with contextlib.closing(http.client.HTTPConnection(host, port, timeout)) as connection:
+            connection.sock = _connect(host, port, timeout)
             connection.request("GET", (parts.path or "/") + ("?" + parts.query if parts.query else ""), headers={"Connection": "close"})
             with connection.getresponse() as response:
                 if not 200 <= response.status < 400:
