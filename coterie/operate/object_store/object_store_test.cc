@@ -155,6 +155,30 @@ TEST(S3Addresses, DependOnThePartitionAndTheStyle) {
   EXPECT_FALSE(settings_with("s3://data", {{"COTERIE_S3_ADDRESSING_STYLE", "other"}}));
 }
 
+TEST(S3Addresses, FollowTheServicesOfAProfileAndItsVariants) {
+  const std::string config = ::testing::TempDir() + "/aws-config";
+  std::ofstream(config) << "[default]\nendpoint_url = http://general\nservices = own\n"
+                           "[services own]\ns3 =\n  endpoint_url = http://own\n"
+                           "[profile lost]\nservices = other\n"
+                           "[profile fips]\nuse_fips_endpoint = True\n";
+  const auto urls = [&](std::map<std::string, std::string> variables) {
+    variables["AWS_CONFIG_FILE"] = config;
+    const Result<S3Settings> settings = settings_with("s3://b", variables);
+    return settings ? settings->bucket_url + " " + settings->sts_url : settings.error().message;
+  };
+  EXPECT_EQ(urls({}), "http://own/b http://general");
+  EXPECT_EQ(urls({{"AWS_ENDPOINT_URL", "http://set"}}), "http://set/b http://set");
+  EXPECT_THAT(urls({{"AWS_PROFILE", "lost"}}), HasSubstr("[services other]"));
+  EXPECT_EQ(urls({{"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true"}}),
+            "https://b.s3.us-east-1.amazonaws.com https://sts.us-east-1.amazonaws.com");
+  EXPECT_EQ(
+      urls({{"AWS_PROFILE", "fips"}, {"AWS_REGION", "us-gov-west-1"}}),
+      "https://b.s3-fips.us-gov-west-1.amazonaws.com https://sts.us-gov-west-1.amazonaws.com");
+  EXPECT_EQ(
+      urls({{"AWS_PROFILE", "fips"}, {"AWS_USE_DUALSTACK_ENDPOINT", "true"}}),
+      "https://b.s3-fips.dualstack.us-east-1.amazonaws.com https://sts-fips.us-east-1.api.aws");
+}
+
 TEST(S3Parts, AreEqualUntilTheirNumberNearsTheLimit) {
   const S3Settings usual = settings_with("s3://data", {}).value();
   uint64_t total = 0;

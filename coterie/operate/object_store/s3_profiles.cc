@@ -9,17 +9,16 @@ namespace coterie::object_store {
 
 namespace {
 
-// Empty: the section is no profile.
-std::string profile_of_section(std::string_view line, bool is_config) {
-  constexpr std::string_view prefix = "profile ";
+// The NAME of a line "[PREFIX NAME]". Empty: the section is of another kind.
+std::string name_of_section(std::string_view line, std::string_view prefix) {
   const std::string_view name = without_outer(line.substr(1, line.find(']') - 1));
-  if (!is_config || name == "default") return std::string(name);
+  if (prefix.empty() || (prefix == "profile " && name == "default")) return std::string(name);
   return name.starts_with(prefix) ? std::string(without_outer(name.substr(prefix.size()), " \t\"'"))
                                   : "";
 }
 
 // INI parsers do not know the indented settings.
-void add_profiles(std::string text, bool is_config, AwsProfiles& profiles) {
+void add_sections(std::string text, std::string_view prefix, AwsProfiles& profiles) {
   if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
   std::istringstream lines(text);
   AwsProfile* profile = nullptr;
@@ -29,7 +28,7 @@ void add_profiles(std::string text, bool is_config, AwsProfiles& profiles) {
     const std::string_view line = without_outer(whole);
     if (line.empty() || line[0] == '#' || line[0] == ';') continue;
     if (line[0] == '[') {
-      const std::string name = profile_of_section(line, is_config);
+      const std::string name = name_of_section(line, prefix);
       profile = name.empty() ? nullptr : &profiles[name];
       parent.clear();
       continue;
@@ -82,10 +81,16 @@ std::optional<std::string> read_aws_file(const std::string& path) {
 
 AwsProfiles read_aws_profiles(const Variables& variables) {
   AwsProfiles profiles;
-  add_profiles(shared_file(variables, "AWS_CONFIG_FILE", "~/.aws/config"), true, profiles);
-  add_profiles(shared_file(variables, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"), false,
+  add_sections(shared_file(variables, "AWS_CONFIG_FILE", "~/.aws/config"), "profile ", profiles);
+  add_sections(shared_file(variables, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"), "",
                profiles);
   return profiles;
+}
+
+AwsProfiles read_aws_services(const Variables& variables) {
+  AwsProfiles services;
+  add_sections(shared_file(variables, "AWS_CONFIG_FILE", "~/.aws/config"), "services ", services);
+  return services;
 }
 
 std::string named_aws_profile(const Variables& variables) {

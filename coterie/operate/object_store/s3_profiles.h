@@ -25,6 +25,8 @@ using AwsProfiles = std::map<std::string, AwsProfile>;
 
 // Of both files, as they are now. The credentials file wins. A file that cannot be read is empty.
 AwsProfiles read_aws_profiles(const Variables& variables);
+// The sections [services NAME] of the config file, with settings such as "s3.endpoint_url".
+AwsProfiles read_aws_services(const Variables& variables);
 // Empty: none is named, which means "default".
 std::string named_aws_profile(const Variables& variables);
 

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/written_number.h"
+#include "coterie/base/written_text.h"
 #include "coterie/operate/object_store/s3_http.h"
 
 namespace coterie::object_store {
@@ -40,6 +41,27 @@ class SettingReader {
     return profile_[in_profile];
   }
 
+  bool is_on(const char* name, const char* in_profile) {
+    return in_lower_case(get({name}, in_profile)) == "true";
+  }
+
+  // The address that is configured for "s3" or "sts". Empty: none, so it is that of AWS.
+  Result<std::string> endpoint_of(const std::string& service, const char* variable) {
+    if (is_on("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")) return "";
+    std::string url = get({variable, "AWS_ENDPOINT_URL"});
+    if (const std::string section = profile_["services"]; url.empty() && !section.empty()) {
+      AwsProfiles services = read_aws_services(variables_);
+      if (!services.contains(section)) {
+        return fail(Fault::invalid,
+                    fmt::format("the AWS profile refers to a section [services {}]: "
+                                "add it to the config file",
+                                section));
+      }
+      url = services[section][service + ".endpoint_url"];
+    }
+    return url.empty() ? profile_["endpoint_url"] : url;
+  }
+
  private:
   const Variables& variables_;
   AwsProfile profile_;
@@ -56,13 +78,35 @@ std::string_view aws_domain_of(std::string_view region) {
   return "amazonaws.com";
 }
 
+bool wants_fips(SettingReader& reader) {
+  return reader.is_on("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint");
+}
+
+bool wants_dual_stack(SettingReader& reader) {
+  return reader.is_on("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint");
+}
+
+std::string s3_of_aws(std::string_view region, SettingReader& reader) {
+  const std::string for_s3 = in_lower_case(reader.get({}, "s3.use_dualstack_endpoint"));
+  const bool dual_stack = for_s3.empty() ? wants_dual_stack(reader) : for_s3 == "true";
+  return fmt::format("https://s3{}{}.{}.{}", wants_fips(reader) ? "-fips" : "",
+                     dual_stack ? ".dualstack" : "", region, aws_domain_of(region));
+}
+
+std::string sts_of_aws(std::string_view region, SettingReader& reader) {
+  std::string_view domain = aws_domain_of(region);
+  const bool dual_stack = wants_dual_stack(reader);
+  if (dual_stack && domain == "amazonaws.com") domain = "api.aws";
+  if (dual_stack && domain == "amazonaws.com.cn") domain = "api.amazonwebservices.com.cn";
+  // In GovCloud, the ordinary address is the one for FIPS.
+  const bool fips = wants_fips(reader) && (dual_stack || !region.starts_with("us-gov-"));
+  return fmt::format("https://sts{}.{}.{}", fips ? "-fips" : "", region, domain);
+}
+
 Result<std::string> url_of_bucket(const S3Settings& settings, SettingReader& reader) {
-  const std::string given = reader.get({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
-  COTERIE_TRY(endpoint,
-              checked_endpoint(given.empty() ? fmt::format("https://s3.{}.{}", settings.region,
-                                                           aws_domain_of(settings.region))
-                                             : given,
-                               "AWS_ENDPOINT_URL"));
+  COTERIE_TRY(given, reader.endpoint_of("s3", "AWS_ENDPOINT_URL_S3"));
+  COTERIE_TRY(endpoint, checked_endpoint(given.empty() ? s3_of_aws(settings.region, reader) : given,
+                                         "AWS_ENDPOINT_URL"));
   std::string style = reader.get({"COTERIE_S3_ADDRESSING_STYLE"}, "s3.addressing_style");
   if (style.empty() || style == "auto") {
     // A certificate does not cover the host name of a bucket that has a dot in its name.
@@ -131,9 +175,8 @@ Result<S3Settings> s3_settings(std::string_view location, const Variables& varia
   if (settings.ca_file.empty()) settings.ca_file = reader.get({"SSL_CERT_FILE"});
   COTERIE_TRY(bucket_url, url_of_bucket(settings, reader));
   settings.bucket_url = std::move(bucket_url);
-  std::string sts = reader.get({"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, "endpoint_url");
-  if (sts.empty())
-    sts = fmt::format("https://sts.{}.{}", settings.region, aws_domain_of(settings.region));
+  COTERIE_TRY(sts, reader.endpoint_of("sts", "AWS_ENDPOINT_URL_STS"));
+  if (sts.empty()) sts = sts_of_aws(settings.region, reader);
   COTERIE_TRY(sts_url, checked_endpoint(sts, "AWS_ENDPOINT_URL_STS"));
   settings.sts_url = std::move(sts_url);
   COTERIE_TRY(mib, first_part_mib(settings, reader));
