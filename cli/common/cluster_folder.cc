@@ -81,7 +81,7 @@ Result<void> ClusterFolder::open() {
 
 Result<void> ClusterFolder::remove_data() {
   std::error_code error;
-  std::vector<fs::path> ours{root_ / "up.json"};
+  std::vector<fs::path> ours{root_ / "up.json", kept_flags()};
   for (const auto& entry : fs::directory_iterator(root_, error)) {
     if (!is_node_number(entry.path().filename()) || !is_data_directory(entry.path())) continue;
     if (is_in_use(entry.path())) return node_still_runs(entry.path());

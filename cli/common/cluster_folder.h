@@ -5,6 +5,7 @@
 //   logs/N.audit   its audit log, with --audit
 //   logs/up.log    what the supervisor has said, when it is detached
 //   certs/         authorities and certificates, with --tls
+//   up.flags       the flags that the next start keeps
 //   up.json        which processes there are, for the other subcommands
 //   up.lock        held by the supervisor while it runs
 #pragma once
@@ -64,6 +65,7 @@ class ClusterFolder {
     return (root_ / "logs" / (std::to_string(node) + ".audit")).string();
   }
   std::filesystem::path certificates() const { return root_ / "certs"; }
+  std::string kept_flags() const { return (root_ / "up.flags").string(); }
   std::string supervisor_log() const { return (root_ / "logs" / "up.log").string(); }
 
   // Makes the folders and takes the lock, which is held as long as this object (and what was forked

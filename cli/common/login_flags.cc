@@ -1,6 +1,7 @@
 // See login_flags.h.
 #include "cli/common/login_flags.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -119,6 +120,30 @@ void warn_of_inherited_url(const Flags& flags) {
   if (!flags.given("--url") && !inherited_url().empty())
     client::warn(
         "$COTERIE_URL has no effect on this subcommand: add --url \"$COTERIE_URL\" to use it");
+}
+
+Result<void> check_default_target(const std::vector<client::RedisUrl>& chosen) {
+  const auto is_chosen = [&](const client::RedisUrl& url) {
+    const std::string host = url.host == "localhost" ? "127.0.0.1" : url.host;
+    return std::ranges::any_of(chosen, [&](const client::RedisUrl& one) {
+      return one.host == host && one.port == url.port;
+    });
+  };
+  const auto doubt = [&](std::string_view other) {
+    return fail(Fault::invalid,
+                fmt::format("the default is {}, but {}: name the cluster that you mean with --url",
+                            chosen.front().address(), other));
+  };
+  if (const std::string variable = inherited_url(); !variable.empty()) {
+    const auto named = client::parse_redis_urls(variable, {.has_password = true});
+    if (named && std::ranges::any_of(*named, is_chosen)) return {};
+    return doubt("$COTERIE_URL has another address");
+  }
+  const auto local =
+      urls_of(ClusterFolder(default_cluster_folder).read().value_or(ClusterRecord()));
+  if (local.empty() || std::ranges::any_of(local, is_chosen)) return {};
+  return doubt(
+      fmt::format("the cluster in {} has {}", default_cluster_folder, local.front().address()));
 }
 
 void warn_of_connection_flags(const Flags& flags, std::string_view when) {

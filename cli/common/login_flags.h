@@ -50,6 +50,9 @@ void drop_client_options(std::vector<client::RedisUrl>& urls);
 std::string inherited_url();
 // For a subcommand whose cluster the environment must not decide.
 void warn_of_inherited_url(const Flags& flags);
+// For a run without --url that has chosen these nodes. Fault::invalid: the user may mean another
+// cluster, because $COTERIE_URL or the cluster in the default folder has none of them.
+Result<void> check_default_target(const std::vector<client::RedisUrl>& chosen);
 // For a run that contacts no node: see Flags::warn_unused.
 void warn_of_connection_flags(const Flags& flags, std::string_view when);
 

@@ -9,6 +9,7 @@
 
 #include "cli/common/cluster_folder.h"
 #include "cli/common/exit_codes.h"
+#include "cli/local/kept_flags.h"
 #include "cli/local/supervisor.h"
 #include "cli/local/up_security.h"
 #include "cli/subcommands.h"
@@ -19,14 +20,15 @@ namespace coterie::cli {
 
 namespace {
 
-struct UpOptions {
+struct UpOptions : NodeFlags {
   uint64_t nodes = 3;
   bool nodes_given = false;
   uint64_t shards = 0;
   uint64_t port = 7379;
   std::string data = "./coterie-data";
-  bool fresh = false, no_restart = false, detach = false, tls = false, audit = false;
-  std::vector<std::string> serve_arguments;
+  bool fresh = false, no_restart = false, detach = false;
+  std::vector<std::string> forget;
+  KeptFlags earlier;  // of the last start
 };
 
 int refuse(const std::string& why, int code) {
@@ -56,11 +58,24 @@ Result<void> settle_number_of_nodes(const ClusterFolder& folder, UpOptions& opti
   return {};
 }
 
-Result<void> prepare_tls(const ClusterFolder& folder, const UpOptions& options) {
-  if (options.tls) return keep_certificates(folder, options.nodes);
-  const Result<ClusterRecord> before = folder.read();
-  if (before && before->access.tls && !access_to(folder, false, options.serve_arguments).tls)
-    fmt::print(stderr, "coterie up: warning: this cluster had TLS before: add --tls to keep it\n");
+Result<void> settle_flags(const ClusterFolder& folder, UpOptions& options) {
+  const auto forgets = [&](const std::string& name) {
+    return options.fresh || std::ranges::any_of(options.forget, [&](const std::string& word) {
+             return word == "all" || word == name || word == "--" + name;
+           });
+  };
+  const Result<KeptFlags> earlier = read_kept_flags(folder);
+  if (!earlier) return forgets("all") ? Result<void>() : tl::unexpected(earlier.error());
+  if (!options.fresh) options.earlier = *earlier;
+  KeptFlags wanted = *earlier, dropped = *earlier;
+  std::erase_if(wanted, [&](const KeptFlag& flag) { return forgets(flag.name); });
+  COTERIE_TRY(added, add_earlier_flags(options, wanted));
+  for (const KeptFlag& kept : flags_to_keep(options))
+    std::erase_if(dropped, [&](const KeptFlag& flag) { return flag.name == kept.name; });
+  if (!added.empty())
+    fmt::print(stderr, "coterie up: keeping from the last start: {}\n", flags_text(added));
+  if (!dropped.empty())
+    fmt::print(stderr, "coterie up: warning: starting without: {}\n", flags_text(dropped));
   return {};
 }
 
@@ -89,7 +104,17 @@ int supervise(const ClusterFolder& folder, const UpOptions& options,
                                  .shards = options.shards});
   if (const Result<void> free = supervisor.check_ports(); !free)
     return refuse(free.error().message, exit_unavailable);
-  return supervisor.run(on_ready);
+  if (const Result<void> kept = write_kept_flags(folder, flags_to_keep(options)); !kept)
+    return refuse_folder(kept.error());
+  bool was_ready = false;
+  const int code = supervisor.run([&] {
+    was_ready = true;
+    on_ready();
+  });
+  if (was_ready || code == exit_done) return code;
+  // A flag that the nodes have refused must not spoil the next start.
+  const Result<void> restored = write_kept_flags(folder, options.earlier);
+  return restored ? code : refuse(restored.error().message, code);
 }
 
 // The supervisor goes on in a process of its own session. Until the cluster is ready we print what
@@ -132,17 +157,7 @@ int supervise_detached(const ClusterFolder& folder, const UpOptions& options) {
   return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : exit_software;
 }
 
-}  // namespace
-
-int up(Arguments arguments) {
-  UpOptions options;
-  const auto separator = std::find(arguments.begin(), arguments.end(), "--");
-  if (separator != arguments.end()) options.serve_arguments.assign(separator + 1, arguments.end());
-  arguments = arguments.first(static_cast<size_t>(separator - arguments.begin()));
-
-  Flags flags("coterie up",
-              "Starts a cluster of real processes on this machine. Ctrl-C stops it, and its data "
-              "are kept.");
+void declare_up_flags(Flags& flags, UpOptions& options) {
   flags.number("--nodes", "N", options.nodes,
                fmt::format("how many nodes, 1 to {}", supervised_nodes_max));
   flags.number("--shards", "N", options.shards,
@@ -160,9 +175,28 @@ int up(Arguments arguments) {
            "use TLS on all ports, with certificates that are made and renewed in FOLDER/certs; "
            "clients trust FOLDER/certs/ca.crt");
   flags.on("--audit", options.audit, "let each node N write an audit log, FOLDER/logs/N.audit");
+  flags.repeated("--forget", "NAME", options.forget,
+                 "drop a flag that is kept from the last start, such as tls or requirepass-file; "
+                 "all: every one");
   flags.epilogue(
       "Arguments after -- are passed to every `coterie serve`: coterie up -- --fsync interval\n"
+      "Later starts keep --tls, --audit and these arguments, except those that weaken the "
+      "cluster.\n"
       "A secured cluster: coterie up --tls -- --requirepass-file FILE --encryption-key-file FILE");
+}
+
+}  // namespace
+
+int up(Arguments arguments) {
+  UpOptions options;
+  const auto separator = std::find(arguments.begin(), arguments.end(), "--");
+  if (separator != arguments.end()) options.serve_arguments.assign(separator + 1, arguments.end());
+  arguments = arguments.first(static_cast<size_t>(separator - arguments.begin()));
+
+  Flags flags("coterie up",
+              "Starts a cluster of real processes on this machine. Ctrl-C stops it, and its data "
+              "are kept.");
+  declare_up_flags(flags, options);
   if (const auto code = flags.parse(arguments)) return *code;
   options.nodes_given = flags.given("--nodes");
   if (options.nodes < 1 || options.nodes > supervised_nodes_max) {
@@ -186,6 +220,8 @@ int up(Arguments arguments) {
     return refuse(opened.error().message,
                   opened.error().fault == Fault::refused ? exit_try_later : exit_cannot_create);
   }
+  if (const Result<void> settled = settle_flags(folder, options); !settled)
+    return refuse(settled.error().message, exit_usage);
   if (options.fresh) {
     if (const Result<void> removed = folder.remove_data(); !removed)
       return refuse_folder(removed.error());
@@ -195,8 +231,10 @@ int up(Arguments arguments) {
   }
   if (const Result<void> free = folder.check_node_folders(options.nodes); !free)
     return refuse_folder(free.error());
-  if (const Result<void> prepared = prepare_tls(folder, options); !prepared)
-    return refuse(prepared.error().message, exit_cannot_create);
+  if (options.tls) {
+    if (const Result<void> kept = keep_certificates(folder, options.nodes); !kept)
+      return refuse(kept.error().message, exit_cannot_create);
+  }
   return options.detach ? supervise_detached(folder, options) : supervise(folder, options, [] {});
 }
 

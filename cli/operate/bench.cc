@@ -128,6 +128,7 @@ Result<void> add_login(load::Target& target, const LoginFlags& login, bool url_g
     if (login.any_given()) return fail(Fault::invalid, "etcd:// takes neither a login nor TLS");
     return {};
   }
+  if (!url_given) COTERIE_CHECK(check_default_target({target.url}));
   for (const client::RedisUrl& node : running_local_nodes(login)) {
     if (!url_given && node.address() == target.url.address()) target.url = node;
   }

@@ -81,6 +81,11 @@ Result<std::vector<client::RedisUrl>> ClusterFlags::read_urls() const {
     }
     if (urls.empty()) return fail(Fault::invalid, "--url: give the URL of one node");
   }
+  if (!is_given && !is_inherited) {
+    const Result<void> certain = check_default_target(urls);
+    if (!certain && harmful_) return tl::unexpected(certain.error());
+    if (!certain) client::warn(certain.error().message);
+  }
   if (use_ == Use::importing && std::ranges::any_of(urls, &client::RedisUrl::database))
     return fail(Fault::invalid, "--url: each key stays in its database: leave out the number");
   if (use_ != Use::recipe) {

@@ -29,6 +29,11 @@ class ClusterFlags {
 
   explicit ClusterFlags(Flags& flags, Use use = Use::recipe);
 
+  // Whether this run can do harm at the wrong cluster. If so, a default that is in doubt is an error
+  // (check_default_target), and otherwise a warning. Only recipes count as harmless unless they say so.
+  // REQUIRES: urls() was not called yet
+  void set_harmful(bool harmful) { harmful_ = harmful; }
+
   // After parsing: the nodes to ask, with their login. If none is named, a cluster that `coterie up`
   // has started in the default folder is preferred. Errors as GivenLogin::apply; Fault::invalid also
   // for a wrong --url. exit_code_for_login() gives their exit code.
@@ -49,6 +54,7 @@ class ClusterFlags {
   LoginFlags login_;
   std::string zone_;
   bool no_discovery_ = false, json_ = false;
+  bool harmful_ = use_ != Use::recipe;
   // Read once, because the password may come through a pipe.
   mutable std::optional<Result<std::vector<client::RedisUrl>>> urls_;
 };

@@ -113,7 +113,8 @@ int doctor(Arguments arguments) {
               "code 1: it has found a problem.");
   flags.text("--data", "FOLDER", data,
              "check this machine for a node with this data directory, which need not exist yet");
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  cluster.set_harmful(false);
   flags.on("--digests", how.digests,
            "also compare digests of all data now; each node pauses while it reads its keys");
   flags.text("--timeout", "TIME", timeout,

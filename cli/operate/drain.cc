@@ -256,7 +256,7 @@ int drain(Arguments arguments) {
   flags.on("--undo", given.undo, "let the node or zone lead and take clients again");
   flags.text("--grace", "TIME", grace, "how long busy connections may stay before they are closed");
   flags.text("--timeout", "TIME", timeout, "how long to wait [the grace time and 30s]");
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.epilogue(
       "Exit code 0: the drained nodes can be stopped. 1: the drain was refused, or the other nodes "
       "are no majority. 75: it is not complete yet.");
@@ -265,6 +265,7 @@ int drain(Arguments arguments) {
   if (!request) return report_failure(drain_name, request.error(), cluster.json(), exit_usage);
   if (given.undo || given.target.empty())
     flags.warn_unused({"--grace", "--timeout"}, "unless a drain begins");
+  cluster.set_harmful(!request->target.empty());
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)

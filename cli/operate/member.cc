@@ -443,7 +443,7 @@ int manage_members(Arguments arguments) {
   flags.argument("NODE", operands[0], "the id of a node", false);
   flags.argument("SECOND", operands[1], "see the actions below", false);
   flags.argument("THIRD", operands[2], "likewise", false);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.on("--read-replica", order.read_replica, "add: the node gets the data, but does not vote");
   flags.on("--witness", order.witness, "add: the node votes and stores the log, but holds no data");
   flags.on("--wait", order.wait, "add: wait until the node has started and caught up");
@@ -465,6 +465,7 @@ int manage_members(Arguments arguments) {
   if (const Result<void> valid = parse_member_operands(operands, order); !valid)
     return report_failure(member_command, valid.error(), cluster.json(), exit_usage);
   if (order.action == "list") flags.warn_unused({"--wait", "--timeout"}, "with list");
+  cluster.set_harmful(order.action != "list" && !order.dry_run);
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   if (!urls)
     return report_failure(member_command, urls.error(), cluster.json(),

@@ -378,7 +378,7 @@ int manage_shards(Arguments arguments) {
                  "list, add, remove, rebalance, move, set, pin, unpin or prefix", true);
   flags.argument("FIRST", order.operands[0], "see the actions below", false);
   flags.argument("SECOND", order.operands[1], "likewise", false);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.text("--copies", "N", order.copies,
              "add, set: how many nodes hold the group [as for the other groups, or 3]");
   flags.text("--zones", "A,B", order.zones,
@@ -407,6 +407,7 @@ int manage_shards(Arguments arguments) {
   if (const Result<void> valid = check_shard_order(order, flags); !valid)
     return report_failure(shard_command, valid.error(), json, exit_usage);
   if (order.no_wait) flags.warn_unused({"--timeout"}, "with --no-wait");
+  cluster.set_harmful(order.action != "list" && !order.dry_run);
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)

@@ -198,7 +198,7 @@ int manage_schedules(Arguments arguments) {
               "Manages schedules, which put a job into a queue at the times of a cron expression.");
   CronRequest request;
   bind_cron_flags(flags, request);
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   const std::optional<int> code = flags.parse(arguments);
   if (code == exit_usage && !take_child_command(arguments).empty()) {
     fmt::print(stderr,
@@ -209,6 +209,7 @@ int manage_schedules(Arguments arguments) {
   if (code) return *code;
   if (const std::string mistake = cron_mistake(flags, request); !mistake.empty())
     return report_usage(cron_subcommand, mistake);
+  cluster.set_harmful(request.action == "remove");
   request.json = cluster.json();
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(cron_subcommand, client.error(), cluster.json());

@@ -43,6 +43,7 @@ void QueueVerb::operand(std::string name, std::string help, bool required) {
 
 std::optional<int> QueueVerb::parse(Arguments arguments) {
   cluster_.emplace(flags_);
+  cluster_->set_harmful(who_.ends_with(" purge") || who_.ends_with(" remove"));
   std::vector<std::string> rest(arguments.begin(), arguments.end());
   // The parser of flags would take "-x" for a flag, and correct dashes.
   if (!operand_name_.empty() && rest.size() > 1 && !rest[0].starts_with('-') &&

@@ -131,7 +131,8 @@ int verify_backup(Arguments arguments) {
              "a directory, s3://BUCKET/PREFIX, a file, or - for standard input");
   flags.text("--chain", "NAME", chain, "verify only this chain");
   const BackupKeyFlags key_flags(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  cluster.set_harmful(false);
   flags.epilogue(
       "Only with --url is a cluster contacted: it records the time of the verified backup. The "
       "exit "

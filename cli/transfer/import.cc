@@ -224,7 +224,7 @@ int import_data(Arguments arguments) {
               "Copies the data of Redis or Valkey into a cluster, from an RDB file or "
               "from a running server, and compares both sides.");
   ImportFlags given(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::importing);
+  ClusterFlags cluster(flags, ClusterFlags::Use::importing);
   if (const auto code = flags.parse(arguments)) return *code;
   const auto failure = [&](const Error& error, int code) {
     try {
@@ -235,8 +235,11 @@ int import_data(Arguments arguments) {
   };
   if (const std::string mistake = given.mistake(); !mistake.empty())
     return failure({Fault::invalid, mistake}, exit_usage);
+  cluster.set_harmful(!given.dry_run);
   const Result<std::vector<client::RedisUrl>> target = cluster.urls();
   if (!target) return failure(target.error(), exit_code_for_login(target.error()));
+  if (const Result<void> one = check_one_cluster(*target); !one)
+    return failure(one.error(), exit_no);
   if (!given.is_server()) flags.warn_unused({"--spool"}, "with an RDB file");
   const Result<client::RedisUrl> source =
       given.is_server() ? given.source_url() : client::RedisUrl();

@@ -368,10 +368,11 @@ int pipe_data(Arguments arguments) {
       "Copies keys, a stream or files into PostgreSQL, a folder or Coterie, and follows their "
       "changes. However often it is stopped or killed, every record arrives once.");
   PipeFlags given(flags);
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   if (const auto code = flags.parse(arguments)) return *code;
   if (const Result<void> valid = given.finish(std::move(command)); !valid)
     return report_failure(pipe_name, valid.error(), cluster.json(), exit_usage);
+  cluster.set_harmful(!given.status && !given.rejected && !given.dry_run);
 
   std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is reported like a full disk
   std::signal(SIGCHLD, SIG_DFL);  // if it were ignored, the program's exit code would be lost

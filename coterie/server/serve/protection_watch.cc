@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sys/xattr.h>
 
 #include "coterie/server/net/sockets/tls_acceptor.h"
 #include "coterie/server/state/acl/users.h"
@@ -15,6 +16,8 @@ constexpr Duration protection_look_interval = milliseconds(250);
 // A node announces its own changes, so asking again only makes up for lost messages.
 constexpr Duration ask_interval_if_unknown = seconds(1), ask_interval_if_known = seconds(10);
 constexpr Duration protection_answer_timeout = milliseconds(500);
+// Of the data directory: the keys of the safeguards that the node has, each between two spaces.
+constexpr const char* safeguards_attribute = "user.coterie.safeguards";
 }  // namespace
 
 ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& context,
@@ -58,6 +61,7 @@ void ProtectionWatch::look() {
   }
   board_.keep_only(reachable);
   const bool own_is_new = board_.set_own(own_protection(status));
+  if (own_is_new) report_losses(board_.all().at(options_.node));
   const bool peers_are_new = std::exchange(reachable_, reachable) != reachable;
   // A change of the users reaches the nodes one after the other, so a gap must be seen twice.
   const ProtectionGaps gaps = protection_gaps(board_.all());
@@ -69,6 +73,30 @@ void ProtectionWatch::look() {
                                                           : ask_interval_if_known);
   board_.asked(context_.administration().ask_others(board_.question(), protection_answer_timeout));
   world_.want_turn();
+}
+
+// A file system without extended attributes remembers nothing, which is no reason to stop.
+void ProtectionWatch::report_losses(const Protection& own) {
+  char bytes[512];
+  const ssize_t size = ::getxattr(options_.data.c_str(), safeguards_attribute, bytes, sizeof bytes);
+  const std::string_view before(bytes, size < 0 ? 0 : static_cast<size_t>(size));
+  std::string after;
+  for (const SafeguardWords& words : safeguards) {
+    const std::string key = fmt::format(" {} ", words.key);
+    const bool had = before.find(key) != before.npos;
+    const auto known = own.find(words.safeguard);
+    if (known == own.end() ? had : known->second) {
+      after += key;
+    } else if (had) {
+      world_.log(
+          world::LogLevel::warning,
+          fmt::format(
+              "this node had {}, and now runs without. If that is a mistake, restart it with {}",
+              words.name, words.flag));
+    }
+  }
+  if (after != before)
+    ::setxattr(options_.data.c_str(), safeguards_attribute, after.data(), after.size(), 0);
 }
 
 void ProtectionWatch::report(const ProtectionGaps& gaps, Instant now) {

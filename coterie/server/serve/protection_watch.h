@@ -1,5 +1,6 @@
 // Keeps a node's ProtectionBoard up to date, and writes a warning to the log about each node, this one
-// included, that is less protected than another. A warning is repeated every hour.
+// included, that is less protected than another. A warning is repeated every hour. It also warns when
+// this node has lost a safeguard, as after a start without a flag.
 #pragma once
 
 #include <vector>
@@ -24,6 +25,7 @@ class ProtectionWatch {
  private:
   Protection own_protection(const node::NodeStatus& status) const;
   void look();
+  void report_losses(const Protection& own);
   void report(const ProtectionGaps& gaps, Instant now);
 
   world::NetWorld& world_;
