@@ -133,11 +133,13 @@ class Node:
         elif len(self.cluster.founders()) > 1:
             flags += ["--cluster", self.cluster.addresses()]
         flags += [*self.cluster.flags, *self.flags, *more_flags]
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(flags, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                            env={**os.environ, **self.environment},
-                                            preexec_fn=_hold_signals if self.signals_wait else None)
+        self.process = self.launch(flags)
         return self
+
+    def launch(self, words):
+        with open(self.log, "ab") as log:
+            return subprocess.Popen(words, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env={**os.environ, **self.environment},
+                                    preexec_fn=_hold_signals if self.signals_wait else None)
 
     def url(self):
         return f"{'rediss' if self.cluster.https else 'redis'}://127.0.0.1:{self.resp_port}"

@@ -30,6 +30,7 @@ class History:
     def __init__(self):
         self.operations = []
         self.clients = itertools.count()
+        self.pause_s = 0.003
 
     def perform(self, number, client, op, key, value=None):
         operation = {"client": number, "op": op, "key": key, "start_ns": time.monotonic_ns(), **({"value": value} if value else {})}
@@ -46,7 +47,7 @@ class History:
                 key = chance.choice(KEYS)
                 self.perform(number, client, *chance.choice([("set", f"register{key}", f"{number}-{step}"), ("get", f"register{key}"),
                                                              ("incr", f"counter{key}"), ("get", f"counter{key}")]))
-                if stop.wait(0.003):
+                if stop.wait(self.pause_s):
                     return
 
         return work
