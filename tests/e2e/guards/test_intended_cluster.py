@@ -1,0 +1,128 @@
+"""No subcommand changes a cluster that may not be the intended one, and no start drops a protection in silence."""
+
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import redis
+
+from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, free_ports_for_up, wait_until
+
+CHANGES = ["import --from dump.rdb --replace", "shard add", f"member add 2 127.0.0.1:{free_ports(1)[0]}",
+           "member remove 1", "drain 1", "drain 1 --undo", "backup --to backup"]
+# Should a guard fail, these would go to the default port. So they run without a network.
+OFFLINE = ["unshare", "--map-root-user", "--net"]
+
+
+class InAFolder(ClusterTest):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
+        self.port = free_ports_for_up()
+        (self.folder / "password").write_text("secret\n")
+        self.addCleanup(self.coterie, "down", code=None)
+
+    def coterie(self, line, code=0, url="", started_by=(), within="."):
+        done = subprocess.run([*started_by, os.path.abspath(BINARY), *line.split()], cwd=self.folder / within, env={**os.environ, "COTERIE_URL": url},
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S * 2)
+        self.assertIn(code, (None, done.returncode), f"{line}\n{done.stdout}{done.stderr}")
+        return done.stderr
+
+    def up(self, flags="", **options):
+        self.coterie("down", code=None)
+        return self.coterie(f"up --detach --nodes 1 --port {self.port} --data {self.folder}/coterie-data {flags}", **options)
+
+    def client(self, **options):
+        return self.enterContext(redis.Redis("127.0.0.1", self.port, **options))
+
+
+class Targets(InAFolder):
+    def setUp(self):
+        super().setUp()
+        self.up()
+        subprocess.run(["redis-cli", "-p", str(self.port), "--rdb", self.folder / "dump.rdb"], check=True, capture_output=True)
+        self.client().set("order", 1)
+
+    def test_a_variable_that_names_another_cluster_stops_changes(self):
+        other = self.cluster(1)[1].url()
+        for line in CHANGES:
+            self.assertIn("$COTERIE_URL has another address", self.coterie(line, 64, other))
+        for line in "member list", "shard list", "drain", "status", f"{CHANGES[0]} --dry-run", f"{CHANGES[0]} --url {other}":
+            self.coterie(line, 0, other)
+        self.assertEqual(self.client().dbsize(), 1)
+        self.coterie(CHANGES[0], 0, f"redis://localhost:{self.port}")
+        self.assertEqual(self.client().dbsize(), 0)
+
+    def test_the_default_port_does_not_stand_in_for_another_cluster(self):
+        if subprocess.run([*OFFLINE, "true"], capture_output=True).returncode != 0:
+            self.skipTest("it must be allowed to create a network namespace")
+        self.assertIn("$COTERIE_URL has another address", self.coterie("bench", 64, f"127.0.0.1:{self.port}", OFFLINE))
+        self.coterie("down")
+        for line in *CHANGES, "bench", "queue purge jobs", "queue remove jobs 1", "cron remove nightly", "pipe --from a:* --to-prefix b: --restart":
+            self.assertIn(f"coterie-data has 127.0.0.1:{self.port}", self.coterie(line, 64, started_by=OFFLINE))
+
+    def test_urls_of_two_clusters_are_refused(self):
+        both = f"--url 127.0.0.1:{self.port},{self.cluster(1)[1].url()}"
+        for line in CHANGES[0], "backup --to backup":
+            self.assertIn("different clusters", self.coterie(f"{line} {both}", 1))
+        self.assertEqual(self.client().dbsize(), 1)
+
+
+class KeptFlags(InAFolder):
+    def assert_protected(self):
+        tls = {"ssl": True, "ssl_ca_certs": self.folder / "coterie-data/certs/ca.crt"}
+        audit = self.folder / "coterie-data/logs/1.audit"
+        before = audit.stat().st_size
+        self.assertRaises(redis.AuthenticationError, self.client(**tls).ping)
+        self.assertRaises(redis.RedisError, self.client(password="wrong", **tls).ping)
+        wait_until(lambda: audit.stat().st_size > before, "the failed login to be recorded")
+        return self.client(password="secret", **tls)
+
+    def test_they_hold_from_any_folder_until_they_are_replaced_or_forgotten(self):
+        (self.folder / "key").write_text(os.urandom(32).hex())
+        self.up("--tls --audit -- --requirepass-file password --encryption-key-file=key --allow-clients 127.0.0.0/8 --maxclients 50 --fsync never")
+        self.assertIn("keeping from the last start: --tls --audit", self.up("-- --maxclients 60", within="coterie-data"))
+        self.up("-- --maxclients many --no-such-flag", code=64)
+        self.up()
+        settings = self.assert_protected().config_get()
+        self.assertEqual([settings[name] for name in ("allow-clients", "maxclients", "appendfsync")], ["127.0.0.0/8", "60", "always"])
+        self.assertIn("starting without: --tls --requirepass-file", self.up("--forget tls --forget requirepass-file"))
+        self.assertTrue(self.client().ping())
+        self.assertIn("starting without: --audit", self.up("--fresh"))
+        self.assertEqual(self.up(), "")
+
+    def test_a_secret_is_not_stored_and_must_be_given_again(self):
+        self.up("-- --requirepass hidden")
+        self.assertIn("--forget requirepass", self.up(code=64))
+        self.assertNotIn(b"hidden", (self.folder / "coterie-data/up.flags").read_bytes())
+        self.up("-- --requirepass-file password")
+        self.assertTrue(self.client(password="secret").ping())
+
+    def test_values_that_others_could_have_written_are_not_used(self):
+        self.up("-- --requirepass-file password")
+        (self.folder / "coterie-data/up.flags").chmod(0o666)
+        self.assertIn("give it again", self.up(code=64))
+
+    def test_the_cluster_of_a_released_version_stays_protected(self):
+        self.up("--tls --audit -- --requirepass-file password")
+        (self.folder / "coterie-data/up.flags").unlink(missing_ok=True)
+        self.up()
+        self.assertTrue(self.assert_protected().ping())
+
+    def test_a_node_names_the_safeguards_that_it_has_lost(self):
+        cluster = self.cluster(1, start=False)
+        try:
+            os.setxattr(cluster.directory, "user.probe", b"")
+        except OSError:
+            self.skipTest("the file system has no extended attributes")
+        node = cluster[1].start("--requirepass", "secret", "--allow-clients", "127.0.0.1")
+        cluster.wait_ready()
+        node.terminate()
+        node.start("--allow-clients", "127.0.0.1")
+        wait_until(lambda: "this node had a password" in node.log_text(), "a warning")
+        self.assertNotIn("had an allow-list", node.log_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
