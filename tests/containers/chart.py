@@ -176,6 +176,8 @@ class Release:
     def _volume(self, volume, group):
         if "persistentVolumeClaim" in volume:
             return self._claim(volume["persistentVolumeClaim"]["claimName"])
+        if "emptyDir" in volume:
+            return self._claim(f"empty.{len(self.site.containers)}")
         source = volume.get("secret") or volume["configMap"]
         if "secret" in volume:
             files = self.secrets[source["secretName"]]

@@ -101,6 +101,14 @@ class Container:
                 ["nsenter", f"--net={host.network}", "unshare", "--uts", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", script],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
+    def execute(self, *command):
+        """As `docker exec`. Returns the exit code and the output."""
+        first = run("pgrep", "--parent", self.process.pid).strip()
+        owner = os.stat(f"/proc/{first}")
+        done = subprocess.run([shutil.which("nsenter"), f"--target={first}", "--net", "--pid", "--root", "--wd", f"--setuid={owner.st_uid}",
+                               f"--setgid={owner.st_gid}", *command], env={}, capture_output=True, text=True, timeout=4 * PATIENCE_S)
+        return done.returncode, done.stdout + done.stderr
+
     def running(self):
         return self.process.poll() is None
 

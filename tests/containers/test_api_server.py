@@ -4,6 +4,7 @@ import json
 import pathlib
 import re
 import secrets
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -56,6 +57,13 @@ class Rendering(WithFolder):
             self.assertEqual((pod["containers"][0].get("envFrom"), pod["containers"][0]["env"]), (None, [{"name": "AWS_REGION", "value": "north"}]))
             self.assertEqual([one["metadata"]["name"] for one in objects if one["kind"] == "ServiceAccount"], [name] * created)
             self.assertNotIn("serviceAccountName", only(objects, "StatefulSet")["spec"]["template"]["spec"])
+
+    def test_the_s3_endpoint_is_not_that_of_other_services_and_the_scratch_volume_can_be_chosen(self):
+        scratch = {"persistentVolumeClaim": {"claimName": "large"}}
+        objects = render(self.folder, {"backup": {"enabled": True, "scratch": scratch, "s3": {"url": "s3://bucket/db", "endpoint": "http://store"}}})
+        pod = only(objects, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        self.assertEqual(pod["containers"][0]["env"], [{"name": "AWS_ENDPOINT_URL_S3", "value": "http://store"}])
+        self.assertIn({"name": "scratch", **scratch}, pod["volumes"])
 
     def test_shards_bring_a_hook_and_restart_no_pod(self):
         plain, sharded = render(self.folder, {}), render(self.folder, {"replicas": 12, "shards": 8})
@@ -158,6 +166,28 @@ class AtAnApiServer(WithFolder):
             self.wait_for_pods(count)
             self.assertEqual([one for claim in self.get("pvc")["items"] for one in claim["metadata"].get("ownerReferences", [])], [])
         self.assertEqual((len(claims), self.uids("pvc")), (3, claims))
+
+    def test_volumes_grow_by_the_commands_that_the_chart_prints(self):
+        def upgrade(size):
+            helm(self.folder, "upgrade", RELEASE, CHART, values={"storage": {"size": size}})
+
+        self.create({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "test", "allowVolumeExpansion": True,
+                     "metadata": {"name": "growing", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}})
+        self.install_with_controllers()
+        self.set_ready(True, True, True)
+        pods = self.uids("pods")
+        self.kubectl("patch", "pvc", *self.uids("pvc"), "--subresource=status", "-p", json.dumps({"status": {"phase": "Bound"}}))
+        self.assertRaisesRegex(AssertionError, "cannot shrink", upgrade, "10G")
+        with self.assertRaisesRegex(AssertionError, "to grow the volumes") as refusal:
+            upgrade("20.5Gi")
+        for command in re.findall(r"(?m)^  kubectl (.*)", str(refusal.exception)):
+            self.kubectl(*shlex.split(command))
+        for _ in range(2):  # the second finds the size in another unit
+            upgrade("20.5Gi")
+        name = f"statefulset/{RELEASE}-coterie"
+        wait_until(lambda: self.get(name)["status"].get("updatedReplicas") == 3, "the pods to be adopted", 60, 0.5)
+        claims = [*self.get("pvc")["items"], *self.get(name)["spec"]["volumeClaimTemplates"]]
+        self.assertEqual(([claim["spec"]["resources"]["requests"]["storage"] for claim in claims], self.uids("pods")), (["20992Mi"] * 4, pods))
 
     def test_an_upgrade_stops_no_pod_while_another_is_down(self):
         def upgrade(clients, **values):

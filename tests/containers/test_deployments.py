@@ -144,6 +144,13 @@ class Chart(ImageTest):
         self.assertEqual(self.client(release, 3).get("count"), str(len(counts) + 1))
         self.assertEqual(len(list(self.folder.glob(f"claim-data-{NAME}-3/data.removed-*"))), 1)
 
+    def test_with_tiering_the_backup_job_and_the_nodes_have_temporary_room(self):
+        release = Release(self.site, {**PATIENT, "replicas": 1, "storage": {"tiering": True}, "backup": {"enabled": True}}).install()
+        for key in range(200):
+            self.client(release, 0).set(key, os.urandom(100_000))
+        self.back_up(release)
+        self.assert_succeeds(release.execute(0, "coterie", "backup", "--to=copy", "--verify", "--password-file=/etc/coterie/password/password"))
+
     def test_wiped_pods_never_start_another_cluster(self):
         release = Release(self.site, {**PATIENT, "replicas": 1}).install()
         self.client(release, 0).set("greeting", "hello")

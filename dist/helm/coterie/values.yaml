@@ -42,6 +42,7 @@ tls:
 encryptionSecret: ""
 
 storage:
+  # To raise it later, see "Growing the volumes" in the guide.
   size: 10Gi
   # Cold values stay only on the volume, which then needs 2.5 times the data (docs/operate/tiering.md).
   tiering: false
@@ -104,7 +105,7 @@ backup:
   s3:
     # s3://BUCKET/PREFIX. Empty: the backups go to a volume.
     url: ""
-    # AWS_REGION and AWS_ENDPOINT_URL, unless the Secret has them.
+    # AWS_REGION and AWS_ENDPOINT_URL_S3, unless the Secret has them.
     region: ""
     endpoint: ""
     # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the job uses the role of its service account or of its machine.
@@ -122,5 +123,7 @@ backup:
     existingClaim: ""
     size: 20Gi
     className: ""
+  # With tiering, verification needs temporary room for all data: the source of a volume, such as {ephemeral: ...}. Empty: an emptyDir.
+  scratch: {}
   # Verification holds all data in memory, or those of one group. Empty: the same as the nodes.
   resources: {}

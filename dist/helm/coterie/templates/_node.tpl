@@ -36,6 +36,8 @@ spec:
         - name: ZONE
           valueFrom:
             fieldRef: {fieldPath: "metadata.labels['{{ .Values.spread.zoneLabel }}']"}
+        # For subcommands under `kubectl exec`. An emptyDir would hold up `kubectl drain`.
+        - {name: TMPDIR, value: /var/lib/coterie}
       args:
         - serve
         - --config=/etc/coterie/settings/coterie.toml
@@ -121,6 +123,31 @@ spec:
     - name: encryption
       secret: {secretName: {{ quote . }}, defaultMode: 288}
     {{- end }}
+{{- end -}}
+
+{{/* A quantity such as 1.5Gi in bytes. Kubernetes stores that one as 1536Mi, and 1.1Gi in thousandths. */}}
+{{- define "coterie.bytes" -}}
+{{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 -}}
+{{- mulf (regexFind "^[0-9.]+" .) (regexFind "[A-Za-z]*$" . | get $units | default 1) | int64 -}}
+{{- end -}}
+
+{{/* Kubernetes refuses any change of a StatefulSet's claim template, and would not pass it on to the claims. */}}
+{{- define "coterie.checkSize" -}}
+{{- $size := .chart.Values.storage.size -}}
+{{- $old := (first .running.spec.volumeClaimTemplates).spec.resources.requests.storage -}}
+{{- $growth := sub (include "coterie.bytes" $size) (include "coterie.bytes" $old) -}}
+{{- if lt $growth 0 -}}
+{{- fail (printf "volumes cannot shrink: set storage.size to %s or more" $old) -}}
+{{- else if gt $growth 0 -}}
+{{- $name := include "coterie.name" .chart -}}
+{{- $kubectl := printf "\n  kubectl -n %s" .chart.Release.Namespace -}}
+{{- $claims := "" -}}
+{{- range until (int (.running.spec.replicas | default .chart.Values.replicas)) -}}
+{{- $claims = printf "%s data-%s-%d" $claims $name . -}}
+{{- end -}}
+{{- $patch := printf `%s patch pvc%s -p '{"spec":{"resources":{"requests":{"storage":"%s"}}}}'` $kubectl $claims $size -}}
+{{- fail (printf "to grow the volumes, run these commands and repeat the upgrade. The pods keep running.%s%s delete statefulset %s --cascade=orphan" $patch $kubectl $name) -}}
+{{- end -}}
 {{- end -}}
 
 {{/*

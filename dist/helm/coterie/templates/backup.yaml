@@ -3,7 +3,7 @@
 {{- $place := .Values.backup.s3.url | default "/var/backups/coterie/data" }}
 {{- $account := .Values.backup.serviceAccount | default dict }}
 {{- $accountName := $account.name | default ($account.create | default false | ternary $name "") }}
-{{- $variables := dict "AWS_REGION" .Values.backup.s3.region "AWS_ENDPOINT_URL" .Values.backup.s3.endpoint }}
+{{- $variables := dict "AWS_REGION" .Values.backup.s3.region "AWS_ENDPOINT_URL_S3" .Values.backup.s3.endpoint }}
 {{- $_ := set $variables "AWS_CA_BUNDLE" (and .Values.backup.s3.caSecret "/etc/coterie/s3/ca.crt") }}
 {{- if $account.create }}
 apiVersion: v1
@@ -69,6 +69,7 @@ spec:
               resources: {{- .Values.backup.resources | default .Values.resources | toYaml | nindent 16 }}
               volumeMounts:
                 {{- include "coterie.clientMounts" . | nindent 16 }}
+                - {name: scratch, mountPath: /var/tmp}
                 {{- if not .Values.backup.s3.url }}
                 - {name: backups, mountPath: /var/backups/coterie}
                 {{- end }}
@@ -80,6 +81,8 @@ spec:
                 {{- end }}
           volumes:
             {{- include "coterie.clientVolumes" . | nindent 12 }}
+            - name: scratch
+              {{- .Values.backup.scratch | default (dict "emptyDir" dict) | toYaml | nindent 14 }}
             {{- if not .Values.backup.s3.url }}
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Values.backup.volume.existingClaim | default $name | quote }}}

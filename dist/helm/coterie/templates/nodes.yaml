@@ -6,6 +6,9 @@
 {{- if and $running $rolling (ne $checksum (dig "metadata" "annotations" "checksum/pods" "" $running)) }}
 {{- include "coterie.checkRestart" (dict "chart" . "running" $running.spec.replicas) }}
 {{- end }}
+{{- if $running }}
+{{- include "coterie.checkSize" (dict "chart" . "running" $running) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
