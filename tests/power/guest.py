@@ -19,8 +19,8 @@ mount -t devtmpfs dev /dev
 for module in /modules/*; do insmod $module; done
 ip link set lo up
 until [ -e /dev/vport*p1 ]; do :; done
-exec agent <>$(echo /dev/vport*p1)
 """
+START_AGENT = "exec agent <>$(echo /dev/vport*p1)"
 
 
 class Unavailable(Exception):
@@ -73,23 +73,41 @@ def _with_dependencies(names, files):
             yield files[name]
 
 
-def write_ram_disk(binary, target):
+def busybox():
+    return next(CACHE.glob("**/bin/busybox"))
+
+
+def add_libraries(root, *programs):
+    for library in set(re.findall(r"/(\S+) \(0x", run("ldd", *programs))):
+        (root / library).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(f"/{library}", root / library)
+
+
+def add_program(root, path, place):
+    (root / place).parent.mkdir(parents=True, exist_ok=True)
+    shutil.copy(path, root / place)
+    add_libraries(root, path)
+
+
+def compile_agent(root):
+    run("cc", "-O1", "-o", root / "bin/agent", HERE / "agent.c")
+
+
+def write_ram_disk(binary, target, last_step=START_AGENT):
+    """Without `binary` it has only BusyBox and the drivers, for a `last_step` that goes on from a disk."""
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
         for name in "bin", "dev", "proc", "sys", "tmp", "modules", "vda", "vdb", "vdc", "vdd":
             (root / name).mkdir()
-        busybox = next(CACHE.glob("**/bin/busybox"))
-        shutil.copy(busybox, root / "bin")
-        for name, path in ("coterie", binary), ("coterie-transfer", pathlib.Path(binary).with_name("coterie-transfer")):
-            shutil.copy(path, root / "bin" / name)
-            for library in re.findall(r"/(\S+) \(0x", run("ldd", path)):
-                (root / library).parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(f"/{library}", root / library)
-        run("cc", "-O1", "-o", root / "bin/agent", HERE / "agent.c")
-        run("cc", "-shared", "-fPIC", "-o", root / "no_sync.so", HERE / "no_sync.c")
+        shutil.copy(busybox(), root / "bin")
+        if binary:
+            add_program(root, binary, "bin/coterie")
+            add_program(root, pathlib.Path(binary).with_name("coterie-transfer"), "bin/coterie-transfer")
+            compile_agent(root)
+            run("cc", "-shared", "-fPIC", "-o", root / "no_sync.so", HERE / "no_sync.c")
         modules = {path.stem: path for path in CACHE.rglob("*.ko")}
         for place, path in enumerate(dict.fromkeys(_with_dependencies(MODULES, modules))):
             shutil.copy(path, root / f"modules/{place:02}-{path.name}")
-        (root / "init").write_text(INIT)
+        (root / "init").write_text(INIT + last_step)
         (root / "init").chmod(0o755)
-        run(busybox, "cpio", "-o", "-H", "newc", "-F", target, cwd=root, input=run("find", ".", cwd=root))
+        run(busybox(), "cpio", "-o", "-H", "newc", "-F", target, cwd=root, input=run("find", ".", cwd=root))

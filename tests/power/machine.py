@@ -42,8 +42,8 @@ class Process:
                 else:
                     self.output += line
 
-    def wait(self):
-        self._reader.join(PATIENCE_S)
+    def wait(self, patience_s=PATIENCE_S):
+        self._reader.join(patience_s)
         assert not self._reader.is_alive(), f"`{self.command}` does not end"
         if self.status is None:
             raise MachineOff()
@@ -89,9 +89,12 @@ class Machine:
                 return answer["return"]
         raise AssertionError(f"qemu has ended: {self.console.read_text()}")
 
-    def save(self):
+    def wait_booted(self):
         wait_until(lambda: "agent: ready" in self.console.read_text() or self._qemu.poll() is not None, "Linux to boot", PATIENCE_S, 0.1)
         assert self._qemu.poll() is None, f"qemu has ended: {self.console.read_text()}"
+
+    def save(self):
+        self.wait_booted()
         self._ask_qemu("qmp_capabilities")
         self._ask_qemu("migrate-set-parameters", **{"max-bandwidth": 1 << 40})
         self._ask_qemu("migrate", uri="exec:cat >memory.tmp && mv memory.tmp memory")
