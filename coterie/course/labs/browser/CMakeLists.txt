@@ -13,9 +13,8 @@ coterie_use_ccache(${root})
 # Of the machine's own headers it needs those that are the same everywhere: Boost, fmt, xxHash.
 set(flags --target=wasm32-wasi -Wno-deprecated -std=c++20 -Oz -fno-exceptions -ffp-contract=off -idirafter/usr/include -DXXH_INLINE_ALL
           -DBOOST_DISABLE_THREADS)
-file(STRINGS /usr/include/fmt/format.h join REGEX "auto join\\(")
-if(NOT join)
-  list(APPEND flags -I${root}/cmake/newer_fmt)
+if(EXISTS ${NATIVE}/newer_fmt)
+  list(APPEND flags -I${NATIVE}/newer_fmt)
 endif()
 list(JOIN flags " " CMAKE_CXX_FLAGS)
 
