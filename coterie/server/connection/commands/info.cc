@@ -27,6 +27,7 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/scripting/script_info.h"
 
 namespace coterie::server {
@@ -337,6 +338,13 @@ std::string modules_section(const Facts& facts) {
   return out.text;
 }
 
+std::string search_section(const Facts& facts) {
+  Fields out("Search");
+  if (const state::State* local = facts.services.view().local_state())
+    out.add("search_number_of_indexes", local->data().keyspace.indexes().size());
+  return out.text;
+}
+
 std::string commandstats_section(const Facts& facts) {
   Fields out("Commandstats");
   for (const auto& [name, counts] : facts.services.measurements().commands.commands()) {
@@ -468,6 +476,7 @@ constexpr Section sections[] = {
     {"cpu", cpu_section},
     {"hotkeys", hotkeys_section, false},
     {"modules", modules_section},
+    {"search", search_section, false},
     {"commandstats", commandstats_section, false},
     {"errorstats", errorstats_section},
     {"latencystats", latencystats_section, false},

@@ -5,6 +5,7 @@
 
 #include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/values/bloom_filter.h"
 
 namespace coterie::state::search {
@@ -42,7 +43,12 @@ void take_growth_option(Arguments& in, BloomFilter::Shape& shape) {
 Result<void> bf_reserve(Execution& x) {
   Arguments in(x.args().subspan(1));
   BloomFilter::Shape shape{take_error_rate(in), take_capacity(in)};
-  while (!in.at_end()) take_growth_option(in, shape);
+  while (!in.at_end()) {
+    const bool expands = same_word(x.arg(3), "EXPANSION") && shape.expansion != 0;
+    if (expands && x.has(Feature::redis_results) && in.option("NONSCALING"))
+      return refusal("Nonscaling filters cannot expand");
+    take_growth_option(in, shape);
+  }
   COTERIE_CHECK(in.outcome());
   COTERIE_TRY(old, find_filter(x));
   if (old) return refusal("ERR item exists");

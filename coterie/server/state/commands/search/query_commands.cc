@@ -20,7 +20,10 @@ struct PartQuestion {
   std::vector<std::string> definition = {};  // empty: nothing is asked
   std::vector<std::string> args = {};
   Statistics statistics = {};
-  uint64_t search = 0;  // 0: the answer cannot be put off
+  uint64_t search = 0;     // 0: the answer cannot be put off
+  bool is_strict = false;  // so that all groups read the query alike while the level rises
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 namespace {
@@ -30,11 +33,11 @@ constexpr uint16_t first_query_number = 1510;
 constexpr uint64_t script_steps_a_unit = 16;
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
-                                    uint8_t db, Words args) {
+                                    uint8_t db, Words args, bool is_strict) {
   COTERIE_CHECK(check_database(db));
   const auto kind = static_cast<SearchRequest::Kind>(command.number - first_query_number);
   if (const auto index = keys.find_index(args[0]))
-    return SearchRequest::parse(kind, index->schema, args.subspan(1));
+    return SearchRequest::parse(kind, index->schema, args.subspan(1), is_strict);
   return refusal(kind == SearchRequest::Kind::info ? "Unknown index name"
                                                    : "ERR no such index " + shown(args[0]));
 }
@@ -92,7 +95,8 @@ class SearchReply final : public LargeReply {
 };
 
 Result<void> ft_query(Execution& x) {
-  COTERIE_TRY(request, parse_request(x.keyspace(), x.command(), x.db(), x.args()));
+  COTERIE_TRY(request, parse_request(x.keyspace(), x.command(), x.db(), x.args(),
+                                     x.has(Feature::strict_queries)));
   if (request.kind == SearchRequest::Kind::info) {
     const Findings figures = figures_of(x.keyspace(), *x.keyspace().index_with(request.schema));
     write_info(*request.schema, {&figures, 1}, x.reply());
@@ -107,7 +111,8 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
   using Kind = SearchRequest::Kind;
   COTERIE_TRY(schema, Schema::parse_stored(question.definition));
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
-  return SearchRequest::parse(std::min(Kind{question.kind}, Kind::info), schema, args);
+  return SearchRequest::parse(std::min(Kind{question.kind}, Kind::info), schema, args,
+                              question.is_strict);
 }
 
 Result<void> search_part(Execution& x) {
@@ -227,12 +232,14 @@ struct Gathering::Impl {
 
 Gathering::Gathering(const StateData& control, const CommandDefinition& command, uint8_t db,
                      Words args)
-    : impl_(std::make_unique<Impl>(
-          Impl{parse_request(control.keyspace, command, db, args), working_bytes(control)})) {
+    : impl_(std::make_unique<Impl>(Impl{
+          parse_request(control.keyspace, command, db, args, control.has(Feature::strict_queries)),
+          working_bytes(control)})) {
   if (const auto& request = impl_->request)
     impl_->question = {static_cast<uint8_t>(request->kind),
                        request->schema->words,
                        {args.begin() + 1, args.end()}};
+  impl_->question.is_strict = control.has(Feature::strict_queries);
 }
 
 Gathering::~Gathering() = default;

@@ -91,8 +91,92 @@ TEST_F(Search, EachFormOfQuery) {
 
 TEST_F(Search, ParametersStayValues) {
   EXPECT_EQ(found("@t:{$p}", "x|y"), "c");
-  for (const char* value : {"red|green", "*", "red} | @t:{green", "-cats"})
+  for (const char* value : {"red|green", "*", "red} | @t:{green", "-birds", "dog|cats"})
     EXPECT_EQ(found("@t:{$p} | $p", value), "") << value;
+}
+
+TEST_F(Search, AParameterMayHaveSeveralWords) {
+  EXPECT_EQ(found("@w:($p)", "the barking Dog"), "b");
+  EXPECT_EQ(found("$p", "-cats"), "c");
+  run("hset d w e\\-mail");
+  EXPECT_EQ(found("$p", "e-mail"), "d");
+}
+
+TEST_F(Search, NoSyntaxIsTakenForSomethingElse) {
+  for (const char* query : {"@t:{*}", "@t:{**}", "@t:{$p*}", "$p*", "@w:*", "@w:(*)", "@t:{w'r?d'}",
+                            "-@t:{w\"r?d\"}", "@t:{\"\"}", "@w:\"\""})
+    EXPECT_THAT(found(query), ::testing::StartsWith("Syntax error")) << query;
+  run("hset d t home\\bin w route-66");
+  run("hset e t homebin w route");
+  for (const char* query : {"route-66", "@w:route-66", "@t:{\"home\\bin\"}", "@t:{home\\\\bin}"})
+    EXPECT_EQ(found(query), "d") << query;
+  EXPECT_EQ(found("route -66"), "");
+  EXPECT_EQ(found("route -(66)"), "e");
+}
+
+TEST_F(Search, InTheFirstDialectFieldsAndSignsReachFurther) {
+  run("ft.alter i SCHEMA ADD x TEXT");
+  run("hset a x cats");
+  for (const auto& [query, keys] :
+       std::map<std::string, std::string>{{"@w:barks|cats", "*[:2 $b $c ]"},
+                                          {"@w:barks|@x:cats", "*[:1 $b ]"},
+                                          {"(@w:barks)|(@x:cats)", "*[:2 $a $b ]"},
+                                          {"-barks|über", "*[:1 $a ]"},
+                                          {"-@t:{red} @n:[1 2]", "*[:2 $b $c ]"},
+                                          {"(-@t:{red}) @n:[1 2]", "*[:1 $b ]"},
+                                          {"-barks -über", "*[:1 $a ]"}})
+    EXPECT_EQ(run("ft.search i", {query, "NOCONTENT", "SORTBY", "n"}), keys) << query;
+}
+
+TEST_F(Search, ASortableFieldIsGroupedInLowerCaseUnlessItIsLoaded) {
+  run("ft.create j PREFIX 1 s SCHEMA c TAG SORTABLE c AS raw TAG SORTABLE UNF");
+  run("hset s1 c Oslo");
+  run("hset s2 c OSLO");
+  EXPECT_EQ(run("ft.aggregate j * GROUPBY 1 @c"), "*[:1 *[$c $oslo ] ]");
+  EXPECT_EQ(run("ft.aggregate j * LOAD 1 @c GROUPBY 1 @c"), "*[:2 *[$c $OSLO ] *[$c $Oslo ] ]");
+  EXPECT_EQ(run("ft.aggregate j * GROUPBY 1 @raw"), "*[:2 *[$raw $OSLO ] *[$raw $Oslo ] ]");
+}
+
+TEST_F(Search, ExpressionsHaveTheRulesOfRedis) {
+  for (const auto& [expression, value] : std::map<std::string, std::string>{{"@n/0", "nan"},
+                                                                            {"@n/0 >= 1", "1"},
+                                                                            {"0 == ''", "1"},
+                                                                            {"@n + ''", "2"},
+                                                                            {"!@n == 1", "1"},
+                                                                            {"@n != null", "1"},
+                                                                            {"@n == null", "0"}}) {
+    EXPECT_EQ(ask("ft.aggregate i barks APPLY", {expression, "AS", "x"})
+                  .elements.at(1)
+                  .elements.back()
+                  .text,
+              value)
+        << expression;
+  }
+  EXPECT_EQ(run("ft.aggregate i cats GROUPBY 0 REDUCE MIN 1 @n AS x REDUCE AVG 1 @n AS y"),
+            "*[:1 *[$x $inf $y $nan ] ]");
+}
+
+TEST_F(Search, VectorFiltersHaveTheRulesOfRedis) {
+  std::string name = "a";
+  for (const std::string value : {"7", "null", "\"text\"", "\"7\"", "[1,null]", "{}", "[]"}) {
+    run("vadd s VALUES 1 1", {name, "SETATTR", "{\"x-1\":2,\"x\":" + value + "}"});
+    ++name[0];
+  }
+  for (const auto& [filter, names] : std::map<std::string, std::string>{{".x != null", "acdeg"},
+                                                                        {".x == null", "b"},
+                                                                        {".x != 7", "bceg"},
+                                                                        {".x < 1", "bceg"},
+                                                                        {".x", "acdeg"},
+                                                                        {"!.x", "b"},
+                                                                        {".x > 'a'", "ad"},
+                                                                        {"null in .x", "e"},
+                                                                        {".x in ['7.0']", "a"},
+                                                                        {"'ex' in .x", "c"},
+                                                                        {".x-1 == 2", "abcdefg"}}) {
+    std::string passed;
+    for (const ReplyValue& one : ask("vsim s ELE a FILTER", {filter}).elements) passed += one.text;
+    EXPECT_EQ(passed, names) << filter;
+  }
 }
 
 TEST_F(Search, ErrorsSayWhatIsWrongAndWhere) {

@@ -28,16 +28,21 @@ struct ElementChoice {
   std::optional<std::string> below = {};
 };
 
-Datum datum_of_attribute(const json::Node& node) {
+// None: the filter cannot use it.
+std::optional<Datum> datum_of_attribute(const Expression& filter, const json::Node& node) {
   if (node.is_number()) return Datum::of(node.as_real());
   if (node.is(json::Kind::boolean)) return Datum::of(node.as_boolean() ? 1 : 0.0);
   if (node.is(json::Kind::string)) return Datum::of(node.as_string());
-  if (!node.is(json::Kind::array)) return {};
+  if (node.is(json::Kind::object) && filter.coerces()) return std::nullopt;
+  if (!node.is(json::Kind::array)) return Datum();
   Datum list{Datum::Kind::list};
-  node.visit(0, [&](uint32_t, const std::string_view*, const json::Node& child) {
-    return list.list.push_back(datum_of_attribute(child).printed()), true;
-  });
-  return list;
+  const bool is_usable =
+      node.visit(0, [&](uint32_t, const std::string_view*, const json::Node& child) {
+        const std::optional<Datum> element = datum_of_attribute(filter, child);
+        if (element) list.list.push_back(filter.element_of(*element));
+        return element.has_value();
+      });
+  return is_usable ? std::optional(std::move(list)) : std::nullopt;
 }
 
 // As in Redis, an element fails if it lacks any attribute that the filter names.
@@ -48,9 +53,12 @@ bool passes_filter(const Expression& filter, std::string_view attributes) {
   for (const std::string& name : filter.names()) {
     const json::NodeRef node = root->find(name);
     if (node == nullptr) return false;
-    if (row[name].is_null()) row.set(name, datum_of_attribute(*node));
+    if (!row[name].is_null()) continue;
+    std::optional<Datum> datum = datum_of_attribute(filter, *node);
+    if (!datum) return false;
+    row.set(name, *std::move(datum));
   }
-  return is_true(filter.evaluate(row).value_or(Datum()));
+  return filter.holds_for(row);
 }
 
 class ElementScan final : public LargeReply {
@@ -131,7 +139,7 @@ Result<void> scan_vector_set(Execution& x, const HashValue& set, ElementChoice c
   return {};
 }
 
-void take_similarity_option(Arguments& in, ElementChoice& choice) {
+void take_similarity_option(Arguments& in, ElementChoice& choice, bool is_strict) {
   if (in.option("WITHSCORES")) {
     choice.with_scores = true;
   } else if (in.option("WITHATTRIBS")) {
@@ -141,7 +149,8 @@ void take_similarity_option(Arguments& in, ElementChoice& choice) {
   } else if (in.option("EPSILON")) {
     choice.distance_most = static_cast<float>(2 * in.real("EPSILON", 0, 1e9));
   } else if (in.option("FILTER")) {
-    auto filter = Expression::parse(in.word("FILTER"), '.');
+    auto filter =
+        Expression::parse(in.word("FILTER"), Expression::Language::vector_filter, is_strict);
     filter ? void(choice.filter = *std::move(filter)) : in.refuse("ERR " + filter.error().message);
   } else if (in.option("EF") || in.option("FILTER-EF")) {
     in.number("EF", 0, UINT32_MAX);  // the search is exact
@@ -173,7 +182,7 @@ Result<void> vsim(Execution& x) {
     return refusal("ERR element not found in set");
   }
   ElementChoice choice;
-  while (!in.at_end()) take_similarity_option(in, choice);
+  while (!in.at_end()) take_similarity_option(in, choice, x.has(Feature::strict_queries));
   COTERIE_CHECK(in.outcome());
   COTERIE_CHECK(check_dimensions(*set, vector));
   const bool has_signs =

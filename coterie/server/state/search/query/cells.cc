@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coterie/server/state/json/text.h"
+#include "coterie/server/state/search/words.h"
 #include "coterie/server/state/values/value.h"
 
 namespace coterie::state::search {
@@ -76,6 +77,7 @@ void load_cells(const SearchRequest& request, const Matcher& matcher, const Docu
                                  request.kind == SearchRequest::Kind::aggregate, budget)
                       : indexed_datum(request, matcher, source, document);
     if (datum.is_null()) continue;
+    if (source.folds_case) datum.text = lower_case(datum.text);
     bytes += datum.bytes();
     row.cells.push_back({source.name, std::move(datum)});
     if (bytes > bytes_max) return;

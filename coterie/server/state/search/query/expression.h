@@ -41,14 +41,31 @@ class Expression {
     Datum datum = {};  // a constant, or the name of a cell
   };
 
-  static Result<Expression> parse(std::string_view text, char name_sign = '@');  // any text will do
+  enum class Language : uint8_t { aggregation, vector_filter };
+
+  // Any text will do. With `is_strict` (Feature::strict_queries) each language has Redis' own rules for
+  // operands that are no numbers.
+  static Result<Expression> parse(std::string_view text, Language language, bool is_strict);
+
+  // Whether texts, lists and nulls count as 0 where a number is needed. Nothing is an error then.
+  bool coerces() const { return is_strict_ && language_ == Language::vector_filter; }
+  std::string element_of(const Datum& datum) const;  // for Datum::list
+  bool holds_for(const Row& row) const;
 
   std::vector<std::string> names() const;
   size_t size() const { return steps_.size(); }
-  // Arithmetic and comparisons with a null give a null. An error: a text is used as a number, and is none.
+  // Unless it coerces, arithmetic and comparisons with a missing cell give a null, and it is an error if a text
+  // is used as a number, and is none.
   Result<Datum> evaluate(const Row& row) const;
 
  private:
+  struct Parser;
+
+  bool counts_as_true(const Datum& datum) const;
+  Result<Datum> apply(Operator what, const Datum& left, const Datum& right) const;
+
+  Language language_ = Language::aggregation;
+  bool is_strict_ = false;
   std::vector<Step> steps_;  // each operator after its operands
 };
 

@@ -77,16 +77,32 @@ class QueryParser {
            (options_.dialect > 1 && in_.sees("'") && in_.rest.find('\'', 1) != in_.rest.npos);
   }
 
-  // In dialect 1, `|` binds more tightly than a sequence, except for one of plain words.
+  bool take_bar() { return !has_operand() && in_.take("|"); }
+  // As in Redis, it belongs to the number, and negates nothing.
+  bool is_at_sign_of_number() const {
+    return options_.is_strict && in_.rest.size() > 1 && in_.rest[0] == '-' && in_.rest[1] >= '0' &&
+           in_.rest[1] <= '9';
+  }
+
   Condition whole() {
+    if (options_.dialect == 1) return sequence_up_to("");
     const auto one = [&] { return operand(); };
-    const auto has_bar = [&] { return !has_operand() && in_.take("|"); };
     const auto has_more = [&] { return has_operand(); };
-    if (options_.dialect == 1)
-      return series(
-          all_of, [&] { return series(any_of, one, has_bar); }, has_more);
     return series(
-        any_of, [&] { return series(all_of, one, has_more); }, has_bar);
+        any_of, [&] { return series(all_of, one, has_more); }, [&] { return take_bar(); });
+  }
+
+  // In dialect 1, `|` binds more tightly than a sequence, except for one of plain words. A field covers
+  // all alternatives after it, and `-` and `~` cover a whole sequence.
+  bool has_wide_prefixes() const { return options_.dialect == 1 && options_.is_strict; }
+  Condition alternatives() {
+    return series(
+        any_of, [&] { return operand(); }, [&] { return take_bar(); });
+  }
+  Condition sequence_up_to(std::string_view ends) {
+    return series(
+        all_of, [&] { return alternatives(); },
+        [&] { return has_operand() && ends.find(in_.rest[0]) == ends.npos; });
   }
 
   Condition operand() {
@@ -94,8 +110,9 @@ class QueryParser {
     if (!has_operand()) in_.refuse("expected a word, a field or '('");
     if (in_.at_end() || !in_.enter()) return {};
     Condition result;
-    if (const bool negates = in_.take("-"); negates || in_.take("~")) {
-      result.parts.push_back(operand());
+    if (const bool negates = !is_at_sign_of_number() && in_.take("-"); negates || in_.take("~")) {
+      result.parts.push_back(has_wide_prefixes() ? sequence_up_to(negates ? "-~\"" : "~")
+                                                 : operand());
       if (result.parts[0].kind != stop_word) result.kind = negates ? negation : optional;
     } else {
       result = atom();
@@ -113,12 +130,32 @@ class QueryParser {
     }
     if (in_.take("@")) return of_field();
     if (in_.take("ismissing(")) return missing_field();
-    if (in_.sees("w'")) in_.refuse("w'...' is not supported: use * at the ends of a word");
+    refuse_wildcard();
     if (sees_phrase()) return quoted(in_.take_quoted());
     if (in_.sees("%")) return fuzzy();
     return series(
         all_of, [&] { return plain_word(); },
-        [&] { return options_.dialect == 1 && has_operand() && !is_separator(in_.rest[0]); });
+        [&] {
+          if (is_at_sign_of_number())
+            return take_adjacent('-');  // covid-19 is two words, as in a text
+          return options_.dialect == 1 && has_operand() && !is_separator(in_.rest[0]);
+        });
+  }
+  void refuse_wildcard() {
+    if (in_.sees("w'") ||
+        (options_.is_strict && in_.sees("w\"") && in_.rest.find('"', 2) != in_.rest.npos))
+      in_.refuse("w'...' is not supported: use * at the ends of a word");
+  }
+  void require_indexed_empty(std::span<const uint16_t> fields) {
+    if (options_.is_strict && options_.dialect > 1 &&
+        std::ranges::none_of(fields,
+                             [&](uint16_t one) { return schema_.fields[one].indexes_empty; }))
+      in_.refuse(
+          "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+  }
+  Condition no_words() {
+    if (in_field_) require_indexed_empty(*texts_);
+    return {empty_text, {}, texts_};
   }
 
   std::string_view parameter(std::string_view name) {
@@ -156,6 +193,8 @@ class QueryParser {
   }
 
   Condition with_pattern(Pattern pattern) {
+    if (options_.is_strict && pattern.form != Form::exact && pattern.text.empty())
+      in_.refuse("a wildcard or fuzzy term needs at least one letter");
     if (pattern.form != Form::exact && (++wildcards_, pattern.text.size() > limits::pattern_bytes))
       in_.refuse(
           fmt::format("a wildcard or fuzzy term has at most {} bytes", limits::pattern_bytes));
@@ -170,15 +209,34 @@ class QueryParser {
 
   Condition plain_word() {
     const bool star_before = take_adjacent('*'), is_parameter = in_.rest.starts_with('$');
-    const std::string text = letters();
+    std::string text = is_at_sign_of_number() && take_adjacent('-') ? "-" : "";
+    text += letters();
     if (text.empty() && !is_parameter) {
       if (!star_before) in_.refuse("expected a word: put a backslash before punctuation");
+      if (in_field_ && options_.is_strict)
+        in_.refuse("* matches every key, and cannot follow a field");
       return {all_of};
     }
     if (const Form form = form_of(star_before, take_adjacent('*')); form != Form::exact)
       return with_pattern({.text = text, .form = form});
     if (in_.rest.size() > 1 && !is_separator(in_.rest[1])) take_adjacent('\'');  // an apostrophe
-    if (text.empty()) return {empty_text, {}, texts_};
+    if (text.empty()) return no_words();
+    if (!is_parameter || !options_.is_strict || std::ranges::none_of(text, is_separator))
+      return forms_of(text);
+    // It is one word only in a text that has escaped its punctuation.
+    return joined(any_of, {forms_of(text), all_words_of(text)});
+  }
+
+  Condition all_words_of(std::string_view text) {
+    std::vector<Condition> words;
+    for (std::string one;
+         query_.parts <= limits::query_parts && !(one = take_word(text)).empty();) {
+      if (!schema_.is_stop_word(one)) words.push_back(forms_of(one));
+    }
+    return joined(all_of, std::move(words));
+  }
+
+  Condition forms_of(const std::string& text) {
     if (schema_.is_stop_word(text)) return {};
     std::vector<Condition> forms{with_pattern({.text = text})};
     if (!options_.is_verbatim &&
@@ -199,7 +257,7 @@ class QueryParser {
   }
 
   Condition quoted(std::string_view text) {
-    if (text.empty()) return {empty_text, {}, texts_};
+    if (text.empty()) return no_words();
     std::vector<Condition> words;
     for (std::string one;
          query_.parts <= limits::query_parts && !(one = take_word(text)).empty();) {
@@ -260,9 +318,13 @@ class QueryParser {
       std::erase_if(fields,
                     [&](uint16_t one) { return schema_.fields[one].type != FieldType::text; });
     for (const uint16_t field : fields) require(field, FieldType::text);
+    if (in_field_ && has_wide_prefixes())
+      std::erase_if(fields, [&](uint16_t one) { return std::ranges::count(*texts_, one) == 0; });
+    const bool was_in_field = std::exchange(in_field_, true);
     const auto outer =
         std::exchange(texts_, std::make_shared<const std::vector<uint16_t>>(std::move(fields)));
-    Condition inner = operand();
+    Condition inner = has_wide_prefixes() ? alternatives() : operand();
+    in_field_ = was_in_field;
     texts_ = outer;
     return inner;
   }
@@ -283,11 +345,23 @@ class QueryParser {
     in_.expect(")");
     return any;
   }
+  // A backslash before a letter or a digit is a part of the tag.
+  std::string unescaped_tag(std::string_view text) const {
+    if (!options_.is_strict) return unescaped(text);
+    const auto needs_escape = [](char one) {
+      return is_separator(one) || one == '\\' || one == '_';
+    };
+    std::string plain;
+    for (size_t i = 0; i < text.size(); ++i)
+      plain += text[text[i] == '\\' && i + 1 < text.size() && needs_escape(text[i + 1]) ? ++i : i];
+    return plain;
+  }
   Condition one_tag(uint16_t field) {
+    if (options_.is_strict) refuse_wildcard();
     const bool star_before = in_.take("*");
     std::string text;
     if (in_.sees_quote()) {
-      text = unescaped(in_.take_quoted());
+      text = unescaped_tag(in_.take_quoted());
     } else if (in_.take("$")) {
       text = parameter(take_letters(in_.rest));
     } else {
@@ -298,9 +372,10 @@ class QueryParser {
         if (!is_blank(in_.rest[at]))
           end = std::min((at += in_.rest[at] == '\\' ? 1u : 0u) + 1, in_.rest.size());
       }
-      text = unescaped(std::exchange(in_.rest, in_.rest.substr(end)).substr(0, end));
+      text = unescaped_tag(std::exchange(in_.rest, in_.rest.substr(end)).substr(0, end));
       if (text.empty() && !star_before) in_.refuse("expected a tag");
     }
+    if (text.empty() && !star_before) require_indexed_empty({&field, 1});
     return with_pattern({Space::tag, field,
                          schema_.fields[field].is_case_sensitive ? text : lower_case(text),
                          form_of(star_before, in_.take("*"))});
@@ -420,6 +495,7 @@ class QueryParser {
   std::shared_ptr<const std::vector<uint16_t>> texts_;  // the fields that a word is sought in
   Query query_;
   size_t bytes_, wildcards_ = 0;
+  bool in_field_ = false;
 };
 
 }  // namespace

@@ -115,7 +115,7 @@ Row RowPipeline::row_of(const PipelineStep& step, Ordered::node_type node) {
                               ? Datum{.kind = Datum::Kind::list,
                                       .list = {tally.distinct.begin(), tally.distinct.end()}}
                           : tally.count == 0 && reducer.kind != sum
-                              ? Datum()
+                              ? reducer.of_nothing
                               : Datum::of(reducer.kind == average
                                               ? tally.number / static_cast<double>(tally.count)
                                               : tally.number));

@@ -67,6 +67,7 @@ struct Query {
     std::map<std::string_view, std::string_view> parameters;
     uint64_t dialect = 1;
     bool is_verbatim = false;
+    bool is_strict = true;  // Feature::strict_queries
   };
   // Any text will do. An error names the offset.
   static Result<Query> parse(std::string_view text, const Schema& schema, const Options& options);

@@ -2,6 +2,7 @@
 #include "coterie/server/state/search/query/request.h"
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <utility>
 
@@ -20,7 +21,9 @@ constexpr std::string_view key_cell = "__key", score_cell = "__score";
 // Names are resolved at the end, because the query can be parsed only when all options are known.
 class RequestParser {
  public:
-  RequestParser(SearchRequest& request, Words args) : request_(request), in_(args) {}
+  RequestParser(SearchRequest& request, Words args, bool is_strict) : request_(request), in_(args) {
+    options_.is_strict = is_strict;
+  }
 
   Result<void> parse() {
     const bool searches = request_.kind == SearchRequest::Kind::search;
@@ -115,7 +118,8 @@ class RequestParser {
       request_.with_scores = true;
     } else if (const bool applies = in_.option("APPLY"); applies || in_.option("FILTER")) {
       const std::string_view text = in_.word(applies ? "APPLY" : "FILTER");
-      auto expression = Expression::parse(text);
+      auto expression =
+          Expression::parse(text, Expression::Language::aggregation, options_.is_strict);
       if (!expression) return in_.refuse(expression.error().message);
       request_.steps.push_back({applies ? apply : filter, *std::move(expression)});
       if (applies) request_.steps.back().names = {name(in_.option("AS") ? in_.word("AS") : text)};
@@ -172,6 +176,10 @@ class RequestParser {
         return in_.refuse("ERR COUNT takes no field, and the other reducers take one");
       Reducer& reducer = step.reducers.emplace_back(
           Reducer{static_cast<Reducer::Kind>(kind), name(kind == 0 ? "" : inputs[0])});
+      if (options_.is_strict)
+        reducer.of_nothing = Datum::of(reducer.kind == Reducer::Kind::min   ? HUGE_VAL
+                                       : reducer.kind == Reducer::Kind::max ? -HUGE_VAL
+                                                                            : std::nan(""));
       reducer.name =
           in_.option("AS")
               ? name(in_.word("AS"))
@@ -188,7 +196,8 @@ class RequestParser {
     return Source{indexed, std::string(from), *field};
   }
 
-  void add_source(const std::string& from, const std::string& as) {
+  // As in Redis, a sortable field of a hash that is used without LOAD has the form by which it is sorted.
+  void add_source(const std::string& from, const std::string& as, bool is_loaded = true) {
     if (!known_.insert(as).second) return;
     const bool aggregates = request_.kind == SearchRequest::Kind::aggregate;
     Source source{value, {}, 0, from};
@@ -201,6 +210,8 @@ class RequestParser {
                 *number,
                 field.identifier,
                 field.path};
+      source.folds_case = !is_loaded && options_.is_strict && field.is_sortable &&
+                          !schema_.is_json && !field.is_unnormalized && !field.is_case_sensitive;
     } else if (from == key_cell || (from == score_cell && request_.with_scores)) {
       source.kind = from == key_cell ? key : score;
     } else if (schema_.is_json) {
@@ -240,7 +251,8 @@ class RequestParser {
     for (const auto& [from, as] : wanted_) add_source(from, as);
     bool is_grouped = false;
     const auto need = [&](const std::string& cell) {
-      if (!is_grouped && (loads_all_ || schema_.field_named(cell))) add_source(cell, cell);
+      if (!is_grouped && (loads_all_ || schema_.field_named(cell)))
+        add_source(cell, cell, loads_all_);
       if (!known_.contains(cell))
         in_.refuse("Property " + shown(cell) + " not loaded nor in pipeline");
     };
@@ -275,9 +287,10 @@ class RequestParser {
 
 }  // namespace
 
-Result<SearchRequest> SearchRequest::parse(Kind kind, SharedSchema schema, Words args) {
+Result<SearchRequest> SearchRequest::parse(Kind kind, SharedSchema schema, Words args,
+                                           bool is_strict) {
   SearchRequest request{kind, std::move(schema)};
-  if (kind != Kind::info) COTERIE_CHECK(RequestParser(request, args).parse());
+  if (kind != Kind::info) COTERIE_CHECK(RequestParser(request, args, is_strict).parse());
   return request;
 }
 

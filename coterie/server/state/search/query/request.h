@@ -21,6 +21,7 @@ struct Source {
   size_t number = 0;  // of the Nearness or of the Field
   std::string identifier = {};
   json::Path path = {};
+  bool folds_case = false;
 };
 
 struct Reducer {
@@ -28,6 +29,7 @@ struct Reducer {
 
   Kind kind = Kind::count;
   std::string input = {}, name = {};
+  Datum of_nothing = {};  // of MIN, MAX and AVG, for a group without numbers
 };
 
 struct PipelineStep {
@@ -47,8 +49,9 @@ inline constexpr std::string_view pages_option = "_PAGES";
 struct SearchRequest {
   enum class Kind : uint8_t { search, aggregate, info };
 
-  // `args`: those after the name of the index.
-  static Result<SearchRequest> parse(Kind kind, SharedSchema schema, Words args);
+  // `args`: those after the name of the index. `is_strict`: Feature::strict_queries.
+  static Result<SearchRequest> parse(Kind kind, SharedSchema schema, Words args,
+                                     bool is_strict = true);
 
   bool ranks_by_score() const { return kind == Kind::search && !query.nearest && !sorted_by; }
   bool is_rank_descending() const { return !query.nearest && (descending || ranks_by_score()); }
