@@ -47,7 +47,30 @@ enum Place : int {
   compiled,  // of a script
 };
 
-int refuse_unknown_global(lua_State* lua) {
+// Replicas must agree, so it counts steps. Scripts seed math.random with it, so those of one millisecond
+// begin at different microseconds.
+int os_clock(lua_State* lua) {
+  constexpr uint64_t steps_of_microsecond = 250;
+  const Invocation& invocation = *current->invocation;
+  const uint64_t us = static_cast<uint64_t>(invocation.time_ms) * 1'000 + invocation.seed % 1'000 +
+                      (invocation.steps_max - current->steps_left) / steps_of_microsecond;
+  lua_pushnumber(lua, static_cast<double>(us) / 1e6);
+  return 1;
+}
+
+// `server` and `os` are in no image, because the costs of scripts at earlier levels depend on its bytes.
+int look_up_missing_global(lua_State* lua) {
+  const std::string_view name = lua_type(lua, 2) == LUA_TSTRING ? string_at(lua, 2) : "";
+  if (name == "server" && current->knows_server && lua_istable(lua, 1) &&
+      push_field(lua, 1, "redis", LUA_TTABLE)) {
+    current->has_named_server = true;
+    return 1;
+  }
+  if (name == "os" && level_has(current->feature_level, Feature::scripts_of_valkey)) {
+    lua_pushcfunction(lua, os_clock);
+    wrap_in_table(lua, "clock");
+    return 1;
+  }
   raise(lua, "Script attempted to access nonexistent global variable '%s'",
         luaL_checkstring(lua, 2));
 }
@@ -59,7 +82,7 @@ void set_fallback(lua_State* lua) {
 }
 
 void refuse_unknown_fields(lua_State* lua) {
-  lua_pushcfunction(lua, refuse_unknown_global);
+  lua_pushcfunction(lua, look_up_missing_global);
   set_fallback(lua);
 }
 
@@ -179,7 +202,8 @@ struct Program {
   std::vector<Heap::Range> changeable;  // of the image; empty: not known yet
   std::vector<Function> functions;
   uint64_t load_steps = 0;
-  bool of_level_5 = false;  // the image has the libraries of that level
+  bool of_level_5 = false;    // the image has the libraries of that level
+  bool names_server = false;  // in the body of a library
 
   size_t bytes() const { return source.size() + image.size(); }
 };
@@ -194,13 +218,14 @@ class Interpreter {
 
   // Valid until the next call. A program that was kept costs the steps that it cost to make.
   Result<Program*> load(bool is_library, std::string_view name, std::string_view source,
-                        uint64_t& steps_left) {
+                        uint64_t& steps_left, bool knows_server = true) {
     vacate_heap();
     Programs& programs = is_library ? libraries_ : scripts_;
     auto kept = programs.find(name);
     // The name is not trusted: libraries are replaced, and collisions of SHA-1 can be made.
-    if (kept == programs.end() || kept->second.source != source) {
-      COTERIE_TRY(made, make(is_library, source, steps_left));
+    if (kept == programs.end() || kept->second.source != source ||
+        (kept->second.names_server && !knows_server)) {
+      COTERIE_TRY(made, make(is_library, source, steps_left, knows_server));
       if (kept != programs.end()) forget(programs, kept);
       make_room(made.bytes(), name);
       return &programs.emplace(name, std::move(made)).first->second;
@@ -230,6 +255,8 @@ class Interpreter {
       run.is_function = invocation.function.has_value();
       begin_slice(run, invocation.steps_max, current_pacing->first_steps);
     }
+    run.invocation = &invocation;
+    run.knows_server = level_has(invocation.feature_level, Feature::scripts_of_valkey);
     ReplyBuilder reply(64, invocation.bytes_max);
     perform(run, [&] {
       spend((*program)->image.size() / 64);
@@ -324,7 +351,8 @@ class Interpreter {
     return program;
   }
 
-  Result<Program> make(bool is_library, std::string_view source, uint64_t& steps_left) {
+  Result<Program> make(bool is_library, std::string_view source, uint64_t& steps_left,
+                       bool knows_server) {
     if (source.size() > Limits::source_bytes_max) {
       return fail(
           Fault::invalid,
@@ -335,6 +363,7 @@ class Interpreter {
     const uint64_t steps_max = std::min(steps_left, Limits::load_steps_max);
     Run run(heap_, steps_max, Limits::load_bytes_max);
     run.functions = &program.functions;
+    run.knows_server = knows_server;
     std::string error;
     restore(empty_);
     perform(run, [&] {
@@ -350,6 +379,7 @@ class Interpreter {
     if (!within_budgets) return over_budget(is_library);
     if (!error.empty()) return fail(Fault::invalid, std::move(error));
     program.source = source;
+    program.names_server = run.has_named_server;
     return program;
   }
 
@@ -434,8 +464,9 @@ Result<void> load_script(std::string_view sha1, std::string_view source, uint64_
 }
 
 Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
-                                           uint64_t& steps_left) {
-  COTERIE_TRY(program, interpreter().load(true, name, source, steps_left));
+                                           uint64_t& steps_left, uint16_t feature_level) {
+  const bool knows_server = level_has(feature_level, Feature::scripts_of_valkey);
+  COTERIE_TRY(program, interpreter().load(true, name, source, steps_left, knows_server));
   if (program->functions.empty()) return fail(Fault::invalid, "ERR No functions registered");
   return program->functions;
 }

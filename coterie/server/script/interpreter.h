@@ -68,7 +68,8 @@ struct Invocation {
   std::string_view name;           // of the script or function, for errors
   Words keys;
   Words arguments;
-  uint64_t seed = 0;  // of math.random
+  uint64_t seed = 0;    // of math.random
+  int64_t time_ms = 0;  // from which os.clock counts
   uint64_t steps_max = 0;
   // Of the heap, and also of the reply. REQUIRES: at most Limits::heap_bytes_max
   uint64_t bytes_max = Limits::heap_bytes_max;
@@ -134,10 +135,12 @@ struct Function {
 
 // Both compile the source, of which a first line that begins with #! is passed over; of a library
 // the body is run, which registers its functions. `steps_left` is lowered by those used. Messages
-// are whole error replies. Fault::timed_out: a budget was used up.
+// are whole error replies. Fault::timed_out: a budget was used up. The feature level decides only whether
+// a library is accepted, so it is not needed for one that was accepted before.
 Result<void> load_script(std::string_view sha1, std::string_view source, uint64_t& steps_left);
 Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
-                                           uint64_t& steps_left);
+                                           uint64_t& steps_left,
+                                           uint16_t feature_level = UINT16_MAX);
 
 // Reserves the heap for this thread's runs with a `bytes_max` of up to `bytes`, and for loading, and
 // fits the room for images to it. The heap of a larger run is extended when it is needed; if the

@@ -47,6 +47,9 @@ struct Run {
   std::string_view name;                           // Invocation::name
   bool resp3 = false;                              // redis.setresp
   uint64_t random = 0;                             // the state of math.random
+  const Invocation* invocation = nullptr;          // nullptr while a source is loaded
+  bool knows_server = false;                       // Valkey's name for the table `redis`
+  bool has_named_server = false;
 
   Ending ending = Ending::answered;
   std::jmp_buf exit;

@@ -93,9 +93,10 @@ bool ScriptCache::read(snapshot::FrameReader& in) {
   return true;
 }
 
-Result<Library> Library::load(std::string_view source, uint64_t& steps_left) {
+Result<Library> Library::load(std::string_view source, uint64_t& steps_left,
+                              uint16_t feature_level) {
   COTERIE_TRY(name, script::library_name(source));
-  COTERIE_TRY(functions, script::load_library(name, source, steps_left));
+  COTERIE_TRY(functions, script::load_library(name, source, steps_left, feature_level));
   return Library{Bytes(name), Bytes(source),
                  std::make_shared<const std::vector<script::Function>>(std::move(functions))};
 }

@@ -114,8 +114,9 @@ struct Library {
   Bytes source;
   std::shared_ptr<const std::vector<script::Function>> functions;
 
-  // Runs its body, for which `steps_left` is lowered.
-  static Result<Library> load(std::string_view source, uint64_t& steps_left);
+  // Runs its body, for which `steps_left` is lowered. The level is as for script::load_library().
+  static Result<Library> load(std::string_view source, uint64_t& steps_left,
+                              uint16_t feature_level = UINT16_MAX);
   uint64_t bytes() const;
   uint64_t digest() const { return hash_of(source.view()); }
 };

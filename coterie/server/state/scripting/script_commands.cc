@@ -158,7 +158,7 @@ void function_load(Execution& x) {
   if (changed.erase(*name) && x.argc() == 1)
     return x.reply().error(fmt::format("ERR Library '{}' already exists", *name));
   const auto add = [&](uint64_t& steps_left) -> Result<void> {
-    COTERIE_TRY(library, Library::load(source, steps_left));
+    COTERIE_TRY(library, Library::load(source, steps_left, x.feature_level()));
     return changed.add(library, library_room_bytes(x));
   };
   if (!within_budget(x, script::Limits::load_steps_max, add)) return;
@@ -274,7 +274,7 @@ Result<Libraries> libraries_in(const Execution& x, std::string_view payload, uin
     }
     const std::string source = in.string();
     if (!in.ok()) return fail(Fault::invalid, "ERR Failed loading library payload");
-    COTERIE_TRY(library, Library::load(source, steps_left));
+    COTERIE_TRY(library, Library::load(source, steps_left, x.feature_level()));
     COTERIE_CHECK(libraries.add(library, library_room_bytes(x)));
   }
   return libraries;
