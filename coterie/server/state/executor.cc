@@ -203,6 +203,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   context.executor = executor;
   if (executor != nullptr) {
     context.rehearsal = executor->rehearsal();
+    context.clock = &executor->clock();
     // A command across groups is split into reads and writes.
     context.holds_expiry = executor->is_importing() && state.shard != nullptr;
   }
@@ -235,6 +236,7 @@ void Executor::fill_context(Execution::Context& context, const CommandDefinition
   context.holds_expiry = in_import_;
   if (command.kind == CommandClass::read) return;
   context.executor = this;
+  context.clock = &clock_;
   context.writable = &state_.keyspace;
   context.revision = &state_.revision;
   context.published = &effects_.published;
@@ -253,6 +255,8 @@ std::optional<uint64_t> Executor::next_chance() {
 }
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
+  if (state_.told_us != 0 && rehearsal_ == nullptr) keep_up_with_told_time(state_);
+  clock_.begin_request();
   request.args(args_);
   script_left_group_ = false;
   if (state_.has(Feature::script_kills)) script_terms_.begin_request(session);

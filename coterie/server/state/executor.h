@@ -13,6 +13,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/feed_writer.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/data/told_time.h"
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/execution.h"
@@ -62,6 +63,7 @@ class Executor {
   void begin_undo(std::optional<Undo>& undo);
   void roll_back(Undo& undo);  // instead of Undo::roll_back()
   Rehearsal* rehearsal() const { return rehearsal_; }
+  RequestClock& clock() { return clock_; }
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
   ScriptBudget& script_budget() { return script_budget_; }
@@ -165,6 +167,7 @@ class Executor {
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   FeedWriter feeds_{state_, effects_, pushed_};
   RewriteBudget rewrites_;
+  RequestClock clock_{state_};
   const CommandTable& commands_ = command_table();
   uint64_t entry_seed_;
   uint64_t chances_ = 0;  // given out

@@ -213,6 +213,8 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
                                   !COTERIE_MUTANT("shard-catalog-version-unchecked")))
     return refusal_answer(Refusal::behind);
   load_scripts(*header);
+  hear_told_time(state_, header->told);
+  const int64_t told_before_us = state_.told_us;
   const SavedOrigin saved(state_);
   RoutedOutcome outcome;
   size_t bytes = 0;
@@ -265,8 +267,9 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
       state_.waiters.set_deadline(
           id, std::min(*header->deadline_ms, state_.waiters.find(id)->deadline_ms));
     }
+    if (state_.told_us != told_before_us) outcome.told = told_time(state_);
     // The errors of a command that does not block must not look like those of the session.
-    if (alone && (blocks || !is_error(reply))) return std::move(reply);
+    if (alone && outcome.told.us == 0 && (blocks || !is_error(reply))) return std::move(reply);
     bytes += reply.size();
     outcome.replies.push_back(std::move(reply));
     executor_.serve_waiters();

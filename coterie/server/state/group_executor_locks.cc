@@ -140,10 +140,12 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
 
 Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   ShardState& shard = shard_for_write(state_);
+  hear_told_time(state_, lock.told);
   shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
   Locked locked{.epoch = shard.epoch, .time_ms = state_.now_ms, .revision = state_.revision};
   if (lock.shared) return encode_answer(locked);
   note_uses(state_, lock.keys);
+  locked.told_us = state_.told_us;
   locked.catalog = shard.catalog_version;
   locked.clock = shard.feed_clock;
   locked.feeds_version = shard.feeds_version;

@@ -78,6 +78,7 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
   if (state_.observer != nullptr) state_.observer->clear_origin();
   if (!COTERIE_MUTANT("shard-time-not-carried"))
     state_.now_ms = std::max(state_.now_ms, part.time_ms);
+  if (!COTERIE_MUTANT("shard-told-time-not-committed")) raise_told_time(state_, part.told_us);
   if (!COTERIE_MUTANT("shard-revision-not-carried"))
     state_.revision = std::max(state_.revision, part.revision);
   if (part.clock > state_.shard->feed_clock && !COTERIE_MUTANT("shard-feed-clock-not-carried"))

@@ -95,7 +95,8 @@ class MarkComparison {
             .time_ms = state_.now_ms,
             .estimated_ms = state_.activity != nullptr ? state_.activity->now_ms : 0,
             .next_deadline_ms = next_deadline_ms_,
-            .catalog = shard.catalog_version};
+            .catalog = shard.catalog_version,
+            .told_us = state_.told_us};
   }
 
  private:

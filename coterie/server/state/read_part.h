@@ -74,6 +74,9 @@ struct PartAnswer {
   SlotRanges owned = {};
   uint64_t prefix_rules = 0;  // their version: it decides which keys those slots have
   Contents contents = {};
+  int64_t told_us = 0;
+
+  static constexpr size_t wire_fields_min = 10;
 };
 
 Payload encode(const ReadPart& part);

@@ -11,6 +11,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/execution/observer.h"
@@ -139,7 +140,7 @@ class StageTrial final : public Rehearsal {
   std::set<std::pair<uint8_t, std::string>> awaited_;
   std::map<std::pair<uint8_t, std::string>, ValueType> filled_;
   uint64_t bytes_ = 0, blind_bytes_ = 0;
-  bool is_blind_ = false, in_script_ = false, refused_ = false;
+  bool is_blind_ = false, in_script_ = false, refused_ = false, asks_time_ = false;
 };
 
 TriedStage StageTrial::run(Origin origin) {
@@ -198,6 +199,7 @@ Vote::Outcome StageTrial::run_commands(Origin origin) {
       executor_.script_terms().end_set_aside();
       return needs_rehearsal;
     }
+    if (asks_time_) return needs_one_clock;
     if (must_stop() || executor_.script_left_group() || room.in_doubt()) return needs_rehearsal;
     if (passes_over_waiter()) return needs_separating;
     if (stage_.indivisible && is_error(reply) && !COTERIE_MUTANT("shard-staged-part-fails-alone"))
@@ -226,6 +228,10 @@ void StageTrial::execute(Execution& x) {
     in_script_ = false;
     return;
   }
+  // The groups work side by side, so their times would not rise in the order of the requests.
+  if (tells_time(command) && state_.has(Feature::rising_time) &&
+      !COTERIE_MUTANT("shard-stage-tells-time"))
+    asks_time_ = refused_ = true;
   const Revision before = state_.revision;
   if (is_publication(command)) {
     refused_ |= !stage_.may_publish;
@@ -312,6 +318,7 @@ void StageTrial::note_step(const Execution& x, Revision before, uint64_t reply_h
 
 TriedStage try_stage(StateData& state, Executor& executor, const Stage& stage,
                      const StageCommands& commands, Origin origin) {
+  keep_up_with_told_time(state);
   return StageTrial(state, executor, stage, commands).run(origin);
 }
 

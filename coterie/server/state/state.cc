@@ -256,6 +256,7 @@ uint64_t State::digest() const {
   digest.add(impl_->applied.value);
   digest.add(impl_->applied_term.value);
   digest.add(static_cast<uint64_t>(impl_->now_ms));
+  if (impl_->told_us != 0) digest.add(static_cast<uint64_t>(impl_->told_us));
   digest.add(impl_->revision.value);
   digest.add(impl_->keyspace.digest());
   impl_->sessions.add_to(digest);

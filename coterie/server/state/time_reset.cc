@@ -91,6 +91,7 @@ class TimeShift {
     resets.total_ms = add_ms(resets.total_ms, back_ms_);
     resets.leaps.clear();
     state_.now_ms = to_ms_;
+    state_.told_us = 0;
   }
 
  private:

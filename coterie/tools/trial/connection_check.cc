@@ -22,6 +22,7 @@ bool changes_subscriptions(const std::vector<std::string>& words) {
 
 // It depends on chance, on the time between two entries, or on what only one node knows.
 bool has_free_reply(const std::vector<std::string>& words) {
+  if (words[0].ends_with("_RO") && std::ranges::count(words, "TIME") > 0) return true;
   return std::ranges::any_of(words, [](const std::string& word) {
     return word.starts_with("RANDOM") || word.find("RAND") == 1 || word == "IDLETIME" ||
            word.ends_with("TTL") || word == "XPENDING" || word == "CONSUMERS" || word == "FREQ" ||
@@ -274,9 +275,10 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain_with_shards(
   if (request.moments == nullptr || (logged && logged->earliest == after)) return logged;
   if (request.words[0] == "EXEC" && value.is_null() && !watched_.empty())
     return Span{after, latest()};
+  const bool is_free = request.any_reply_across_groups && request.words[0] != "SCAN";
   const std::optional<Position> read =
-      explain_read(*request.moments, Payload::copy_of(request.encoded),
-                   request.any_reply_across_groups ? nullptr : &value, protocol_, after);
+      explain_read(*request.moments, Payload::copy_of(request.encoded), is_free ? nullptr : &value,
+                   protocol_, after);
   return read && (!logged || *read < logged->earliest) ? Span{*read, latest()} : logged;
 }
 

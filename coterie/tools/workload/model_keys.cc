@@ -356,7 +356,9 @@ void add_key_rules(Rules& rules) {
   });
   add_rules(rules, "dbsize", [](Call& c) { return integer(c.data.keys[c.command.db].size()); });
   add_rules(rules, "time", [](Call& c) {
-    return texts({std::to_string(c.now_ms / 1'000), std::to_string(c.now_ms % 1'000 * 1'000)});
+    const int64_t within_ms = std::atoll(element(c.reply, 1).text.c_str()) % 1'000;
+    return texts(
+        {std::to_string(c.now_ms / 1'000), std::to_string(c.now_ms % 1'000 * 1'000 + within_ms)});
   });
   add_rules(rules, "flushdb flushall", flush);
   add_rules(rules, "swapdb", swapdb);

@@ -59,6 +59,7 @@ struct Knowledge {
   std::map<GroupId, KeptCopy> kept;
   // The one time of the whole transaction. No key was locked at a later one.
   int64_t time_ms = 0;
+  int64_t told_us = 0;       // TIME tells a later one
   int64_t estimated_ms = 0;  // for a read outside the log: as Activity::now_ms
   Revision revision;         // with which the rehearsal begins
   uint64_t seed = 0;

@@ -87,6 +87,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   state::GroupExecutor of_group(scratch_, executor);
   scratch_.now_ms =
       known_.time_ms;  // only now, so that chance is the same in a pass at a later time
+  scratch_.told_us = known_.told_us;
   known_.names.assume_in(scratch_);
   std::vector<Reply> replies;
   for (const Payload& bytes : requests) {
@@ -105,6 +106,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   if (result_.outgrown || log_.bytes() > step_bytes_max) return {.outgrown = true};
   if (auto need = room_ ? room_->need() : std::nullopt) return {.room = std::move(need)};
   result_.replies = std::move(replies);
+  result_.told_us = scratch_.told_us;
   result_.traces = tracer_.take();
   result_.reads = std::move(activity_.accesses);
   std::erase_if(result_.reads, [](const state::KeyAccess& one) {
@@ -129,6 +131,7 @@ bool Rehearser::await() {
   result_ = {.wait_args = std::move(result_.wait_args)};
   log_.drop_questions();
   scratch_.now_ms = known_.time_ms;
+  scratch_.told_us = std::max(scratch_.told_us, known_.told_us);
   adopt_control(*control);
   adopt_arrivals();
   if (room_) room_->update();

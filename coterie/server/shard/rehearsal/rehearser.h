@@ -103,6 +103,7 @@ class Rehearser final : public state::Rehearsal {
   Reply change_all_keys(const Call& call);
   Reply gather_findings(const Call& call);
   Reply random_key(const Call& call);
+  Reply scan(const Call& call);
   Reply refusal_of_swap(const Call& call);
   Reply run_in_all_groups(const Call& call);
   void note_view(const Call& call);

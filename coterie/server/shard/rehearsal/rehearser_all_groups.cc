@@ -1,7 +1,9 @@
 // See rehearser.h: commands about all keys, and those about feeds and views, which every group has.
+#include <algorithm>
 #include <utility>
 
 #include "coterie/base/random.h"
+#include "coterie/server/shard/rehearsal/joined_scan.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/state/all_commands.h"
@@ -26,23 +28,39 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
   }
   if (call.command.split == state::Split::findings) return gather_findings(call);
   if (call.command.split == state::Split::random_group) return random_key(call);
-  const std::optional<uint16_t> slot = call.command.reach == state::Reach::cursor
-                                           ? state::slot_of_cursor(call.args).value_or(0)
-                                           : std::optional<uint16_t>();
+  if (call.command.reach == state::Reach::cursor) return scan(call);
   std::vector<Reply> replies;
   int64_t sum = 0;
   for (const auto& [group, slots] : known_.whole_groups) {
-    if (slot && !state::has_slot(slots, *slot)) continue;
     replies.push_back(run_at_owner(call, group));
-    if (slot || is_error(replies.back())) return replies.back();
+    if (is_error(replies.back())) return replies.back();
     sum += leading_number(replies.back());
   }
-  if (slot) return run_here(call);
   if (call.command.split == state::Split::sum) return reply_integer(sum);
   ReplyBuilder all(64, call.outer.reply().bytes_max());
   all.array(static_cast<size_t>(sum));
   for (const Reply& reply : replies) all.raw(after_first_line(reply));
   return all.take();
+}
+
+Reply Rehearser::scan(const Call& call) {
+  const auto owner_of = [&](uint16_t slot) {
+    const auto found = std::ranges::find_if(
+        known_.whole_groups, [&](const auto& one) { return state::has_slot(one.second, slot); });
+    return found == known_.whole_groups.end() ? GroupId() : found->first;
+  };
+  GroupId group = owner_of(state::slot_of_cursor(call.args).value_or(0));
+  if (!group) return run_here(call);
+  JoinedScan joined(call.args, call.outer.reply().bytes_max());
+  std::vector<std::string_view> args(call.args.begin(), call.args.end());
+  for (GroupId before; group && group != before;) {
+    args[0] = joined.cursor();
+    Reply page = run_at_owner({call.outer, call.command, args, call.chance}, group);
+    if (is_error(page) || !scratch_.has(Feature::whole_scans)) return page;
+    const std::optional<uint16_t> next = joined.add(page);
+    before = std::exchange(group, next ? owner_of(*next) : GroupId());
+  }
+  return joined.reply();
 }
 
 // The owner of a feed's name refuses a swap that would bring a key of that name. Empty: none does.

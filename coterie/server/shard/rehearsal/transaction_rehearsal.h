@@ -62,7 +62,8 @@ struct Rehearsed {
   std::vector<state::KeyAccess> reads = {};
   std::set<GroupId> growing = {};  // these groups get a command that is refused without memory
   std::vector<std::string> wait_args =
-      {};  // with which a blocking command is to be tried again; may be empty
+      {};               // with which a blocking command is to be tried again; may be empty
+  int64_t told_us = 0;  // as in StateData, after the last request
 };
 
 // What the node's clients are to be told of the commands.

@@ -71,6 +71,10 @@ uint64_t Coordinator::time_resets() const {
   return control == nullptr ? 0 : control->settings().time_resets.asked;
 }
 
+void Coordinator::learn_told_time(const state::ToldTime& told) {
+  if (!COTERIE_MUTANT("shard-node-forgets-told-time")) told_ = std::max(told_, told);
+}
+
 void Coordinator::send_catalog(GroupId group, Done done) {
   const std::pair key(group, catalog());
   std::vector<Done>& waiting = catalogs_[key];
@@ -167,6 +171,7 @@ void Attempt::ask(GroupId group) {
   locks_slots_ |= lock.all || !lock.slots.empty();
   has_waited_ |= waits_;
   coordinator_.settlements_.send(group);
+  lock.told = told_before_;
   send_operation(groups_, group, lock, [this, alive = alive_, group](const Reply& reply) {
     if (*alive) on_locked(group, GroupReply<state::Locked>(reply));
   });
@@ -190,6 +195,7 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
   }
   if (locked && locked->outcome == LockOutcome::granted) {
     time_ms_ = std::max(time_ms_, locked->time_ms);
+    told_us_ = std::max(told_us_, locked->told_us);
     revision_ = std::max(revision_, locked->revision);
     feed_clock_ = std::max(feed_clock_, locked->clock);
     if (!locked->feed_rules.empty()) feed_rules_ = locked->feed_rules;
@@ -207,12 +213,19 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
   std::exchange(locked_, nullptr)(std::move(result_));
 }
 
+void Attempt::tell_time(int64_t us) {
+  if (us <= told_us_) return;
+  told_us_ = us;
+  coordinator_.learn_told_time({time_resets_, us});
+}
+
 void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
                      std::function<void(Fate, Reply)> done) {
   committed_ = std::move(done);
   state::Commit commit{id_};
   for (const auto& [group, granted] : participants_) {
-    state::Part part{group, std::move(parts[group]), time_ms_, revision_, feed_clock_ + 1};
+    state::Part part{group,     std::move(parts[group]), time_ms_,
+                     revision_, feed_clock_ + 1,         told_us_};
     for (state::Step& step : part.steps) {
       auto* adoption = std::get_if<state::AdoptStep>(&step);
       if (adoption != nullptr && !feed_rules_.empty()) adoption->feed_rules = feed_rules_;

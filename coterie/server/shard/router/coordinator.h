@@ -49,6 +49,9 @@ class Coordinator {
   // For state::Stage. Ranks follow the wall clock, so a transaction usually may wait for those before it.
   uint64_t next_rank();
   void learn_rank(uint64_t rank) { rank_ = std::max(rank_, rank); }
+  // The latest time that a client of this node was told. Requests carry it to the other groups.
+  const state::ToldTime& told_time() const { return told_; }
+  void learn_told_time(const state::ToldTime& told);
   // One of these groups. REQUIRES: there is one
   GroupId choose_home(const std::map<GroupId, state::Lock>& locks) const;
 
@@ -75,6 +78,7 @@ class Coordinator {
   std::set<uint64_t> running_;
   std::map<GroupId, uint64_t> epochs_;
   uint64_t rank_ = 0;
+  state::ToldTime told_;
   Settlements settlements_;
   EarlierWrites earlier_writes_;
   // Those who wait for a catalog on its way, by group and version.
@@ -123,9 +127,12 @@ class Attempt {
   uint32_t locks_in(GroupId group) const;  // for Rehearse::locks
   // The highest that any group has reported.
   int64_t time_ms() const { return time_ms_; }
+  int64_t told_us() const { return told_us_; }
   Revision revision() const { return revision_; }
   // The commit raises the log time of all its groups to this, also of those that were only read.
   void raise_time(int64_t to_ms) { time_ms_ = to_ms > time_ms_ ? to_ms : time_ms_; }
+  // Likewise for what its requests are told by TIME.
+  void tell_time(int64_t us);
 
  private:
   void ask_next();
@@ -142,6 +149,7 @@ class Attempt {
   const uint64_t home_epoch_;
   const Duration patience_;
   const uint64_t time_resets_ = coordinator_.time_resets();
+  const state::ToldTime told_before_ = coordinator_.told_time();
   std::map<GroupId, uint32_t>
       participants_;                      // all that were asked, with the locks that they granted
   std::set<GroupId> asked_;               // whose answers are missing
@@ -150,6 +158,7 @@ class Attempt {
   LockResult result_;
   std::function<void(LockResult)> locked_;
   int64_t time_ms_ = 0;
+  int64_t told_us_ = 0;
   Revision revision_;
   uint64_t feed_clock_ = 0;
   Payload feed_rules_;  // of the group whose slots are locked, for the one that adopts them

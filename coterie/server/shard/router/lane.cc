@@ -48,6 +48,10 @@ void Lane::answer(Request& request, Reply reply) {
   has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
   abandoned_ |= !request.wanted && !request.only_reads && given_up;
   refusals_ = 0;
+  if (request.is_scan() && !is_error(reply) && routing_.has(Feature::whole_scans)) {
+    if (request.continue_scan(reply, routing_)) return;
+    reply = request.scan->reply();
+  }
   request.answered = true;
   if (request.wanted) owner_.answer(request.ticket, std::move(reply));
 }
@@ -91,7 +95,8 @@ void Lane::cancel(node::Ticket ticket) {
 
 std::optional<node::Recalled> Lane::recall(node::Ticket ticket) {
   const auto found = std::ranges::lower_bound(queue_, ticket, {}, &Request::ticket);
-  if (found == queue_.end() || found->ticket != ticket || found->answered || found->blocking)
+  if (found == queue_.end() || found->ticket != ticket || found->answered || found->blocking ||
+      found->scan != nullptr)
     return {};
   node::Recalled recalled{found->bytes, found->stale};
   if (std::cmp_greater_equal(found - queue_.begin(), reach_)) {
@@ -318,6 +323,8 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
   for (size_t i = 0; i < count; ++i) {
     if (outcome.needs_rehearsal) {
       queue_[i].needs_rehearsal = true;
+      queue_[i].is_plain |=
+          outcome.needs_one_clock && queue_[i].command->number != state::number::exec;
     } else if (outcome.too_much && count > 1) {
       queue_[i].stays_apart = true;  // they were together only to save time
     } else if (outcome.replies.empty() || i < outcome.replies.size()) {

@@ -15,7 +15,7 @@ void Lane::gather_batches() {
   const Request& first = queue_.front();
   const auto stands_alone = [](const Request& request) {
     return request.blocking || request.sends_scripts || !request.shown.empty() ||
-           request.awaits_writes;
+           request.awaits_writes || request.is_scan();
   };
   size_t count = 0, bytes = 0;
   for (Request& request : queue_) {
@@ -47,6 +47,7 @@ void Lane::send_through_log(size_t number) {
   const Request& first = *batch.requests[0];
   state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
   header.surveyed = first.surveyed;
+  header.told = routing_.coordinator.told_time();
   if (first.sends_scripts) {
     header.scripts = script_sources(first, routing_.groups.local_state(state::control_group)).found;
     header.scripts_complete = true;
@@ -87,6 +88,7 @@ void Lane::on_routed(Batch& batch, RoutedReply reply) {
     return answer(first, std::move(reply.bytes));
   }
   if (!outcome) outcome.emplace().replies.push_back(std::move(reply.bytes));
+  routing_.coordinator.learn_told_time(outcome->told);
   const size_t executed = std::min(outcome->replies.size(), batch.requests.size());
   routing_.counters.routed += executed;
   std::vector<std::pair<Request*, Reply>> replies;

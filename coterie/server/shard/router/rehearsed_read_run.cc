@@ -104,14 +104,20 @@ void RehearsedReadRun::begin_rehearsal(const Parts& parts) {
   // An owner executes PFCOUNT only from its log, so its values are fetched.
   known_.owners_keep_trials =
       command.reach != state::Reach::keys || command.kind != state::CommandClass::write;
+  int64_t told_us = 0;
   for (const auto& [group, part] : parts) {
     const state::PartAnswer& answer = part.answer;
     known_.time_ms = std::max(known_.time_ms, answer.time_ms);
     known_.estimated_ms = std::max(known_.estimated_ms, answer.estimated_ms);
+    told_us = std::max(told_us, answer.told_us);
     known_.revision = std::max(known_.revision, answer.mark.revision);
     if (part.request.extent != state::ReadPart::Extent::keys)
       known_.whole_groups[group] = answer.owned;
   }
+  // A script that makes a key or a range of TIME must find the same one with the next snapshot.
+  if (snapshots_ == 1) begun_ms_ = known_.estimated_ms;
+  // One less, because a read is told the present time, and not the next.
+  known_.told_us = std::max(told_us, state::in_microseconds(begun_ms_)) - 1;
   Reporting reporting{.clock = [this] { return routing_.groups.now().monotonic; }};
   node::ClientSink* clients = routing_.options.clients;
   if (clients != nullptr && clients->observer() != nullptr)

@@ -57,6 +57,7 @@ class RehearsedReadRun final : public ReadRun {
   bool explores_ = false;  // it has asked for more since the last snapshot
   unsigned snapshots_ = 0, explorations_ = 0;
   Knowledge known_;
+  int64_t begun_ms_ = 0;               // log time at the first snapshot
   std::map<uint64_t, Reply> answers_;  // to the questions
   std::unique_ptr<ResumableRehearsal> rehearsal_;
 };

@@ -7,6 +7,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -59,6 +60,17 @@ Request under_newest_rules(Request request, const Routing& routing) {
   scope.assign(state::command_table(), *request.command, args);
   find_slots(request, scope, routing.prefix_rules(), nullptr);
   return request;
+}
+
+void move_cursor(Request& scan, std::string_view cursor) {
+  const state::CommandView view = scan.view();
+  std::vector<std::string_view> args;
+  view.args(args);
+  args[0] = cursor;
+  scan.slot = state::slot_of_cursor(args);
+  PayloadBuilder out;
+  state::encode_command(out, view.command(), view.db(), args, view.caller());
+  scan.bytes = out.take();
 }
 
 }  // namespace
@@ -132,21 +144,29 @@ void Request::list_reads(state::Activity& tracking) const {
     tracking.accesses.push_back({state::KeyAccess::Kind::read, {{}, ticket}, std::string(key)});
 }
 
+bool Request::continue_scan(const Reply& page, Routing& routing) {
+  if (scan == nullptr) {
+    std::vector<std::string_view> args;
+    view().args(args);
+    const state::State* known = routing.groups.local_state(state::control_group);
+    scan = std::make_shared<JoinedScan>(
+        args, known != nullptr ? state::working_bytes(known->data()) : reply_bytes_max);
+  }
+  const std::optional<uint16_t> next = scan->add(page);
+  if (!next || routing.owner_of(*next) == routing.owner_of(static_cast<uint16_t>(*next - 1)))
+    return false;
+  move_cursor(*this, scan->cursor());
+  return true;
+}
+
 bool Request::skip_to_shown_slot(Routing& routing) {
   unsigned next = *slot;
   while (next < state::slots &&
          std::ranges::count(shown, routing.owner_of(static_cast<uint16_t>(next))) == 0)
     ++next;
   if (next == state::slots || next == *slot) return next < state::slots;
-  slot = static_cast<uint16_t>(next);
-  std::vector<std::string_view> args;
-  view().args(args);
-  const std::string cursor =
-      std::to_string(state::cursor_at_slot(state::parse_cursor(args[0]).value_or(0), next));
-  args[0] = cursor;
-  PayloadBuilder out;
-  state::encode_command(out, command->number, view().db(), args, view().caller());
-  bytes = out.take();
+  const uint64_t cursor = state::parse_cursor(view().arg(0)).value_or(0);
+  move_cursor(*this, std::to_string(state::cursor_at_slot(cursor, next)));
   return true;
 }
 

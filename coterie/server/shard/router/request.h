@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/shard/rehearsal/joined_scan.h"
 #include "coterie/server/shard/router/lock_wait.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -37,7 +38,8 @@ struct Request {
   bool nests_scripts = false;
   bool is_seal = false;          // seal_run.h
   bool needs_rehearsal = false;  // see Run::Outcome
-  bool is_plain = false;  // it only names keys, so it can share a transaction with its neighbours
+  bool is_plain =
+      false;  // it can share a transaction with its neighbours, as one that only names keys
   bool may_be_staged = false;       // with its neighbours too, as far as a StagePlan finds a way
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =
@@ -58,6 +60,7 @@ struct Request {
   LockWait lock_wait = {};
   CallId read_call = 0;                   // while a group is asked past the log
   std::optional<Reply> early_reply = {};  // of a read, until those before it have theirs
+  std::shared_ptr<JoinedScan> scan = {};  // once a group has answered a SCAN
 
   state::CommandView view() const { return state::CommandView::trusted(bytes.view()); }
 
@@ -73,6 +76,9 @@ struct Request {
   // Has its keys tracked before it is sent. That is for the control group, which reports reads only under
   // the tickets of the router's own calls.
   void list_reads(state::Activity& tracking) const;
+  bool is_scan() const { return command->reach == state::Reach::cursor; }
+  // Adds a group's reply to `scan`. True: the cursor has moved on, and the next group is to be asked.
+  bool continue_scan(const Reply& page, Routing& routing);
   // Moves the cursor of a SCAN on to the next slot that is shown at this node. False: there is none.
   bool skip_to_shown_slot(Routing& routing);
   // For an XREADGROUP that has waited before: takes that time off its BLOCK, unless it waits for ever.

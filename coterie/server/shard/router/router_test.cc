@@ -171,6 +171,20 @@ TEST_F(Routed, ScanFindsEveryKeyOnce) {
   EXPECT_THAT(cluster_.run({"randomkey"}), HasSubstr("\r\nk"));
 }
 
+TEST_F(Routed, OneScanCoversAllGroupsIfCountCoversTheirKeys) {
+  cluster_.hand_over({{100, 100}}, GroupId(4));
+  for (int i = 0; i < 300; ++i) cluster_.submit({"set", "k" + std::to_string(i), ""});
+  const std::string whole = cluster_.run({"scan", "0", "MATCH", "k1*", "COUNT", "400"});
+  EXPECT_THAT(whole, StartsWith("*2\r\n" + bulk("0") + "*111\r\n"));
+  EXPECT_EQ(
+      cluster_.run({"eval", "return redis.call('scan', 0, 'MATCH', 'k1*', 'COUNT', 400)", "0"}),
+      whole);
+  EXPECT_LT(bulk_strings(Payload::copy_of(cluster_.run({"scan", "0", "COUNT", "90"}))).size(),
+            180u);
+  EXPECT_THAT(cluster_.run({"eval", "return redis.call('info', 'keyspace')", "0"}),
+              HasSubstr("not allowed from script"));
+}
+
 TEST_F(Routed, BlockingPopsWaitInSeveralGroupsAndEachElementWakesOne) {
   std::vector<node::Ticket> tickets;
   for (uint64_t client = 1; client <= 3; ++client) {

@@ -147,6 +147,7 @@ Payload Routing::encoded(const state::RoutedHeader& header) {
   if (!header.scripts.empty() || header.scripts_complete || header.surveyed || header.deadline_ms)
     return state::encode(header);
   if (COTERIE_MUTANT("shard-header-names-old-catalog")) catalog_of_header_ = header.catalog;
+  if (std::exchange(told_of_header_, header.told) != header.told) usual_header_ = {};
   if (std::exchange(catalog_of_header_, header.catalog) != header.catalog || usual_header_.empty())
     usual_header_ = state::encode(header);
   return usual_header_;

@@ -96,6 +96,7 @@ class Routing {
   uint64_t marks_version_ = 0;  // of the map
   Payload usual_header_;
   uint64_t catalog_of_header_ = 0;
+  state::ToldTime told_of_header_;
   std::vector<Done> catching_up_, catch_up_next_;
   std::vector<std::shared_ptr<Done>> dispensable_;  // empty ones have been called
 };

@@ -45,6 +45,7 @@ class Run {
     bool too_much = false;
     // It had no effect, and its requests need a TransactionRun.
     bool needs_rehearsal = false;
+    bool needs_one_clock = false;  // they need it only because they ask for the time
   };
 
   virtual ~Run() = default;

@@ -140,6 +140,10 @@ void StagedRun::on_refusal(GroupId group, const state::Vote& vote) {
     aborted.null_array();
     return end({{aborted.take()}});
   }
+  if (vote.outcome == VoteOutcome::needs_one_clock) {
+    abort();
+    return end({.replies = {}, .needs_rehearsal = true, .needs_one_clock = true});
+  }
   if (vote.outcome == VoteOutcome::needs_separating) return hand_back(true);
   if (vote.outcome == VoteOutcome::needs_rehearsal || withdrawing_) return hand_back(false);
   // The next Stage follows it in the group's log.

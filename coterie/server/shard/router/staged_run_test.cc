@@ -124,8 +124,7 @@ TEST_F(Staged, AScanDoesNotReadASlotAtItsFormerOwner) {
   const node::Ticket scan = send({{"scan", "0"}});
   cluster_.settle();
   resume();
-  const uint64_t next = state::encode_cursor({slot_of_b, 0}, state::cursor_form);
-  EXPECT_THAT(cluster_.await(scan), HasSubstr(bulk(std::to_string(next))));
+  EXPECT_THAT(cluster_.await(scan), HasSubstr(bulk("b")));
 }
 
 TEST_F(Staged, AMultiHasOneTimeInAllGroups) {

@@ -188,6 +188,7 @@ void TransactionRun::commit(Rehearsed rehearsed) {
     }
   }
   stage_ = Stage::committing;
+  attempt_->tell_time(rehearsed.told_us);
   auto steps = std::move(rehearsed.steps);
   // A client must hear that its cached keys have changed before it can read them again.
   if (routing_.has(Feature::staged_commits) && routing_.tracking() == nullptr)

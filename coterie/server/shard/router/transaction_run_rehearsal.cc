@@ -36,11 +36,16 @@ const state::StateData& TransactionRun::control_state() const {
 // after the time would then find another key in every round. So after a few rounds the time is set a
 // little ahead, and the commit waits until it has come.
 void TransactionRun::choose_time() {
-  const int64_t behind_ms = attempt_->time_ms() - known_.time_ms;
+  // Each request may take a microsecond, and they all have to lie in one millisecond.
+  attempt_->raise_time((attempt_->told_us() + std::ssize(plan_.requests)) / 1'000);
+  const bool is_told = attempt_->told_us() >= state::next_time_us(known_.time_ms, known_.told_us);
+  const int64_t behind_ms =
+      std::max<int64_t>(attempt_->time_ms() - known_.time_ms, is_told ? 1 : 0);
   const bool is_early = lock_rounds_ <= timed_rounds_max;
   if (lock_rounds_ == 1 || (behind_ms > 0 && !COTERIE_MUTANT("shard-late-key-seen-at-old-time"))) {
     const Duration lead = std::min(milliseconds(is_early ? 0 : 2 * behind_ms), time_lead_max);
     known_.time_ms = attempt_->time_ms() + lead.ms();
+    known_.told_us = attempt_->told_us();
     attempt_->raise_time(known_.time_ms);
     commit_at_ = routing_.groups.now().monotonic + lead;
     known_.forget_trials();

@@ -191,6 +191,15 @@ void move_element(Execution& x, const Moving& moving) {
     list.insert(moving.to == PopEnd::first ? 0 : list.size(), element.view());
     edit.notify(moving.to == PopEnd::first ? "lpush" : "rpush");
   };
+  const auto push_to_other = [&](const Bytes& element) {
+    Edit edit = x.edit_or_create(to, ValueType::list);
+    push(edit, element);
+  };
+  const bool pushes_first = x.has(Feature::redis_results);  // for the order of the events
+  if (from != to && pushes_first) {
+    const ListValue& source = x.peek(from)->value.list();
+    push_to_other(Bytes(source.at(moving.from == PopEnd::first ? 0 : source.size() - 1).view()));
+  }
   Bytes element;
   {
     Edit edit = x.edit(from);
@@ -198,10 +207,7 @@ void move_element(Execution& x, const Moving& moving) {
     if (from == to) push(edit, element);
     edit.notify(moving.from == PopEnd::first ? "lpop" : "rpop");
   }
-  if (from != to) {
-    Edit edit = x.edit_or_create(to, ValueType::list);
-    push(edit, element);
-  }
+  if (from != to && !pushes_first) push_to_other(element);
   x.pushed(to);
   x.reply().bulk(element.view());
 }

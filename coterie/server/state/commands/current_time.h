@@ -21,6 +21,11 @@ inline int64_t current_ms(Execution& x) {
   return std::max(x.now_ms(), state->activity->now_ms);
 }
 
+// Whether it is TIME, which is of class write only to get the time of a new entry.
+inline bool tells_time(const CommandDefinition& command) {
+  return command.has(flag_keeps_data) && command.reach == Reach::keys && command.keys.empty();
+}
+
 // 0 for a deadline that has passed but has not been reached by an entry yet.
 inline int64_t remaining_ms(Execution& x, int64_t deadline_ms) {
   return std::max<int64_t>(deadline_ms - current_ms(x), 0);

@@ -182,27 +182,29 @@ void hrandfield(Execution& x) {
 void hscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  auto scan =
-      ElementScan::begin(x, *record != nullptr, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
+  auto scan = ElementScan::begin(x, *record, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
   if (!scan) return;
   const HashValue& hash = (*record)->value.hash();
   const auto persistent = hash.persistent_fields();
   const auto expiring = hash.expiring_fields();
   scan->limit_by(persistent);
   scan->limit_by(expiring);
-  std::vector<FieldText> found;
-  for (const HashValue::Part* part : {&persistent, &expiring}) {
-    const Range ranks = scan->covered(*part);
-    part->visit(ranks.first, ranks.count, x.expiry_ms(), [&](const FieldText& element) {
-      if (scan->matches(element.field.view())) found.push_back(element);
-    });
-  }
+  const auto for_matches = [&](const auto& visit) {
+    for (const HashValue::Part* part : {&persistent, &expiring}) {
+      const Range ranks = scan->covered(*part);
+      part->visit(ranks.first, ranks.count, x.expiry_ms(), [&](const FieldText& element) {
+        if (scan->matches(element.field.view())) visit(element);
+      });
+    }
+  };
+  size_t found = 0;  // a list of them could take more memory than the hash
+  for_matches([&](const FieldText&) { ++found; });
   const bool values = !scan->options().no_values;
-  scan->reply_header(x.reply(), found.size() * (values ? 2 : 1));
-  for (const FieldText& element : found) {
+  scan->reply_header(x.reply(), found * (values ? 2 : 1));
+  for_matches([&](const FieldText& element) {
     x.reply().bulk(element.field.view());
     if (values) x.reply().bulk(element.value.view());
-  }
+  });
 }
 
 constexpr CommandDefinition hash_definitions[] = {

@@ -158,7 +158,7 @@ class Comparison {
     EXPECT_EQ(ask("hgetall " + key).sorted(true).elements, all);
     EXPECT_EQ(ask("hrandfield " + key + " 9 withvalues").sorted(true).elements, all);
     ReplyValue scanned;
-    std::string cursor = "0";
+    std::string cursor = "1";  // from 0, a small hash would come whole
     do {
       const ReplyValue page = ask("hscan " + key + " " + cursor + " count 1");
       cursor = page.elements.at(0).text;

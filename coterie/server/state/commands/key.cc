@@ -5,10 +5,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/publish.h"
 #include "coterie/server/state/commands/scan_elements.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/told_time.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/glob.h"
 #include "coterie/server/state/text/keywords.h"
@@ -142,12 +144,19 @@ void move(Execution& x) {
   x.reply().integer(moved ? 1 : 0);
 }
 
-// Log time: that of the entry, so it goes through the log and is the same on every node. Seconds
-// and microseconds, which are whole milliseconds.
+// A script outside the log cannot move the clock, and only reads it.
+int64_t time_in_us(Execution& x) {
+  if (!x.has(Feature::rising_time) || x.context().state == nullptr)
+    return in_microseconds(x.now_ms());
+  if (x.context().clock != nullptr) return x.context().clock->tell_us();
+  return std::max(in_microseconds(current_ms(x)), x.state().told_us);
+}
+
 void time(Execution& x) {
+  const int64_t us = time_in_us(x);
   x.reply().array(2);
-  x.reply().bulk(std::to_string(x.now_ms() / 1000));
-  x.reply().bulk(std::to_string(x.now_ms() % 1000 * 1000));
+  x.reply().bulk(std::to_string(us / 1'000'000));
+  x.reply().bulk(std::to_string(us % 1'000'000));
 }
 
 // How many match stands first and is known last: so it looks at all keys, and writes then.
@@ -195,15 +204,23 @@ unsigned end_of_scan(Execution& x, uint64_t slot) {
 uint64_t scan_from(Execution& x, uint64_t cursor, const CursorForm& form,
                    const ScanOptions& options, std::vector<std::string_view>& found) {
   const unsigned end = end_of_scan(x, decode_cursor(cursor, form).slot);
+  const uint64_t count = options.count_among(x.keyspace().records(x.db()));
+  uint64_t looked_at = 0;
   const auto take = [&](const Record& record) {
+    ++looked_at;
+    if (record.expired(x.now_ms())) return;
     if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
     if (options.type && !same_word(*options.type, type_name(record.value.type()))) return;
     if (options.pattern && !glob_matches(*options.pattern, record.key())) return;
     found.push_back(record.key());
   };
-  const uint64_t next = x.keyspace().scan(x.db(), cursor, options.count, x.now_ms(), take, form);
-  const bool leaves_group = end < slots && (next == 0 || decode_cursor(next, form).slot >= end);
-  return leaves_group ? encode_cursor({end, 0}, form) : next;
+  // The keyspace also pauses after many empty slots, and does not say how many expired keys it has met.
+  do {
+    cursor = x.keyspace().scan(x.db(), cursor, count - looked_at, INT64_MIN, take, form);
+    if (end < slots && (cursor == 0 || decode_cursor(cursor, form).slot >= end))
+      return encode_cursor({end, 0}, form);
+  } while (cursor != 0 && looked_at < count && x.has(Feature::whole_scans));
+  return cursor;
 }
 
 uint64_t scan_under_rules(Execution& x, uint64_t cursor, const ScanOptions& options,

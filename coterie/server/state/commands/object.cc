@@ -1,6 +1,8 @@
 // OBJECT: about a value, not its content. Coterie has none of Redis' encodings. Tools take their
 // names as classes of size, so ENCODING answers the one that Redis 7.2, with its default settings,
 // would choose for the value as it is now.
+#include "coterie/server/state/commands/object.h"
+
 #include <algorithm>
 
 #include "coterie/server/state/commands/handlers.h"
@@ -162,6 +164,12 @@ constexpr CommandDefinition object_definitions[] = {
 };
 
 }  // namespace
+
+bool is_packed_in_redis(const Value& value, int64_t now_ms) {
+  if (value.is(ValueType::hash)) return encoding_of(value.hash(), now_ms) == "listpack";
+  if (value.is(ValueType::set)) return encoding_of(value.set()) != "hashtable";
+  return encoding_of(value.sorted_set()) == "listpack";
+}
 
 std::span<const CommandDefinition> object_commands() { return object_definitions; }
 

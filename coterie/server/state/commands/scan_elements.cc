@@ -3,15 +3,19 @@
 
 #include <algorithm>
 
+#include "coterie/server/state/commands/object.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
 
 namespace {
-// One call looks at no more, so that no turn of the node takes long; the cursor goes on from there.
-constexpr int64_t scan_count_max = 10'000;
+constexpr uint64_t scan_count_max = 10'000;
 }  // namespace
+
+uint64_t ScanOptions::count_among(uint64_t all) const {
+  return count >= all ? count : std::min(count, scan_count_max);
+}
 
 std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first,
                                               std::string_view names_only) {
@@ -30,7 +34,8 @@ std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first,
       const auto count = integer_arg(x, ++i);
       if (!count) return std::nullopt;
       if (*count < 1) return refuse();
-      options.count = static_cast<uint64_t>(std::min(*count, scan_count_max));
+      options.count = static_cast<uint64_t>(*count);
+      if (!x.has(Feature::whole_scans)) options.count = std::min(options.count, scan_count_max);
     } else if (same_word(x.arg(i), "MATCH")) {
       options.pattern = x.arg(++i);
     } else if (first == 1 && same_word(x.arg(i), "TYPE")) {
@@ -48,12 +53,12 @@ std::optional<uint64_t> cursor_arg(Execution& x, size_t i) {
   return cursor;
 }
 
-std::optional<ElementScan> ElementScan::begin(Execution& x, bool present,
+std::optional<ElementScan> ElementScan::begin(Execution& x, const Record* record,
                                               std::string_view names_only) {
   const auto cursor = cursor_arg(x, 1);
   if (!cursor) return std::nullopt;
   ElementScan scan;
-  if (!present) {
+  if (record == nullptr) {
     scan.reply_header(x.reply(), 0);
     return std::nullopt;
   }
@@ -61,6 +66,14 @@ std::optional<ElementScan> ElementScan::begin(Execution& x, bool present,
   if (!options) return std::nullopt;
   scan.cursor_ = *cursor;
   scan.options_ = *options;
+  const uint64_t all = record->value.elements();
+  scan.count_ = options->count_among(all);
+  if (*cursor == 0 && scan.count_ < all && x.has(Feature::whole_scans) &&
+      is_packed_in_redis(record->value, x.now_ms())) {
+    scan.count_ = all;
+    x.note_work(all * x.command().script_cost.steps_per_unit *
+                (1 + options->pattern.value_or("").size() / 32));
+  }
   return scan;
 }
 

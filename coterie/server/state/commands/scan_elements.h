@@ -17,6 +17,10 @@ struct ScanOptions {
   std::optional<std::string_view> pattern, type;
   uint64_t count = 10;
   bool no_values = false;
+
+  // How many of so many keys or elements one call looks at. That is bounded, so that no turn of the node takes
+  // long, unless COUNT covers them all: a program may then rely on one call.
+  uint64_t count_among(uint64_t all) const;
 };
 
 // The options from argument `first` on; only SCAN has TYPE. `names_only` is the option that sets
@@ -32,16 +36,17 @@ std::optional<uint64_t> cursor_arg(Execution& execution, size_t i);
 class ElementScan {
  public:
   // Takes cursor and options from the second argument on. None: an error has been answered, or the
-  // empty page of a key that is not `present`.
-  static std::optional<ElementScan> begin(Execution& execution, bool present,
+  // empty page of a key without a `record`.
+  static std::optional<ElementScan> begin(Execution& execution, const Record* record,
                                           std::string_view names_only = {});
 
   const ScanOptions& options() const { return options_; }
 
-  // Ends the call after COUNT of these elements, unless it ends before.
+  // Ends the call after COUNT of these elements, unless it ends before. As in Redis, a small value comes
+  // whole whatever COUNT is.
   template <class Ordered>
   void limit_by(const Ordered& elements) {
-    const uint64_t last = rank_of(elements, cursor_) + options_.count - 1;
+    const uint64_t last = rank_of(elements, cursor_) + count_ - 1;
     if (last >= elements.size()) return;
     const uint64_t next = rank_of(elements, position_at(elements, last) + 1);
     if (next < elements.size()) end_ = std::min(end_, position_at(elements, next));
@@ -86,6 +91,7 @@ class ElementScan {
   }
 
   ScanOptions options_;
+  uint64_t count_ = 0;
   uint64_t cursor_ = 0;
   uint64_t end_ = positions;
 };

@@ -157,17 +157,19 @@ void smove(Execution& x) {
 void sscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::set);
   if (!record) return;
-  auto scan = ElementScan::begin(x, *record != nullptr);
+  auto scan = ElementScan::begin(x, *record);
   if (!scan) return;
   const SetValue& set = (*record)->value.set();
   scan->limit_by(set);
   const Range ranks = scan->covered(set);
-  std::vector<ElementText> found;
+  size_t found = 0;
   set.visit(ranks.first, ranks.count, [&](const ElementText& member) {
-    if (scan->matches(member.view())) found.push_back(member);
+    if (scan->matches(member.view())) ++found;
   });
-  scan->reply_header(x.reply(), found.size());
-  for (const ElementText& member : found) x.reply().bulk(member.view());
+  scan->reply_header(x.reply(), found);
+  set.visit(ranks.first, ranks.count, [&](const ElementText& member) {
+    if (scan->matches(member.view())) x.reply().bulk(member.view());
+  });
 }
 
 constexpr KeySpecification keys_of_smove[] = {{.flags = key_rw | key_access | key_delete},

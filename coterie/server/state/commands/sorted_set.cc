@@ -233,8 +233,7 @@ void zrandmember(Execution& x) {
 void zscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
-  auto scan =
-      ElementScan::begin(x, *record != nullptr, x.has(Feature::zscan_noscores) ? "NOSCORES" : "");
+  auto scan = ElementScan::begin(x, *record, x.has(Feature::zscan_noscores) ? "NOSCORES" : "");
   if (!scan) return;
   const SortedSetValue::MemberTree members = (*record)->value.sorted_set().by_member();
   scan->limit_by(members);

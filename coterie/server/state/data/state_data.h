@@ -41,6 +41,7 @@ struct StateData {
   Index applied;
   Term applied_term;
   int64_t now_ms = 0;
+  int64_t told_us = 0;  // the latest reply of TIME (told_time.h), from feature level 18 on
   Revision revision;
   uint16_t feature_level = 1;  // the highest of any entry applied
   Keyspace keyspace;

@@ -37,6 +37,7 @@ class Activity;
 class ChangeJournal;
 class Executor;
 class Rehearsal;
+class RequestClock;
 class Undo;
 struct ClusterSettings;
 struct StateData;
@@ -98,6 +99,7 @@ class Execution {
     Undo* undo = nullptr;              // nullptr: changes are final
     ChangeJournal* journal = nullptr;  // nullptr: there are no feeds
     Rehearsal* rehearsal = nullptr;    // that of the executor, if it has one
+    RequestClock* clock = nullptr;     // likewise
   };
 
   Execution(const Context& context, const CommandDefinition& command, uint8_t db,

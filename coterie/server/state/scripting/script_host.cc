@@ -13,6 +13,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/changes/feed_access.h"
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/undo.h"
@@ -47,9 +48,18 @@ bool is_about_node(std::string_view name, uint16_t feature_level) {
   });
 }
 
-bool is_callable(const CommandDefinition& command) {
+// A blocking command does not wait in a script.
+bool is_callable(const CommandDefinition& command, const StateData& state) {
   if (command.run == nullptr) return command.has(flag_of_script_host);
-  return (command.flags & flag_noscript) == 0;
+  const bool is_blocking_pop = command.kind == CommandClass::blocking && command.has(flag_write);
+  return !command.has(flag_noscript) || (is_blocking_pop && state.has(Feature::scripts_of_valkey));
+}
+
+bool is_section_about_node(std::string_view section) {
+  constexpr std::string_view names[] = {"clients", "persistence",  "stats",      "cpu",
+                                        "modules", "commandstats", "errorstats", "latencystats"};
+  return std::ranges::any_of(names,
+                             [&](std::string_view name) { return same_word(section, name); });
 }
 
 // TIME is of class write only to get the time of a new entry.
@@ -72,6 +82,7 @@ class StateHost final : public script::Host {
   StateHost(Execution& execution, bool may_write, bool may_grow)
       : state_(execution.state()),
         executor_(may_write ? execution.executor() : nullptr),
+        clock_(execution.context().clock),
         rehearsal_(execution.context().rehearsal),
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
@@ -190,7 +201,7 @@ class StateHost final : public script::Host {
   // True: the user may not call it, and that has been answered. A call that nobody may make passes.
   bool deny(const CommandDefinition* command, Words words, ReplyBuilder& reply,
             uint64_t& steps) const {
-    if (command == nullptr || !is_callable(checked_as(*command, words)) ||
+    if (command == nullptr || !is_callable(checked_as(*command, words), state_) ||
         !arity_fits(*command, words.size(), state_.feature_level))
       return false;
     const Permission permission = permission_for(*command, words);
@@ -210,8 +221,9 @@ class StateHost final : public script::Host {
     if (command != nullptr) command = &checked_as(*command, words);
     if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
       return "ERR Wrong number of args calling Redis command from script";
-    if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
-    if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)))
+    if (command == nullptr || !is_callable(*command, state_)) return std::string(not_allowed);
+    if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)) &&
+        !state_.has(Feature::scripts_of_valkey))
       return fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
                          command->name);
     if (changes_state(*command) && executor_ == nullptr)
@@ -238,6 +250,7 @@ class StateHost final : public script::Host {
     const bool changes = changes_state(command);
     if (changes && !undo_) executor_->begin_undo(undo_);
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
+    context.clock = clock_;
     context.user = user_;
     context.rehearsal = rehearsal_;
     context.chance = mix_seed(chance_, ++calls_);
@@ -271,6 +284,13 @@ class StateHost final : public script::Host {
 
   // The fields that every replica knows alike.
   void info(Words sections, ReplyBuilder& reply) const {
+    const bool is_strict = state_.has(Feature::redis_results);
+    const bool counts_keys = !is_strict || (state_.shard == nullptr && rehearsal_ == nullptr);
+    for (const std::string_view section : is_strict ? sections : Words()) {
+      if (is_section_about_node(section) || (!counts_keys && same_word(section, "keyspace")))
+        return reply.error(
+            fmt::format("ERR INFO {} is not allowed from script: send it by itself", section));
+    }
     std::string text;
     const auto begin = [&](std::string_view section) {
       const bool wanted = sections.empty() || std::ranges::any_of(sections, [&](auto word) {
@@ -287,7 +307,8 @@ class StateHost final : public script::Host {
                           policy_name(state_.settings.policy()));
     }
     if (begin("Replication")) text += "role:master\r\n";
-    const bool with_keyspace = begin("Keyspace");
+    if (is_strict && begin("Cluster")) text += "cluster_enabled:0\r\n";  // a script may use any key
+    const bool with_keyspace = counts_keys && begin("Keyspace");
     for (uint8_t db = 0; with_keyspace && db < databases; ++db) {
       if (const uint64_t keys = state_.keyspace.size(db, state_.now_ms); keys > 0) {
         text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, keys,
@@ -298,7 +319,8 @@ class StateHost final : public script::Host {
   }
 
   const StateData& state_;
-  Executor* executor_;  // nullptr: it may only read
+  Executor* executor_;   // nullptr: it may only read
+  RequestClock* clock_;  // nullptr: the script is not in an entry
   Rehearsal* rehearsal_;
   uint8_t db_;
   uint64_t chance_;
@@ -435,6 +457,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   invocation.bytes_max = script_bytes_max(x.state());
   invocation.feature_level = x.feature_level();
   invocation.seed = x.chance().value_or(0);
+  invocation.time_ms = x.executor() != nullptr ? x.now_ms() : current_ms(x);
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
   Rehearsal* rehearsal = x.context().rehearsal;
   const script::Outcome outcome = run_as_granted(x, grant, invocation, host);

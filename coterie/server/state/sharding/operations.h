@@ -15,6 +15,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
 #include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/told_time.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
@@ -37,7 +38,8 @@ inline constexpr uint16_t room_report = 1845;  // likewise, without arguments: r
 // --- Commands of clients.
 
 // The commands of one connection that go to one group. They are executed in order, up to the first that
-// is refused. The answer is a RoutedOutcome, or the plain reply if the only command was executed.
+// is refused. The answer is a RoutedOutcome, or the plain reply if the only command was executed and
+// has not asked for the time.
 struct RoutedHeader {
   uint64_t catalog = 0;  // the version that the group must have at least
   // Sources for EVALSHA, which the group loads first. With `scripts_complete` it answers NOSCRIPT for
@@ -46,6 +48,9 @@ struct RoutedHeader {
   bool scripts_complete = false;
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
   bool surveyed = false;  // the groups have been surveyed since its first command arrived
+  ToldTime told = {};     // the latest that a client of the sending node has got
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 // For observers and tracking, each command of a routed request has the request's number with its own
@@ -71,6 +76,7 @@ struct RoutedOutcome {
   Payload command = {};  // the encoding to send again, if it is unrouted or interrupted
   std::optional<int64_t> deadline_ms = {};  // of one that was interrupted
   uint64_t holder = 0;  // for a read past the log that has met a lock: a hash of its transaction
+  ToldTime told = {};   // if one of the commands has asked for the time
 
   static constexpr size_t wire_fields_min = 4;
 };
@@ -191,6 +197,7 @@ struct Lock {
   bool shared = false;                    // it only keeps writers away, and nothing is sent back
   std::optional<RoomRequest> room = {};
   std::vector<NameQuestion> questions = {};  // about some of `names`
+  ToldTime told = {};                        // as in RoutedHeader
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -228,6 +235,7 @@ struct Locked {
   uint64_t prefix_rules = 0;
   Payload room = {};  // the answer RoomOffer, if the Lock has asked for room. It replaces `no_room`
   std::vector<NameVerdict> verdicts = {};  // on the questions
+  int64_t told_us = 0;
 
   static constexpr size_t wire_fields_min = 14;
 };
@@ -358,7 +366,10 @@ struct Part {
   std::vector<Step> steps = {};
   int64_t time_ms = 0;  // the group's log time and revision are raised to these
   Revision revision = {};
-  uint64_t clock = 0;  // likewise its clock for feeds, and the part's entries have this one
+  uint64_t clock = 0;   // likewise its clock for feeds, and the part's entries have this one
+  int64_t told_us = 0;  // likewise what TIME has told
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 // For the home: the commit point. It applies its own part, and keeps the others until it is told to forget

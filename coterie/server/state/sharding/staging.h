@@ -57,6 +57,7 @@ struct Vote {
     guard_failed,
     needs_rehearsal,
     needs_separating,  // the commands of this pipeline are to be sent one by one
+    needs_one_clock,   // a command asks for the time, so they need a rehearsal
   };
   Outcome outcome = Outcome::staged;
   Terms terms = {};

@@ -234,6 +234,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
     state.feature_level = in.get<uint16_t>();
     state.settings.raise_to(state.feature_level);
     state.creations.begin(Revision(in.get<uint64_t>()));
+    state.told_us = state.has(Feature::rising_time) && !in.at_end() ? in.get<int64_t>() : 0;
     if (state.feature_level > feature_level_known) {
       return fail(Fault::invalid,
                   "snapshot of feature level " + std::to_string(state.feature_level) +
@@ -244,6 +245,8 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
   }
   begun = true;
   if (state.now_ms < 0) return tl::unexpected(malformed("a time before 1970"));
+  if (state.told_us < 0 || state.told_us > INT64_MAX / 4 * 3)
+    return tl::unexpected(malformed("a reply of TIME that is out of range"));
   return {};
 }
 

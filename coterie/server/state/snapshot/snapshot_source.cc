@@ -252,6 +252,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   if (with_level) {
     frame.put(state.feature_level);
     frame.put(state.creations.begun().value);
+    if (state.told_us != 0) frame.put(state.told_us);
   }
   frame.end();
   if (const std::string settings = state.settings.encode(); !settings.empty()) {

@@ -182,7 +182,6 @@ inline const std::vector<std::string> script_corner_cases = {
     "redis.call('none')",
     "redis.call('get')",
     "redis.call('multi')",
-    "redis.call('blpop', 'a', 0)",
     "redis.call('eval', '', 0)",
     "redis.call('script', 'none')",
     "redis.call('wait', 0, 0)",

@@ -50,6 +50,11 @@ void GroupModel::set_time(int64_t now_ms) {
   model_.advance(now_ms);
 }
 
+void GroupModel::follow_told_time() {
+  const int64_t raised_ms = std::min(state_.now_ms(), (state_.data().told_us + 1) / 1'000);
+  if (raised_ms > now_ms_) set_time(raised_ms);
+}
+
 void GroupModel::follow(const state::Operation& operation) {
   const auto* commit = std::get_if<state::Commit>(&operation);
   const auto* finish = std::get_if<state::Finish>(&operation);

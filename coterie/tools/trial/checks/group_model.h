@@ -63,6 +63,7 @@ class GroupModel {
 
   // As Model::advance(). If time goes back, locked keys that have expired since then return.
   void set_time(int64_t now_ms);
+  void follow_told_time();  // it can raise log time between two requests of an entry
   // The state is about to execute this operation.
   void follow(const state::Operation& operation);
   void follow(const state::Settle& settle);

@@ -143,11 +143,13 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   state_.apply(entry, effects_, [this](uint64_t number) {
     clear_origin();
     catch_up();
+    group_.follow_told_time();
     listener_.before_request();
     follow_operation(number);
   });
   clear_origin();
   catch_up();
+  group_.follow_told_time();
   activity_.uses.clear();
   activity_.published.clear();
   for (const model::Key& key : std::exchange(named_, {})) fail(model_.compare(key));
@@ -247,6 +249,7 @@ void JudgedState::follow_eviction(const Entry& entry) {
 void JudgedState::begin_trial() {
   clear_origin();
   catch_up();
+  group_.follow_told_time();
   trial_ = Frame{.command = {}, .before = model_.data(), .guard_changes = guard_undo_.size()};
 }
 
@@ -256,7 +259,10 @@ void JudgedState::end_trial() {
 }
 
 void JudgedState::begin(state::ObservedCall& call) {
-  if (frames_.empty() && !trial_) catch_up();
+  if (frames_.empty() && !trial_) {
+    catch_up();
+    group_.follow_told_time();
+  }
   if (frames_.empty() || (frames_.size() == 1 && frames_[0].command.name == "transaction"))
     fail(wrongly_admitted(state_, call.command, !frames_.empty()));
   Frame frame{model_command(call.command, call.db, call.args)};

@@ -61,14 +61,19 @@ std::set<std::string> keys_at(const Moment& moment, uint8_t db, std::string_view
   return keys;
 }
 
-// It has each key that was there throughout, none that was never there, and none twice.
-bool is_census(MomentSpan moments, const state::CommandView& request, const resp::Value& reply) {
+// At how many of the moments each was there.
+std::map<std::string, size_t> times_of_keys(MomentSpan moments, uint8_t db,
+                                            std::string_view pattern) {
   std::map<std::string, size_t> times;
   for (const auto& moment : moments) {
-    for (const std::string& key :
-         keys_at(*moment, request.db(), request.argc() > 0 ? request.arg(0) : "*"))
-      ++times[key];
+    for (const std::string& key : keys_at(*moment, db, pattern)) ++times[key];
   }
+  return times;
+}
+
+// It has each key that was there throughout, none that was never there, and none twice.
+bool is_census(MomentSpan moments, const state::CommandView& request, const resp::Value& reply) {
+  auto times = times_of_keys(moments, request.db(), request.argc() > 0 ? request.arg(0) : "*");
   const auto always = [&](const auto& one) { return one.second == moments.size(); };
   if (request.argc() == 0)
     return reply.integer >= std::ranges::count_if(times, always) &&
@@ -77,6 +82,24 @@ bool is_census(MomentSpan moments, const state::CommandView& request, const resp
     if (times.erase(key.text) == 0) return false;
   }
   return std::ranges::none_of(times, always);
+}
+
+// The same for a SCAN that joins the pages of several groups. Unless it is whole, it may leave keys out.
+bool is_joined_scan(MomentSpan moments, const state::CommandView& request,
+                    const resp::Value& reply) {
+  if (reply.elements.size() != 2) return false;
+  std::string_view pattern = "*";
+  bool is_whole = request.arg(0) == "0" && reply.elements[0].text == "0";
+  for (uint32_t i = 1; i + 1 < request.argc(); i += 2) {
+    if (request.arg(i) == "MATCH") pattern = request.arg(i + 1);
+    is_whole &= request.arg(i) != "TYPE";
+  }
+  auto times = times_of_keys(moments, request.db(), pattern);
+  for (const resp::Value& key : reply.elements[1].elements) {
+    if (times.erase(key.text) == 0) return false;
+  }
+  return !is_whole ||
+         std::ranges::none_of(times, [&](const auto& one) { return one.second == moments.size(); });
 }
 
 // None: one of the keys is not current.
@@ -131,6 +154,9 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
   while (from.size() > 1 && from[1]->position <= least) from = from.subspan(1);
   if (command.reach == state::Reach::everything && command.split != state::Split::findings)
     return reply == nullptr || is_census(from, view, *reply) ? std::optional(least) : std::nullopt;
+  if (command.reach == state::Reach::cursor && reply != nullptr &&
+      is_joined_scan(from, view, *reply))
+    return least;
   std::vector<std::string_view> args;
   view.args(args);
   state::Scope scope;

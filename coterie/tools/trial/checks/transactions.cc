@@ -127,6 +127,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   guards_hold &= granted.guards_hold;
   time_ms = std::max(time_ms, granted.time_ms);
   without_keys.applied = Index(mix_seed(lock.id.run, lock.id.number));  // the seed of its chance
+  without_keys.told_us = std::max(without_keys.told_us, granted.told_us);
   without_keys.revision = std::max(without_keys.revision, granted.revision);
   without_keys.feature_level = control.feature_level;
   without_keys.settings = control.settings;

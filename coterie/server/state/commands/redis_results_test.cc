@@ -1,0 +1,175 @@
+// What programs rely on although Redis does not promise it: the time, small scans, and what scripts may use.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/reply_value.h"
+
+namespace coterie::state {
+namespace {
+
+class RedisResults : public ::testing::Test {
+ protected:
+  explicit RedisResults(uint16_t level = feature_level_known) {
+    log_.feature_level = level;
+    log_.acknowledge_all = true;
+    session_ = log_.open(1);
+  }
+  ReplyValue ask(const LogDriver::Words& words) {
+    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
+  }
+  std::string run(const LogDriver::Words& words) { return ask(words).shown(); }
+  std::string eval(const std::string& source) { return run({"eval", source, "0"}); }
+  void repeat(int times, const std::string& call) {
+    eval("for i = 1, " + std::to_string(times) + " do redis.call(" + call + ") end");
+  }
+  size_t scanned(const LogDriver::Words& words) {
+    return ask(words).elements.at(1).elements.size();
+  }
+  std::string events_of_move() {
+    run({"rpush", "from", "x"});
+    run({"#8", "notify-keyspace-events", "Klg"});
+    run({"rpoplpush", "from", "to"});
+    std::string events;
+    for (const Published& one : log_.effects.published) events += one.message.text() + " ";
+    return events;
+  }
+  void reload() {
+    Random random(1);
+    const uint64_t digest = log_.state.digest();
+    log_.state = load(snapshot_of(log_.state, random), random).value();
+    EXPECT_EQ(log_.state.digest(), digest);
+  }
+
+  const std::string library_ =
+      "#!lua name=l\nserver.register_function('f', function() return server.call('ping') end)";
+  LogDriver log_;
+  SessionId session_;
+};
+
+TEST_F(RedisResults, TimeRisesWithEachRequestAndStandsWithinIt) {
+  EXPECT_EQ(run({"time"}), "*[$1 $0 ]");
+  EXPECT_EQ(eval("return {redis.call('time')[2], redis.call('time')[2]}"), "*[$1 $1 ]");
+  reload();
+  EXPECT_EQ(eval("#!lua flags=no-writes\nreturn redis.call('time')"), "*[$1 $2 ]");
+  ++log_.now_ms;
+  EXPECT_EQ(run({"time"}), "*[$1 $1000 ]");
+}
+
+TEST_F(RedisResults, LogTimeKeepsUpWithAnEntryThatAsksForTheTimeVeryOften) {
+  std::vector<std::string> requests(2'500, encoded({"time"}));
+  requests.push_back(encoded({"xadd", "s", "*", "f", "v"}));
+  log_.apply(block_of({.session = session_, .first_number = 1}, requests));
+  EXPECT_EQ(log_.reply_of(session_, 2'500), "*2\r\n" + bulk("1") + bulk("2499"));
+  EXPECT_EQ(log_.reply_of(session_, 2'501), bulk("1002-0"));
+}
+
+TEST_F(RedisResults, AScriptOutsideTheLogIsToldThePresent) {
+  Activity activity;
+  log_.state.report_to(&activity);
+  const std::string digest = ask({"script", "load", "return redis.call('time')"}).text;
+  const std::string_view args[] = {digest, "0"};
+  const auto read = [&] {
+    return ReplyValue::parse(log_.state.read(*find_command("evalsha_ro"), 0, args).text()).shown();
+  };
+  run({"time"});
+  run({"time"});
+  EXPECT_EQ(read(), "*[$1 $1 ]");
+  activity.now_ms = 7'500;
+  EXPECT_EQ(read(), "*[$7 $500000 ]");
+  log_.state.report_to(nullptr);
+}
+
+TEST_F(RedisResults, OneScanIsEnoughIfCountCoversAll) {
+  repeat(300, "'set', i, ''");
+  EXPECT_EQ(scanned({"scan", "0", "COUNT", "300"}), 300u);
+  EXPECT_EQ(scanned({"scan", "0", "COUNT", "200"}), 200u);
+  repeat(10'100, "'set', i, ''");
+  EXPECT_EQ(scanned({"scan", "0", "COUNT", "9223372036854775807"}), 10'100u);
+  repeat(10'100, "'sadd', 's', i");
+  EXPECT_EQ(scanned({"sscan", "s", "0", "COUNT", "9223372036854775807"}), 10'100u);
+  EXPECT_EQ(scanned({"sscan", "s", "0", "COUNT", "10099"}), 10'000u);
+}
+
+TEST_F(RedisResults, ASmallValueIsScannedWhole) {
+  for (const auto& [scan, call, most, words] :
+       std::vector<std::tuple<std::string, std::string, int, int>>{
+           {"hscan", "'hset', 'k', i, i", 512, 2},
+           {"sscan", "'sadd', 'k', i", 512, 1},
+           {"sscan", "'sadd', 'k', 'm' .. i", 128, 1},
+           {"zscan", "'zadd', 'k', i, i", 128, 2}}) {
+    repeat(most, call);
+    EXPECT_EQ(scanned({scan, "k", "0", "COUNT", "1"}), static_cast<size_t>(most * words)) << call;
+    repeat(most + 1, call);
+    EXPECT_EQ(scanned({scan, "k", "0", "COUNT", "1"}), static_cast<size_t>(words)) << call;
+    run({"del", "k"});
+  }
+}
+
+TEST_F(RedisResults, ScriptsAndLibrariesMayCallRedisServer) {
+  EXPECT_EQ(eval("return server.call('incr', 'n')"), ":1");
+  EXPECT_THAT(eval("server.call = nil"), ::testing::HasSubstr("readonly table"));
+  EXPECT_EQ(run({"function", "load", library_}), "$l");
+  reload();
+  EXPECT_EQ(run({"fcall", "f", "0"}), "+PONG");
+}
+
+TEST_F(RedisResults, TheClockOfAScriptAdvancesWithItsWork) {
+  const std::string spin =
+      "local from, n = os.clock(), 0 while os.clock() - from < 0.001 do n = n + 1 end return n";
+  EXPECT_GT(std::stoi(ask({"eval", spin, "0"}).text), 100);
+  EXPECT_NE(eval("return tostring(os.clock())"), eval("return tostring(os.clock())"));
+  EXPECT_THAT(eval("os.exit()"), ::testing::HasSubstr("attempt to call field 'exit'"));
+}
+
+TEST_F(RedisResults, BlockingCommandsDoNotWaitInAScript) {
+  for (const std::string call :
+       {"'blpop', 'k', 0", "'bzpopmin', 'k', 0", "'brpoplpush', 'k', 'l', 0",
+        "'xread', 'block', 0, 'streams', 'k', '$'"})
+    EXPECT_EQ(eval("return tostring(redis.call(" + call + "))"), "$false") << call;
+  run({"rpush", "k", "x"});
+  EXPECT_THAT(run({"eval_ro", "redis.call('brpop', 'k', 0)", "0"}),
+              ::testing::HasSubstr("read-only"));
+  EXPECT_EQ(eval("return redis.call('brpop', 'k', 0)"), "*[$k $x ]");
+}
+
+TEST_F(RedisResults, InfoInAScriptRefusesWhatItCannotTell) {
+  EXPECT_THAT(eval("return redis.call('info', 'cluster')"),
+              ::testing::HasSubstr("cluster_enabled:0"));
+  EXPECT_THAT(eval("return redis.call('info', 'clients')"),
+              ::testing::HasSubstr("not allowed from script"));
+}
+
+TEST_F(RedisResults, AMoveAnnouncesItsPushFirst) { EXPECT_EQ(events_of_move(), "lpush rpop del "); }
+
+TEST_F(RedisResults, AFilterThatDoesNotScaleHasNoExpansion) {
+  EXPECT_EQ(run({"bf.reserve", "f", "0.1", "9", "EXPANSION", "2", "NONSCALING"}),
+            "-Nonscaling filters cannot expand");
+}
+
+class EarlierResults : public RedisResults {
+ protected:
+  EarlierResults() : RedisResults(first_level_of(Feature::witnesses)) {}
+};
+
+TEST_F(EarlierResults, StayUntilTheLevelRises) {
+  using ::testing::HasSubstr;
+  EXPECT_EQ(run({"time"}), run({"time"}));
+  EXPECT_EQ(events_of_move(), "rpop del lpush ");
+  repeat(300, "'hset', i, 't', 'x'");
+  EXPECT_LT(scanned({"scan", "0", "COUNT", "1000"}), 150u);
+  repeat(20, "'sadd', 's', i");
+  EXPECT_EQ(scanned({"sscan", "s", "0"}), 10u);
+  run({"ft.create", "i", "SCHEMA", "t", "TAG"});
+  EXPECT_EQ(run({"ft.search", "i", "@t:{*}", "LIMIT", "0", "0"}), "*[:300 ]");
+  EXPECT_THAT(eval("return os"), HasSubstr("nonexistent global"));
+  EXPECT_THAT(eval("redis.call('blpop', 'k', 0)"), HasSubstr("not allowed"));
+  LogDriver later;  // it leaves a compiled library behind on this thread
+  EXPECT_EQ(later.run(later.open(1), {"function", "load", library_}), bulk("l"));
+  EXPECT_THAT(run({"function", "load", library_}),
+              HasSubstr("nonexistent global variable 'server'"));
+}
+
+}  // namespace
+}  // namespace coterie::state
