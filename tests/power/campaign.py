@@ -7,17 +7,17 @@ import random
 import redis
 
 import guest
-from disks import Disk
+from disks import WIDE_SECTOR_BYTES, Disk
 from link import MachineOff
 from machine import DEVICES, Machine
 from nodes import Nodes
 
 # Without these options, ext4 would initialize itself in the background, and flush the disk while it does.
-FILE_SYSTEMS = {"ext4": ["-E", "lazy_itable_init=0,lazy_journal_init=0"], "xfs": []}
+FILE_SYSTEMS = {"ext4": ["-E", "lazy_itable_init=0,lazy_journal_init=0"], "xfs": ["-s", f"size={WIDE_SECTOR_BYTES}"]}
 
 
 class Campaign:
-    def __init__(self, image, folder, scenario, file_system, seed, syncs=True):
+    def __init__(self, image, folder, scenario, file_system, seed, syncs=True, sector_bytes=WIDE_SECTOR_BYTES):
         self.rng = random.Random(f"{seed} {scenario.__name__} {file_system}")
         self.scenario = scenario(self.rng)
         self.sectors_lost = 0
@@ -25,7 +25,7 @@ class Campaign:
         self._log = folder / "log"
         self._flushes = {}  # how many each step took when it last finished
         self._moment = None
-        self._disks = [Disk(folder / name) for name in DEVICES]
+        self._disks = [Disk(folder / name, sector_bytes) for name in DEVICES]
         for disk in self._disks[:scenario.disks]:
             guest.run(guest.program(f"mkfs.{file_system}"), "-q", *FILE_SYSTEMS[file_system], disk.path)
 

@@ -1,4 +1,7 @@
-"""Disks with a volatile write cache, which qemu reaches by NBD. A write is safe only once a flush has followed it."""
+"""Disks with a volatile write cache, which qemu reaches by NBD. A write is safe only once a flush has followed it.
+
+They take writes of 512 bytes. One with larger physical sectors rewrites the whole sector for such a write, and may lose all of it.
+"""
 
 import contextlib
 import os
@@ -6,6 +9,7 @@ import struct
 import threading
 
 SECTOR_BYTES = 512
+WIDE_SECTOR_BYTES = 4096
 DISK_BYTES = 1 << 30
 
 # The numbers of the NBD protocol.
@@ -37,8 +41,9 @@ class Supply:
 
 
 class Disk:
-    def __init__(self, path):
+    def __init__(self, path, physical_bytes=SECTOR_BYTES):
         self.path = path
+        self._physical_bytes = physical_bytes
         self._fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
         os.ftruncate(self._fd, DISK_BYTES)
         self._unflushed = []  # (offset, the bytes before, the bytes written)
@@ -64,12 +69,16 @@ class Disk:
             os.pwrite(self._fd, before, offset)
         lost = 0
         for offset, _, data in self._unflushed:
-            step = rng.choice([SECTOR_BYTES, len(data)])
+            step = rng.choice([self._physical_bytes, len(data)])
             for at in range(0, len(data), step):
                 if rng.random() < survival:
                     os.pwrite(self._fd, data[at:at + step], offset + at)
                 else:
-                    lost += step // SECTOR_BYTES
+                    lost += len(data[at:at + step]) // SECTOR_BYTES
+        for offset, _, data in self._unflushed:
+            for border in offset, offset + len(data):
+                if border % self._physical_bytes and rng.random() >= survival:
+                    os.pwrite(self._fd, rng.randbytes(self._physical_bytes), border - border % self._physical_bytes)
         self._unflushed.clear()
         return lost
 

@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
 
 import guest  # noqa: E402
 from campaign import FILE_SYSTEMS, Campaign  # noqa: E402
+from disks import SECTOR_BYTES, WIDE_SECTOR_BYTES  # noqa: E402
 from harness import BINARY  # noqa: E402
 from ledger import Violation  # noqa: E402
 from machine import save_image  # noqa: E402
@@ -27,10 +28,10 @@ EXIT_SKIPPED = 77
 
 
 @contextlib.contextmanager
-def new_campaign(image, scenario, file_system, seed=1, syncs=True):
+def new_campaign(image, scenario, file_system, seed=1, syncs=True, sector_bytes=WIDE_SECTOR_BYTES):
     folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-power-"))
     try:
-        with contextlib.closing(Campaign(image, folder, SCENARIOS[scenario], file_system, seed, syncs)) as campaign:
+        with contextlib.closing(Campaign(image, folder, SCENARIOS[scenario], file_system, seed, syncs, sector_bytes)) as campaign:
             yield campaign
     except BaseException:
         print(f"{scenario} on {file_system}: the disks and the log are kept in {folder}", file=sys.stderr)
@@ -58,7 +59,7 @@ def run_campaigns(image, options):
     pairs = list(itertools.product(options.scenario or SCENARIOS, options.file_system or FILE_SYSTEMS))
     for place, (scenario, file_system) in enumerate(pairs[:options.cuts]):
         cuts = len(range(place, options.cuts, len(pairs)))
-        with new_campaign(image, scenario, file_system, options.seed, not options.never_sync) as campaign:
+        with new_campaign(image, scenario, file_system, options.seed, not options.never_sync, options.sector_bytes) as campaign:
             aims = campaign.rng.choices(["start", "middle", "end"], [2, 5, 3], k=cuts)
             moments = collections.Counter(map(campaign.cut, aims))
             campaign.check()
@@ -72,6 +73,7 @@ def main():
     parser.add_argument("--scenario", action="append", choices=SCENARIOS, help="only this one; may be repeated")
     parser.add_argument("--file-system", action="append", choices=FILE_SYSTEMS, help="only this one")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="fixes the random choices, but not the timing")
+    parser.add_argument("--sector-bytes", type=int, choices=[SECTOR_BYTES, WIDE_SECTOR_BYTES], default=WIDE_SECTOR_BYTES, help="of the disks, physically")
     parser.add_argument("--never-sync", action="store_true", help="skip the nodes' syncs, so that the campaign must fail")
     options = parser.parse_args()
     if sys.argv[1:] and (options.cuts or 0) < 1:

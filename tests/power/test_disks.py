@@ -5,7 +5,7 @@ import random
 import tempfile
 import unittest
 
-from disks import SECTOR_BYTES, Disk, Supply
+from disks import SECTOR_BYTES, WIDE_SECTOR_BYTES, Disk, Supply
 
 
 class Disks(unittest.TestCase):
@@ -29,6 +29,16 @@ class Disks(unittest.TestCase):
 
     def test_each_sector_may_hold_any_version_since_the_flush(self):
         self.assertEqual(self.outcomes(0.5, b"b", b"c"), {first + second for first in "abc" for second in "abc"})
+
+    def test_a_write_into_part_of_a_physical_sector_endangers_all_of_it(self):
+        disk = Disk(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "disk", WIDE_SECTOR_BYTES)
+        self.addCleanup(disk.close)
+        old = b"a" * WIDE_SECTOR_BYTES
+        disk.write(0, old * 3)
+        disk.flush()
+        disk.write(0, b"b" * (WIDE_SECTOR_BYTES + SECTOR_BYTES))
+        disk.forget(random.Random(1), 0)
+        self.assertEqual([disk.read(i * len(old), len(old)) == old for i in range(3)], [True, False, True])
 
     def test_the_power_fails_at_the_chosen_flush(self):
         supply = Supply()
