@@ -50,6 +50,11 @@ Finding judge_file_system(const MachineFacts& machine) {
     return {Severity::problem, "file-system", text,
             "Its files are lost when the machine restarts. Put --data on a disk"};
   }
+  if (type == "zfs" || type == "bcachefs") {
+    return {Severity::warning, "file-system", text,
+            "It needs room for every write, so keys cannot be deleted once other programs have "
+            "filled it. Reserve space for --data"};
+  }
   if (type == "overlay") {
     return {Severity::warning, "file-system", text,
             "A container's own files are lost when it is replaced. Put --data on a volume"};

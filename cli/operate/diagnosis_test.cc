@@ -67,7 +67,7 @@ TEST_F(MachineDiagnosis, MoreDataNeedMoreFreeSpace) {
 }
 
 TEST_F(MachineDiagnosis, FileSystemsThatMayLoseData) {
-  for (const char* type : {"nfs4", "fuse.sshfs", "overlay"}) {
+  for (const char* type : {"nfs4", "fuse.sshfs", "overlay", "zfs"}) {
     machine.file_system = type;
     EXPECT_THAT(found(), ElementsAre("warning file-system")) << type;
   }

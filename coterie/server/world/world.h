@@ -31,6 +31,13 @@ struct FileInfo {
 
 enum class Sync { no, yes };
 
+// Most disks write so much at once, whatever they report, and a loss of power can destroy all of it.
+inline constexpr uint64_t physical_sector_bytes = 4096;
+// From this offset to the next border of such a sector.
+constexpr uint64_t rest_of_sector(uint64_t offset) {
+  return (physical_sector_bytes - offset % physical_sector_bytes) % physical_sector_bytes;
+}
+
 // The files of one node, in one directory without subdirectories. Submissions complete once each,
 // in a later turn; those on one file complete in the order of submission. A node that ends (or
 // crashes) hears of no further completion. After a failed sync nothing may be assumed of the file's
@@ -38,8 +45,8 @@ enum class Sync { no, yes };
 // file. Fault::io: the disk failed.
 //
 // In a loss of power, of what is not durable every byte may be as any of the writes since the last
-// sync left it, or garbage; bytes that no such write touched are safe. A submission that has not
-// completed may have happened, in part or not at all.
+// sync left it, or garbage; physical sectors that no such write touched are safe. A submission that
+// has not completed may have happened, in part or not at all.
 class Disk {
  public:
   using Done = std::function<void(Result<void>)>;
@@ -66,6 +73,11 @@ class Disk {
   virtual void sync(std::string_view name, Done done) = 0;
   // Fault::invalid when the range does not lie within the file.
   virtual void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) = 0;
+  // The same for who checks a file from its front on: it sees the device, not a cache.
+  virtual void read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                         ReadDone done) {
+    read(name, offset, size_bytes, std::move(done));
+  }
   // Replaces `to` if it exists; durable when done, but not the content: sync that first.
   virtual void rename(std::string_view from, std::string_view to, Done done) = 0;
   // A loss of power may undo it until a later create or rename has completed.

@@ -5,8 +5,12 @@
 #include <csignal>
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
@@ -65,6 +69,21 @@ int FileCalls::write_out(int fd, uint64_t offset, uint64_t size_bytes) {
 int FileCalls::allocate(int fd, uint64_t size_bytes) {
   return ::fallocate(fd, 0, 0, static_cast<off_t>(size_bytes)) < 0 ? -errno : 0;
 }
+
+void FileCalls::forbid_copy_on_write(int fd) {
+  struct statfs about {};
+  int flags = 0;
+  if (::fstatfs(fd, &about) != 0 || static_cast<uint32_t>(about.f_type) != BTRFS_SUPER_MAGIC ||
+      ::ioctl(fd, FS_IOC_GETFLAGS, &flags) != 0)
+    return;
+  // It excludes a choice about compression, which the file may have inherited.
+  flags &= ~(FS_COMPR_FL | FS_NOCOMP_FL);
+  ::ioctl(fd, FS_IOC_SETFLAGS, &flags);
+  flags |= FS_NOCOW_FL;
+  ::ioctl(fd, FS_IOC_SETFLAGS, &flags);
+}
+
+void FileCalls::drop_cache(int fd) { ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); }
 
 int FileCalls::truncate(int fd, uint64_t size_bytes) {
   return system_call([&] { return ::ftruncate(fd, static_cast<off_t>(size_bytes)); });

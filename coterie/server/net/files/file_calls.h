@@ -36,6 +36,9 @@ class FileCalls {
   // -EINTR when a signal interrupts it: some file systems begin anew each time, and might never
   // come to an end.
   virtual int allocate(int fd, uint64_t size_bytes);
+  // Asks btrfs to overwrite the blocks of this empty file in place. Elsewhere it does nothing.
+  virtual void forbid_copy_on_write(int fd);
+  virtual void drop_cache(int fd);  // the pages that are on the disk
   virtual int truncate(int fd, uint64_t size_bytes);
   virtual int64_t size_of(int fd);
   // Whether the file has no name any more, and no descriptor but this. False if that is not known.

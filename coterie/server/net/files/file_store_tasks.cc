@@ -87,6 +87,7 @@ Result<void> FileStore::fill(OpenFile& target, const DiskTask& task, const Breat
   const int fd = target.fd;
   target.set_direct(direct_works_ && task.size_bytes % direct_sector_bytes == 0);
   if (task.size_bytes > 0) {
+    calls_.forbid_copy_on_write(fd);  // or a write into it would need room on a full disk
     // Without it the filling makes room, piece by piece.
     const int error = calls_.allocate(fd, task.size_bytes);
     if (error < 0 && !no_such_call(error) && error != -EINTR)
@@ -260,6 +261,11 @@ Result<void> FileStore::read(DiskTask& task) {
   if (!found) return tl::unexpected(found.error());
   COTERIE_ASSERT(task.buffer.size() == task.size_bytes);
   (*found)->set_direct(false);
+  if (task.drops_cache) {
+    // Its descriptor would still read it.
+    if (!calls_.exists_at(directory_, task.name)) return fail(Fault::not_found, "it was removed");
+    calls_.drop_cache((*found)->fd);
+  }
   while (task.read_bytes < task.size_bytes) {
     const ssize_t got =
         calls_.read_at((*found)->fd, task.place + task.read_bytes,

@@ -62,6 +62,12 @@ void NetDisk::read(std::string_view name, uint64_t offset, uint64_t size_bytes, 
   task.read_done = std::move(done);
 }
 
+void NetDisk::read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                        ReadDone done) {
+  read(name, offset, size_bytes, std::move(done));
+  submitted_.back()->drops_cache = offset == 0;
+}
+
 void NetDisk::rename(std::string_view from, std::string_view to, Done done) {
   COTERIE_ASSERT(FileStore::name_allowed(to));
   DiskTask& task = submit(DiskTask::Kind::rename, from);

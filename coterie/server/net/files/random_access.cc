@@ -105,7 +105,7 @@ Result<void> RandomAccess::carry_out(Request& request) {
   if (request.on_synced) {
     if (const int error = store_.calls_.sync_data(file->fd); error < 0)
       return fail(Fault::io, store_.failure(-error, "sync", request.name).message);
-    if (store_.direct_works_) ::posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED);
+    if (store_.direct_works_) store_.calls_.drop_cache(file->fd);
     return store_.sync_directory();
   }
   const char* end = request.bytes.data() + request.bytes.size();

@@ -175,6 +175,11 @@ void GroupFiles::read(std::string_view name, uint64_t offset, uint64_t size_byte
   world_.disk().read(full_name(name), offset, size_bytes, counted_read(std::move(done)));
 }
 
+void GroupFiles::read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                           ReadDone done) {
+  world_.disk().read_back(full_name(name), offset, size_bytes, counted_read(std::move(done)));
+}
+
 world::Disk::ReadDone GroupFiles::counted_read(ReadDone done) {
   ++under_way_;
   return [this, tell = std::move(done)](Result<Payload> bytes) {

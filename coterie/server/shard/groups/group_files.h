@@ -55,6 +55,8 @@ class GroupFiles final : public world::Disk {
              Done done) override;
   void sync(std::string_view name, Done done) override;
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
+  void read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
+                 ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
   Result<void> write_now(std::string_view name, uint64_t offset, std::string_view bytes) override;
