@@ -63,6 +63,7 @@ struct NodeReport {
   std::string cluster, version;
   bool leads = false, ready = false, disk_full = false;
   bool tiering = false, tiering_in_force = false;
+  uint64_t damaged_files = 0, replaced_files = 0;
   uint64_t damaged_values = 0, repaired_values = 0;
   bool just_started = false;
   std::string not_ready_reason, divergence;

@@ -279,11 +279,22 @@ class ClusterJudge {
                                        : "");
   }
 
+  void files(const NodeReport& node) {
+    if (node.damaged_files > 0) {
+      alarm(node.id,
+            fmt::format("has damage in {} of the files that a start needs", node.damaged_files),
+            "Keep it running, make sure that its disk has room, and take a backup");
+    } else if (node.replaced_files > 0) {
+      warn(node.id, fmt::format("has had to replace {} of its files", node.replaced_files),
+           "Check that disk, and replace it if this recurs");
+    }
+  }
+
   void stored_values(const NodeReport& node) {
     if (node.damaged_values > 0) {
       alarm(node.id, fmt::format("cannot read {} of the values on its disk", node.damaged_values),
-            "Make sure that its peers are up. Without peers, overwrite these keys or restore a "
-            "backup");
+            "Make sure that its peers are up. Without peers, overwrite or delete the keys that "
+            "its log names, or restore a backup");
     } else if (node.repaired_values > 0) {
       warn(node.id,
            fmt::format("has had to repair {} of the values on its disk", node.repaired_values),
@@ -299,6 +310,7 @@ class ClusterJudge {
     Duration longest{};
     for (const NodeReport* node : answered_) {
       longest = std::max(longest, node->recent_sync);
+      files(*node);
       stored_values(*node);
       if (node->disk_full) {
         alarm(node->id, "has a full disk", advice_for_full(*node));

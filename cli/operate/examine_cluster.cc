@@ -177,6 +177,8 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.tiering_in_force = fields.number("tiering_in_force") == 1;
   node.damaged_values = fields.number("tiering_damaged_values");
   node.repaired_values = fields.number("tiering_repaired_values");
+  node.damaged_files = fields.number("damaged_files");
+  node.replaced_files = fields.number("replaced_files");
   node.divergence = fields.text("divergence");
   for (const ReportedFields& member : answer.members) {
     if (member.number("id") != node.id && !member.flag("connected"))

@@ -50,6 +50,7 @@ class LogAssembler {
     // A segment that cannot be read now may be under any key.
     for (const SegmentScan& scan : scans_)
       log_.masters[scan.sequence] = scan.file_bytes == 0 ? ~KeyId{0} : scan.key.master();
+    log_.has_wide_batch = std::ranges::any_of(scans_, &SegmentScan::has_wide_batch);
     cut();
     lay_out();
     read_forward();
@@ -358,6 +359,7 @@ void LogAssembler::list_live() {
         scan.sequence == log_.end.sequence ? log_.end.offset : link.limit.value_or(UINT64_MAX);
     for (const Record& record : scan.records) {
       if (record.end > limit) break;
+      live.end = record.end;
       if (record.kind == RecordKind::reset) live.low = std::min(live.low, record.reset_next);
       if (record.kind == RecordKind::entry) live.low = std::min(live.low, record.entry.index);
       if (LogEnd{scan.sequence, record.end} == log_.end) log_.prefix_crc = record.prefix_crc;

@@ -26,7 +26,8 @@ struct LiveSegment {
   uint64_t size_bytes = 0;
   Index low = Index(UINT64_MAX);  // lowest index among its durable entries and resets
   DataKey key = {};
-  uint32_t secret = 0;  // as in its header
+  uint32_t secret = 0;                  // as in its header
+  uint64_t end = segment_header_bytes;  // of its records that count
 };
 
 struct AssembledLog {
@@ -44,6 +45,7 @@ struct AssembledLog {
   std::vector<uint32_t> dead;         // segments that are of no use once something follows `end`
   std::map<uint32_t, KeyId> masters;  // of all segments that were found
   std::vector<std::string> notes;
+  bool has_wide_batch = false;
 };
 
 // Drops the bytes of all entries but memberships, and joins the records of one term into runs, so that

@@ -9,13 +9,14 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
+#include "coterie/server/world/world.h"
 
 namespace coterie::store {
 
 namespace {
 
 constexpr std::string_view backlog_magic = "COTEREVT";
-constexpr uint32_t backlog_format_version = 1;
+constexpr uint32_t backlog_format_version = 1, wide_backlog_format_version = 2;
 constexpr size_t backlog_fixed_bytes = 32;  // of the header, before the wrapped key and the CRC
 constexpr size_t backlog_batch_header_bytes = 12;
 
@@ -24,6 +25,16 @@ std::string backlog_identity(const BacklogHeader& header) {
   store_le(bytes, header.node.value);
   store_le(bytes + 8, header.stream);
   return std::string(backlog_magic).append(bytes, sizeof bytes);
+}
+
+size_t padded_size(const BacklogHeader& header, size_t bytes) {
+  return bytes + (header.wide ? world::rest_of_sector(bytes) : 0);
+}
+
+Payload take_padded(const BacklogHeader& header, PayloadBuilder& out) {
+  const size_t padding = padded_size(header, out.size()) - out.size();
+  std::fill_n(out.extend(padding), padding, '\0');
+  return out.take();
 }
 
 // It depends on the place, so that bytes inside a user's value never pass for a batch.
@@ -79,14 +90,14 @@ Payload encode_backlog_header(const BacklogHeader& header) {
   PayloadBuilder out(backlog_header_bytes_max);
   char* at = out.extend(backlog_fixed_bytes);
   backlog_magic.copy(at, backlog_magic.size());
-  store_le(at + 8, backlog_format_version);
+  store_le(at + 8, header.wide ? wide_backlog_format_version : backlog_format_version);
   store_le(at + 12, static_cast<uint32_t>(header.key.wrapped.size()));
   store_le(at + 16, header.node.value);
   store_le(at + 24, header.stream);
   out.append(header.key.wrapped);
   const uint32_t crc = crc32c(out.view());
   store_le(out.extend(4), crc);
-  return out.take();
+  return take_padded(header, out);
 }
 
 Result<BacklogHeader> decode_backlog_header(std::string_view file) {
@@ -98,21 +109,23 @@ Result<BacklogHeader> decode_backlog_header(std::string_view file) {
   if (file.size() < crc_at + 4 ||
       load_le<uint32_t>(file.data() + crc_at) != crc32c(file.substr(0, crc_at)))
     return damaged();
-  if (const auto version = load_le<uint32_t>(file.data() + 8); version != backlog_format_version) {
+  const auto version = load_le<uint32_t>(file.data() + 8);
+  if (version != backlog_format_version && version != wide_backlog_format_version) {
     return fail(
         Fault::invalid,
         fmt::format("it has format {}, and this program knows {}: use the program that wrote it",
-                    version, backlog_format_version));
+                    version, wide_backlog_format_version));
   }
   BacklogHeader header{NodeId(load_le<uint64_t>(file.data() + 16)),
                        load_le<uint64_t>(file.data() + 24)};
+  header.wide = version == wide_backlog_format_version;
   header.key.wrapped = file.substr(backlog_fixed_bytes, key_bytes);
   return header;
 }
 
 Payload encode_backlog_batch(const BacklogHeader& header, uint64_t offset, std::string_view body) {
   const size_t stored_bytes = body.size() + (header.key ? seal_bytes : 0);
-  PayloadBuilder out(backlog_batch_header_bytes + stored_bytes);
+  PayloadBuilder out(padded_size(header, backlog_batch_header_bytes + stored_bytes));
   char* batch = out.extend(backlog_batch_header_bytes + stored_bytes);
   char* stored = batch + backlog_batch_header_bytes;
   body.copy(stored + stored_bytes - body.size(), body.size());
@@ -123,7 +136,7 @@ Payload encode_backlog_batch(const BacklogHeader& header, uint64_t offset, std::
   store_le(batch, static_cast<uint32_t>(stored_bytes));
   store_le(batch + 4, crc32c({stored, stored_bytes}));
   store_le(batch + 8, batch_header_crc(batch, header.stream, offset));
-  return out.take();
+  return take_padded(header, out);
 }
 
 Result<BacklogScan> scan_backlog(const Payload& file, uint64_t stream, const Keyring* keys) {
@@ -132,7 +145,8 @@ Result<BacklogScan> scan_backlog(const Payload& file, uint64_t stream, const Key
   if (!header) {
     // The header is durable before anything is written behind it.
     bool unfinished =
-        header.error().fault == Fault::corrupt && file.size() <= backlog_header_bytes_max;
+        header.error().fault == Fault::corrupt &&
+        (file.size() <= backlog_header_bytes_max || file.size() == world::physical_sector_bytes);
     for (size_t at = 0; unfinished && at < file.size(); ++at)
       unfinished = backlog_batch_at(file.view(), stream, at).empty();
     if (unfinished) return scan;
@@ -144,7 +158,7 @@ Result<BacklogScan> scan_backlog(const Payload& file, uint64_t stream, const Key
     COTERIE_TRY(unwrapped, Keyring::unwrap(keys, key.wrapped, backlog_identity(scan.header)));
     key = std::move(unwrapped);
   }
-  size_t good_end = backlog_fixed_bytes + key.wrapped.size() + 4;
+  size_t good_end = padded_size(scan.header, backlog_fixed_bytes + key.wrapped.size() + 4);
   for (size_t at = good_end; at < file.size();) {
     const std::string_view stored = backlog_batch_at(file.view(), scan.header.stream, at);
     Payload body;
@@ -156,9 +170,9 @@ Result<BacklogScan> scan_backlog(const Payload& file, uint64_t stream, const Key
     }
     scan.batches.push_back(std::move(body));
     scan.damaged_bytes += at - good_end;
-    good_end = at += backlog_batch_header_bytes + stored.size();
+    good_end = at = padded_size(scan.header, at + backlog_batch_header_bytes + stored.size());
   }
-  scan.torn_bytes = file.size() - good_end;
+  scan.torn_bytes = file.size() - std::min(good_end, file.size());
   return scan;
 }
 

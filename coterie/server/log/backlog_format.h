@@ -33,6 +33,7 @@ struct BacklogHeader {
   NodeId node;
   uint64_t stream = 0;
   DataKey key = {};
+  bool wide = false;  // the header and each batch are padded to whole physical sectors
 };
 
 // With a new data key under the current one of `keys`, if there is one.

@@ -60,4 +60,12 @@ Step renaming(world::Disk& disk, std::string_view from, std::string_view to) {
   };
 }
 
+std::vector<Step> replacement(world::Disk& disk, std::string_view name, std::string_view unfinished,
+                              uint64_t size_bytes, std::vector<Payload> parts) {
+  std::vector<Step> steps{removal(disk, unfinished)};
+  add_new_file(disk, steps, unfinished, size_bytes, std::move(parts));
+  steps.push_back(renaming(disk, unfinished, name));
+  return steps;
+}
+
 }  // namespace coterie::store

@@ -24,5 +24,8 @@ Step removal(world::Disk& disk, std::string_view name);
 void add_new_file(world::Disk& disk, std::vector<Step>& steps, std::string_view name,
                   uint64_t size_bytes, std::vector<Payload> parts);
 Step renaming(world::Disk& disk, std::string_view from, std::string_view to);
+// Replaces a file in one step, by way of a new one with the name `unfinished`.
+std::vector<Step> replacement(world::Disk& disk, std::string_view name, std::string_view unfinished,
+                              uint64_t size_bytes, std::vector<Payload> parts);
 
 }  // namespace coterie::store

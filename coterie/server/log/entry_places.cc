@@ -26,7 +26,8 @@ void EntryPlaces::add(const EntryRun& run, uint64_t run_bytes) {
     last.cut = true;
   }
   if (!last.cut && run.end <= last.offset + run_bytes && last.extend(run)) return;
-  runs_.push_back({run, last.bytes_before + last.bytes});
+  runs_.push_back(
+      {run, last.bytes_before + last.bytes, last.file_bytes_before + last.end - last.offset});
 }
 
 void EntryPlaces::drop_segments_before(uint32_t sequence) {
@@ -74,6 +75,13 @@ Index EntryPlaces::reach_back(Index last, uint64_t bytes) const {
     }
   }
   return low;
+}
+
+Index EntryPlaces::first_within(uint64_t bytes) const {
+  if (runs_.empty() || runs_.back().file_bytes_before - runs_.front().file_bytes_before <= bytes)
+    return {};
+  const uint64_t from = runs_.back().file_bytes_before - bytes;
+  return std::ranges::lower_bound(runs_, from, {}, &Placed::file_bytes_before)->first;
 }
 
 }  // namespace coterie::store

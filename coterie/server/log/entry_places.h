@@ -43,10 +43,13 @@ class EntryPlaces {
   uint64_t bytes_between(Index first, Index end) const;
   // The highest index from which the entries up to `last` have `bytes`, or else the first; `last` at most.
   Index reach_back(Index last, uint64_t bytes) const;
+  // The first entry within the last `bytes` of the files, padding included. 0: all are.
+  Index first_within(uint64_t bytes) const;
 
  private:
   struct Placed : EntryRun {
     uint64_t bytes_before = 0;
+    uint64_t file_bytes_before = 0;
     bool cut = false;  // it ends with replaced records, so nothing adjoins it
   };
 

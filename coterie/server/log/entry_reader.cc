@@ -48,9 +48,7 @@ Result<Entry> EntryReader::entry_at(const Payload& piece, uint64_t& offset) cons
   if (record_crc(record, stored, seed_) != load_le<uint32_t>(record.data() + 8) ||
       load_le<uint16_t>(record.data() + 12) != kind)
     return bad();
-  offset += record_bytes(length);
-  if ((load_le<uint16_t>(record.data() + 14) & record_last_of_batch) != 0)
-    offset = batch_border(offset);
+  offset = behind_record(offset + record_bytes(length), load_le<uint16_t>(record.data() + 14));
   return Entry::from_bytes(key_ ? decrypt_record(record, key_).value_or(Payload())
                                 : piece.slice_of(stored));
 }

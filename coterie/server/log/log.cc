@@ -1,4 +1,5 @@
-// See log.h. The public face; the work is done in log_open.cc, log_write.cc, log_read.cc and log_sync.cc.
+// See log.h. The public face; the work is done in log_open.cc, log_write.cc, log_read.cc,
+// log_check.cc and log_sync.cc.
 #include "coterie/server/log/log.h"
 
 #include <utility>
@@ -57,6 +58,10 @@ void Log::reuse_segments() {
   if (impl_->options.fsync == FsyncMode::always)
     impl_->segments.allow_reuse(impl_->options.reuse_secret);
 }
+
+void Log::widen_batches() { impl_->wide_batches |= impl_->options.wide_sectors; }
+bool Log::has_wide_batches() const { return impl_->wide_batches; }
+bool Log::has_wide_sectors() const { return impl_->options.wide_sectors; }
 
 void Log::reset(Index next) {
   Impl& log = *impl_;

@@ -30,6 +30,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/server/log/entry_places.h"
+#include "coterie/server/log/file_check.h"
 #include "coterie/server/log/keyring.h"
 #include "coterie/server/world/world.h"
 
@@ -57,6 +58,8 @@ struct LogOptions {
   uint64_t reserve_bytes = 0;
   // For Log::reuse_segments(): a random number that no client can learn. 0: no file is reused.
   uint32_t reuse_secret = 0;
+  // The disk may have sectors of world::physical_sector_bytes. Only a simulation can know better.
+  bool wide_sectors = false;
 };
 
 // A reserve that is enough for segments of this size, and for the small files.
@@ -207,6 +210,11 @@ class Log {
   // From now on a log that grows quickly reuses old files, which versions without
   // Feature::reused_segments cannot read. Only under FsyncMode::always.
   void reuse_segments();
+  // From now on no two batches share a physical sector, which versions without Feature::wide_sectors
+  // cannot read. Only with LogOptions::wide_sectors. A log that has such batches goes on with them.
+  void widen_batches();
+  bool has_wide_batches() const;
+  bool has_wide_sectors() const;  // the option
   // A snapshot from elsewhere replaces the log: all entries go; the next one is at `next`.
   // REQUIRES: the snapshot at next - 1 is durable.
   void reset(Index next);
@@ -224,6 +232,13 @@ class Log {
   // REQUIRES: recovered_is_durable(), and the newest write of each of these entries is durable
   using ReadDone = std::function<void(Result<std::vector<Entry>>)>;
   void read(Index first, Index last, uint64_t bytes, ReadDone done) const;
+
+  // Adds the files that a start from the snapshot at this index needs. `with_unused`: also the parts of
+  // segments that hold nothing yet.
+  void list_checks(FileChecks& checks, Index snapshot, bool with_unused);
+  // Removes the segments that have failed their check, as far as the durable snapshot at this index
+  // allows. In each turn. True: that takes a newer snapshot.
+  bool drop_damaged_segments(Index snapshot);
 
   // The disk is full: writes wait, or soon will; or what open() has found waits to be settled. All
   // is tried again by flush().

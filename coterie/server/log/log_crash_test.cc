@@ -84,6 +84,7 @@ class Replica {
     begin_anew(*open_log_->recovery);
     open_log_->log().reuse_segments();
     for (int step = 0; step < steps; ++step) {
+      if (step == 100) open_log_->log().widen_batches();
       if (random_.chance(failures_)) fail_soon();
       act();
       if (failures_ > 0 && open_log_->failure) return stop();
@@ -395,6 +396,21 @@ TEST(LogCrash, NorInReusedSegments) {
         .run(8, 500);
   }
   EXPECT_GT(reached("file of an old segment reused") - before, 1'000u);
+}
+
+TEST(LogCrash, NorWhenBatchesBecomeWide) {
+  uint64_t recovered = 0;
+  for (uint64_t seed = 1; seed <= 60 && !HasFatalFailure(); ++seed) {
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
+    Replica replica(seed,
+                    {.segment_bytes = 32u << 10,
+                     .reuse_secret = seed % 3 == 0 ? 77u : 0u,
+                     .wide_sectors = true},
+                    seed % 2 == 0 ? 0.004 : 0);
+    replica.run(8, 300);
+    recovered += replica.recovered_entries;
+  }
+  EXPECT_GT(recovered, 500u);
 }
 
 // Under the weaker modes an unclean stop is reported, and what is found is still one of the

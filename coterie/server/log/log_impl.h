@@ -73,6 +73,7 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   void try_again(Instant now);
   void begin_round();
   void continue_round();
+  bool avoids_segment() const;
   bool make_room(const Operation& first);
   uint64_t encrypted_round_bytes() const;
   void write_chunk();
@@ -83,6 +84,12 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
 
   // Reading back: log_read.cc
   void read(Index first, Index last, uint64_t bytes, ReadDone done);
+
+  // Checking the files: log_check.cc
+  FileCheck identity_check();
+  FileCheck state_check();
+  FileCheck segment_check(const LiveSegment& segment, bool with_unused);
+  bool is_running() const { return phase == Phase::ready && !closing; }
 
   // Syncing and ending: log_sync.cc
   void sync_segments(std::function<void()> done);
@@ -125,6 +132,11 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   RecoveredDirectory found;         // what open() has found, without the entries
   std::function<void()> when_idle;  // an identity that came while files were being made
 
+  uint32_t damaged_segment = 0;  // the newest that has failed its check
+  uint64_t identities_written = 0, states_replaced = 0;
+  bool replaces_identity = false, replaces_state = false;
+
+  bool wide_batches = false;
   Index next;             // of the next entry
   bool accepted = false;  // something was asked of this log: it goes on from what was found
   std::deque<Operation> gathered;

@@ -101,7 +101,7 @@ void Log::Impl::write_state_anew() {
       wanted.cut = found.log.end;
       wanted.cut_segment = found.log.cut_segment;
     }
-    state.put_anew(guarded([](Impl& log) { log.recovered_is_durable(); }));
+    state.put_anew(state_file_new, guarded([](Impl& log) { log.recovered_is_durable(); }));
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/log/identity_format.h"
 #include "coterie/server/log/log_impl.h"
@@ -68,6 +69,7 @@ void Log::Impl::adopt(RecoveredDirectory&& directory) {
   places = found.log.places;
   synced_end = found.log.end;
   next = found.log.next;
+  wide_batches = found.log.has_wide_batch && !COTERIE_MUTANT("disk-start-forgets-wide-sectors");
   if (found.log.reanchor) {
     gathered.push_back({0, {}, next});
     ++resets.submitted;
@@ -77,7 +79,7 @@ void Log::Impl::adopt(RecoveredDirectory&& directory) {
 void Log::Impl::write_identity(const ReplicaIdentity& wanted,
                                std::function<void(Result<void>)> done) {
   COTERIE_ASSERT(phase != Phase::unopened && !closing);
-  if (phase == Phase::making_durable || segments.preparing()) {
+  if (phase == Phase::making_durable || segments.preparing() || replaces_identity) {
     when_idle = [this, wanted, done = std::move(done)]() mutable {
       write_identity(wanted, std::move(done));
     };
@@ -170,6 +172,7 @@ void Log::Impl::revive(const ReplicaIdentity& wanted, std::function<void(Result<
 void Log::Impl::run_identity(std::vector<Step> steps, std::function<void(Result<void>)> done,
                              std::function<void()> written) {
   phase = Phase::writing_identity;
+  ++identities_written;
   run_steps(weak_from_this(), std::move(steps),
             [this, done = std::move(done), written = std::move(written)](Result<void> result) {
               if (phase == Phase::ended) return;

@@ -25,7 +25,7 @@ Log::Impl::Impl(world::Disk& disk_arg, const LogOptions& options_arg)
     : disk(disk_arg),
       options(options_arg),
       state(
-          disk_arg, [this](StateRecord& record) { refresh(record); },
+          disk_arg, options_arg.wide_sectors, [this](StateRecord& record) { refresh(record); },
           [this](Error error) { fail_with(std::move(error)); }),
       segments(
           disk_arg, state, options_arg.segment_bytes,
@@ -102,6 +102,10 @@ void Log::Impl::try_again(Instant now) {
   }
   if (now < retry_at) return;
   retry_at = now + retry_interval;
+  if (waits_for_segment && wide_batches && segments.no_space()) {
+    waits_for_segment = false;  // it may have waited only because of avoids_segment()
+    continue_round();
+  }
   state.retry();
   segments.retry();
   if (rewrite_no_space) make_recovered_durable();
@@ -142,9 +146,18 @@ void Log::Impl::continue_round() {
   write_chunk();
 }
 
+// It is damaged, or a wide batch would begin within a sector, behind a narrow or an unfinished one. On a
+// full disk it is used all the same, or nothing could be deleted.
+bool Log::Impl::avoids_segment() const {
+  const bool shares_sector = wide_batches && world::rest_of_sector(segments.offset()) != 0 &&
+                             !COTERIE_MUTANT("disk-wide-batch-follows-narrow");
+  return (shares_sector && !segments.no_space()) ||
+         (segments.sequence() == damaged_segment && segments.spare());
+}
+
 // Sees to it that the segment in use has room for one more record.
 bool Log::Impl::make_room(const Operation& first) {
-  if (segments.is_open() && !segments.outdated()) {
+  if (segments.is_open() && !segments.outdated() && !avoids_segment()) {
     const bool encrypted{segments.key()};
     const uint64_t opening = segments.begun() ? 0 : opening_bytes(encrypted);
     if (batch_border(opening + record_bytes(first.body_bytes(), encrypted)) <= segments.room())
@@ -169,7 +182,7 @@ uint64_t Log::Impl::encrypted_round_bytes() const {
 // One write: as many records as the segment takes.
 void Log::Impl::write_chunk() {
   BatchBuilder batch(segments.sequence(), identity->replica, segments.offset(), &segments.key(),
-                     encrypted_round_bytes(), segments.live().back().secret);
+                     encrypted_round_bytes(), segments.live().back().secret, wide_batches);
   const uint64_t limit = segments.offset() + segments.room();
   if (!segments.begun()) batch.add(RecordKind::opening, encode_opening(segments.end()));
   Index low(UINT64_MAX);

@@ -34,8 +34,8 @@ Result<Payload> load_whole(const world::FileInfo& file, const FileLoader& load) 
 
 // A file that did not come to bear the name under which it counts.
 bool is_unfinished(std::string_view name) {
-  return name == identity_file_new || name == state_file_new || is_unfinished_segment(name) ||
-         is_unfinished_snapshot(name);
+  return name == identity_file_new || name == state_file_new || name == identity_file_repaired ||
+         name == state_file_repaired || is_unfinished_segment(name) || is_unfinished_snapshot(name);
 }
 
 // The identity, or a note why there is none.

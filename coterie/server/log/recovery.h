@@ -21,6 +21,9 @@ inline constexpr std::string_view identity_file = "identity";
 inline constexpr std::string_view identity_file_new = "identity.tmp";
 inline constexpr std::string_view state_file = "state";
 inline constexpr std::string_view state_file_new = "state.tmp";
+// While a running log replaces a damaged file. The names above may be removed at any time by then.
+inline constexpr std::string_view identity_file_repaired = "identity.new";
+inline constexpr std::string_view state_file_repaired = "state.new";
 
 // A name that the log gives to its files, finished or not. Other files are left alone.
 bool is_log_file(std::string_view name);

@@ -63,7 +63,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   const Keyring* keys = nullptr;
   std::map<uint32_t, KeyId> masters;  // of each file, from its creation until its removal completes
   uint32_t sequence_max = 0;
-  uint32_t found_sequence_max = 0;
+  uint32_t distrusted_max = 0;  // no file up to this one is reused
   LogEnd end;
   bool is_open = false;     // the last one of `live` takes records
   bool begun = false;       // and has got its opening
@@ -224,7 +224,7 @@ void SegmentFiles::Impl::retire(std::vector<LiveSegment> segments) {
     }
     for (const LiveSegment& segment : segments) {
       // A file from an earlier run is not reused, because it may have an unreadable sector.
-      const bool fits = segment.sequence > self->found_sequence_max &&
+      const bool fits = segment.sequence > self->distrusted_max &&
                         segment.size_bytes == self->segment_bytes && !self->is_old(segment);
       (self->reuse_pays && fits ? self->reusable : useless).push_back(segment.sequence);
     }
@@ -263,7 +263,7 @@ void SegmentFiles::adopt(const ReplicaIdentity& identity, const AssembledLog& lo
   impl_->spare = log.spare;
   impl_->dead = log.dead;
   impl_->reusable.clear();
-  impl_->found_sequence_max = impl_->timed_sequence = sequence_max;
+  impl_->distrusted_max = impl_->timed_sequence = sequence_max;
   impl_->masters = log.masters;
   impl_->sequence_max = sequence_max;
   impl_->end = log.end;
@@ -280,10 +280,12 @@ void SegmentFiles::set_keys(const Keyring* keys) {
 }
 
 void SegmentFiles::renew_spare() {
-  std::optional<LiveSegment>& spare = impl_->spare;
-  if (!spare || !impl_->is_old(*spare)) return;
-  impl_->dead.push_back(spare->sequence);
-  spare.reset();
+  if (impl_->spare && impl_->is_old(*impl_->spare)) replace_spare();
+}
+
+void SegmentFiles::replace_spare() {
+  impl_->dead.push_back(impl_->spare->sequence);
+  impl_->spare.reset();
   prepare();
 }
 
@@ -320,6 +322,7 @@ void SegmentFiles::lower(uint32_t sequence, Index low) {
 void SegmentFiles::advance(uint64_t offset) {
   COTERIE_ASSERT(impl_->is_open && offset <= impl_->live.back().size_bytes);
   impl_->end = {impl_->live.back().sequence, offset};
+  impl_->live.back().end = offset;
   impl_->begun = true;
   if (!impl_->superseded) {
     impl_->superseded = true;
@@ -395,19 +398,24 @@ LogSpace SegmentFiles::space() const {
   return space;
 }
 
-void SegmentFiles::compact(Index keep_from) {
+size_t SegmentFiles::unneeded(Index keep_from) const {
   // What a later segment says from an index on replaces what earlier ones say from there on.
-  std::vector<LiveSegment>& live = impl_->live;
+  const std::vector<LiveSegment>& live = impl_->live;
   Index low(UINT64_MAX);
   for (size_t i = live.size(); i-- > 1;) {
     low = std::min(low, live[i].low);
-    if (low > keep_from) continue;
-    const auto first_kept = live.begin() + static_cast<ptrdiff_t>(i);
-    std::vector<LiveSegment> gone(live.begin(), first_kept);
-    live.erase(live.begin(), first_kept);
-    impl_->retire(std::move(gone));
-    return;
+    if (low <= keep_from) return i;
   }
+  return 0;
+}
+
+void SegmentFiles::compact(Index keep_from) {
+  std::vector<LiveSegment>& live = impl_->live;
+  const auto first_kept = live.begin() + static_cast<ptrdiff_t>(unneeded(keep_from));
+  if (first_kept == live.begin()) return;
+  std::vector<LiveSegment> gone(live.begin(), first_kept);
+  live.erase(live.begin(), first_kept);
+  impl_->retire(std::move(gone));
 }
 
 void SegmentFiles::allow_reuse(uint32_t secret) { impl_->secret = secret; }
@@ -427,6 +435,12 @@ uint64_t SegmentFiles::bytes_on_disk() const { return impl_->bytes_on_disk(); }
 uint64_t SegmentFiles::segment_bytes() const { return impl_->segment_bytes; }
 
 const std::vector<LiveSegment>& SegmentFiles::live() const { return impl_->live; }
+
+const std::optional<LiveSegment>& SegmentFiles::spare() const { return impl_->spare; }
+
+void SegmentFiles::never_reuse(uint32_t sequence) {
+  impl_->distrusted_max = std::max(impl_->distrusted_max, sequence);
+}
 
 std::vector<uint32_t> SegmentFiles::sequences() const {
   std::vector<uint32_t> all = impl_->dead;

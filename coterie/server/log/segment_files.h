@@ -31,6 +31,7 @@ class SegmentFiles {
   void set_keys(const Keyring* keys);          // the same; it outlives the next call
   // Gives up a prepared segment that is not under the current master key, and prepares another.
   void renew_spare();
+  void replace_spare();  // whatever its key. REQUIRES: spare()
   // What was recovered is durable: prepares a segment, removes what is of no use.
   void start();
 
@@ -76,6 +77,10 @@ class SegmentFiles {
   uint64_t bytes_on_disk() const;
   uint64_t segment_bytes() const;  // of a usual one
   const std::vector<LiveSegment>& live() const;
+  // How many of those, from the oldest on, are not needed for the entries from `keep_from` on.
+  size_t unneeded(Index keep_from) const;
+  const std::optional<LiveSegment>& spare() const;
+  void never_reuse(uint32_t sequence);      // nor any older file
   std::vector<uint32_t> sequences() const;  // of all files, live or not
   OldSegments old_segments() const;
 

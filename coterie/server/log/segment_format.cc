@@ -174,14 +174,15 @@ std::optional<Payload> decrypt_record(std::string_view record, const DataKey& ke
 }
 
 BatchBuilder::BatchBuilder(uint32_t sequence, const ReplicaId& replica, uint64_t start,
-                           const DataKey* key, uint64_t expected_bytes, uint32_t secret)
+                           const DataKey* key, uint64_t expected_bytes, uint32_t secret, bool wide)
     : key_(key != nullptr && *key ? key : nullptr),
       sequence_(sequence),
       seed_(record_seed(sequence, replica, secret)),
+      last_flags_(static_cast<uint16_t>(record_last_of_batch | (wide ? record_of_wide_batch : 0))),
       start_(start),
       end_(start),
-      frame_(key_ != nullptr ? batch_border(expected_bytes)
-                             : usual_records * record_bytes(1) + batch_alignment_bytes) {
+      frame_(key_ != nullptr ? behind_record(expected_bytes, last_flags_)
+                             : usual_records * record_bytes(1) + behind_record(1, last_flags_)) {
   parts_.reserve(2 * usual_records + 1);
 }
 
@@ -224,7 +225,7 @@ void BatchBuilder::add_encrypted(RecordKind kind, std::string_view body) {
 
 Payload BatchBuilder::take_encrypted() {
   COTERIE_ASSERT(end_ > start_);
-  const uint64_t padding = batch_border(end_) - end_;
+  const uint64_t padding = end() - end_;
   char* const records_end = frame_.extend(padding);
   std::fill_n(records_end, padding, '\0');
   const Salt salt = key_->draw_salt();
@@ -232,7 +233,7 @@ Payload BatchBuilder::take_encrypted() {
     const size_t length = load_le<uint32_t>(record);
     char* const body = record + record_header_bytes;
     char* const next = record + record_bytes(length);
-    if (next == records_end) store_le(record + 14, record_last_of_batch);
+    if (next == records_end) store_le(record + 14, last_flags_);
     const std::string_view header(record, record_header_bytes);
     const size_t sealed_bytes = length - size_t{record_seal_at};
     key_->seal(salt, load_le<uint32_t>(record + 16), header,
@@ -251,9 +252,9 @@ std::vector<Payload> BatchBuilder::take() {
   }
   COTERIE_ASSERT(!parts_.empty());
   char flags[2];
-  store_le(flags, record_last_of_batch);
+  store_le(flags, last_flags_);
   frame_.overwrite(frame_.size() - frame_bytes(parts_.back()) + 14, {flags, sizeof flags});
-  const uint64_t padding = batch_border(end_) - end_;
+  const uint64_t padding = end() - end_;
   std::fill_n(frame_.extend(padding), padding, '\0');
   for (size_t body = 1, header = 0; body < parts_.size(); body += 2) {
     char crc[4];

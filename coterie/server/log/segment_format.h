@@ -15,7 +15,7 @@
 // A batch is what one write to the disk holds. It says where it began, which is how recovery knows
 // whether a good record behind a bad one belongs to the same, perhaps unfinished, write. It begins
 // and ends at a sector's border, so that a write never touches what is durable, and a lost sector
-// takes from one batch only.
+// takes from one batch only. That sector has 512 bytes, or 4,096 if the batch is *wide*.
 //
 // In an encrypted segment each body is: u32 CRC32C of what follows, salt, tag, ciphertext. The
 // record's header is the associated data. The segment's wrapped key is in its header page, and a
@@ -33,6 +33,7 @@
 #include "coterie/base/payload.h"
 #include "coterie/base/result.h"
 #include "coterie/server/log/keyring.h"
+#include "coterie/server/world/world.h"
 
 namespace coterie::store {
 
@@ -112,6 +113,13 @@ uint32_t record_seed(uint32_t sequence, const ReplicaId& replica, uint32_t secre
 uint32_t record_crc(std::string_view header, std::string_view body, uint32_t seed);
 
 inline constexpr uint16_t record_last_of_batch = 1;  // a flag
+inline constexpr uint16_t record_of_wide_batch = 2;  // only together with it
+
+// Where the next record is expected, if one with these flags ends at `offset`.
+constexpr uint64_t behind_record(uint64_t offset, uint16_t flags) {
+  if ((flags & record_of_wide_batch) != 0) return offset + world::rest_of_sector(offset);
+  return (flags & record_last_of_batch) != 0 ? batch_border(offset) : offset;
+}
 
 // The plaintext of the encrypted record at the front of `record`, whose CRCs are not checked.
 // Nothing: its tag is wrong. REQUIRES: `record` holds the whole body; key.cipher
@@ -124,13 +132,14 @@ class BatchBuilder {
   // `start`: where in the file the batch is to be written. `key`, if given, is the segment's
   // and outlives the builder; it then reserves `expected_bytes` for the records.
   BatchBuilder(uint32_t sequence, const ReplicaId& replica, uint64_t start,
-               const DataKey* key = nullptr, uint64_t expected_bytes = 0, uint32_t secret = 0);
+               const DataKey* key = nullptr, uint64_t expected_bytes = 0, uint32_t secret = 0,
+               bool wide = false);
   void add(RecordKind kind, Payload body);
   // Where the batch would end with one more body of this size.
   uint64_t end_with(uint64_t body_bytes) const {
-    return batch_border(end_ + record_bytes(body_bytes, key_ != nullptr));
+    return behind_record(end_ + record_bytes(body_bytes, key_ != nullptr), last_flags_);
   }
-  uint64_t end() const { return batch_border(end_); }
+  uint64_t end() const { return behind_record(end_, last_flags_); }
   // REQUIRES: something was added
   std::vector<Payload> take();
 
@@ -142,6 +151,7 @@ class BatchBuilder {
   const DataKey* key_;
   uint32_t sequence_;
   uint32_t seed_;
+  uint16_t last_flags_;
   uint64_t start_;
   uint64_t end_;
   PayloadBuilder frame_;        // paddings and headers, in order
@@ -181,6 +191,7 @@ struct SegmentScan {
   std::vector<Record> records;  // all good ones, by offset. Between two that do not adjoin: a hole
   uint64_t end = segment_header_bytes;  // behind the last record
   SegmentTail tail = SegmentTail::zeros;
+  bool has_wide_batch = false;
 
   // It has been written to: its first record says what came before.
   bool begun() const {

@@ -52,6 +52,7 @@ struct Scanner {
            load_le<uint32_t>(at(offset) + 4) != sequence &&
            load_le<uint32_t>(at(offset) + 16) == offset;
   }
+  uint16_t flags_at(uint64_t offset) const { return load_le<uint16_t>(at(offset) + 14); }
   uint64_t batch_start(uint64_t offset) const { return load_le<uint32_t>(at(offset) + 20); }
 
   Verdict read(uint64_t offset, Record& record) const;
@@ -132,9 +133,7 @@ Verdict Scanner::read(uint64_t offset, Record& record) const {
   const auto length = load_le<uint32_t>(at(offset));
   record.kind = kind_at(offset);
   record.offset = offset;
-  record.end = offset + record_bytes(length);
-  const auto flags = load_le<uint16_t>(at(offset) + 14);
-  if ((flags & record_last_of_batch) != 0) record.end = batch_border(record.end);
+  record.end = behind_record(offset + record_bytes(length), flags_at(offset));
   if (record.kind > RecordKind::reset) return Verdict::unknown;
   const std::optional<Payload> body = body_at(offset);
   if (!body) return Verdict::bad;
@@ -244,6 +243,7 @@ Result<SegmentScan> scan_segment(const Payload& file, uint32_t sequence, const R
                                       "program that wrote it");
     }
     if (verdict == Verdict::good) {
+      scan.has_wide_batch |= (scanner.flags_at(offset) & record_of_wide_batch) != 0;
       offset = scan.end = record.end;
       prefix_crc = crc32c(file.view().substr(summed_bytes, offset - summed_bytes), prefix_crc);
       summed_bytes = offset;

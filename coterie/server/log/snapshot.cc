@@ -343,6 +343,28 @@ void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_
             });
 }
 
+FileCheck snapshot_check(const SnapshotFile& file) {
+  const uint64_t body_at = snapshot_block_offset(file, 0);
+  const uint64_t footer_at = body_at + snapshot_blocks_bytes(file.body_bytes, bool{file.key});
+  const auto take = [footer_at, piece = Piece{file}](
+                        uint64_t offset, const Payload& bytes) mutable -> Result<FileRange> {
+    if (offset == footer_at) {
+      COTERIE_CHECK(decode_snapshot_footer(bytes.view(), snapshot_header_crc(piece.file)));
+      return FileRange();
+    }
+    if (offset > 0) {
+      COTERIE_CHECK(extract(piece, bytes.view()));
+    } else if (bytes.view() != encode_snapshot_header(piece.file).view()) {
+      return fail(Fault::corrupt, "its header is bad");
+    }
+    if (piece.end == piece.file.body_bytes) return FileRange{footer_at, snapshot_footer_bytes};
+    piece.offset = piece.end;
+    piece.end = std::min(piece.end + checked_piece_bytes, piece.file.body_bytes);
+    return FileRange{piece.file_offset(), piece.file_bytes()};
+  };
+  return {snapshot_name(file.index), {0, body_at}, take};
+}
+
 void remove_old_snapshots(world::Disk& disk, const std::optional<SnapshotFile>& before,
                           const SnapshotFile& newest) {
   if (!before) return;

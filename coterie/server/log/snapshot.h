@@ -58,6 +58,9 @@ class SnapshotWriter {
 void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_bytes,
                    uint32_t size_bytes_max, std::function<void(Result<Payload>)> done);
 
+// Reads this one file back, without its base. The caller adds what is done about damage.
+FileCheck snapshot_check(const SnapshotFile& file);
+
 using PieceReader = std::function<Result<Payload>(uint64_t offset_bytes, uint64_t size_bytes)>;
 // Reads a whole snapshot file front to back, once, a window at a time, and shows its body to
 // `taker` unless that is null. Any bytes will do. Fault::corrupt: it is not whole, or another one

@@ -27,10 +27,12 @@ struct StateFile::Impl : std::enable_shared_from_this<StateFile::Impl> {
   world::Disk& disk;
   std::function<void(StateRecord&)> refresh;
   std::function<void(Error)> on_failure;
+  Payload padding;  // of a slot, so that the disk need not read its sector first
   ReplicaId replica;
   StateRecord wanted;
   StateRecord writing;
   StateRecord durable;
+  std::string_view new_file;  // not empty: the next round goes there
   unsigned slot = 0;
   unsigned first_slot = 0;
   bool busy = false;
@@ -44,6 +46,7 @@ void StateFile::Impl::begin() {
   if (busy || failed || waiting.empty()) return;
   busy = true;
   take_wanted();
+  if (!new_file.empty()) return write_anew();
   slot = first_slot;
   write_slot();
 }
@@ -56,15 +59,10 @@ void StateFile::Impl::take_wanted() {
 }
 
 void StateFile::Impl::write_anew() {
-  busy = true;
-  take_wanted();
   const Payload bytes = encode_state_slot(writing, replica);
   std::string gap(state_slot_distance - bytes.size(), '\0');
-  std::vector<Step> steps;
-  steps.push_back(removal(disk, state_file_new));
-  add_new_file(disk, steps, state_file_new, state_file_bytes,
-               {bytes, Payload::copy_of(gap), bytes});
-  steps.push_back(renaming(disk, state_file_new, state_file));
+  std::vector<Step> steps = replacement(disk, state_file, std::exchange(new_file, {}),
+                                        state_file_bytes, {bytes, Payload::copy_of(gap), bytes});
   run_steps(weak_from_this(), std::move(steps), [this](Result<void> result) {
     if (result) return end();
     if (result.error().fault != Fault::no_space) return fail_with(std::move(result).error());
@@ -88,7 +86,9 @@ void StateFile::Impl::write_in_place() {
 void StateFile::Impl::write_slot() {
   no_space = false;
   const world::Sync sync = COTERIE_MUTANT("state-not-synced") ? world::Sync::no : world::Sync::yes;
-  disk.write(state_file, slot * state_slot_distance, {encode_state_slot(writing, replica)}, sync,
+  std::vector<Payload> parts{encode_state_slot(writing, replica)};
+  if (!padding.empty()) parts.push_back(padding);
+  disk.write(state_file, slot * state_slot_distance, std::move(parts), sync,
              [weak = weak_from_this()](Result<void> result) {
                if (const auto self = weak.lock()) self->written(std::move(result));
              });
@@ -120,9 +120,12 @@ void StateFile::Impl::end() {
   begin();
 }
 
-StateFile::StateFile(world::Disk& disk, std::function<void(StateRecord&)> refresh,
+StateFile::StateFile(world::Disk& disk, bool wide_sectors,
+                     std::function<void(StateRecord&)> refresh,
                      std::function<void(Error)> on_failure)
     : impl_(std::make_shared<Impl>(disk)) {
+  if (wide_sectors)
+    impl_->padding = Payload::copy_of(std::string(world::rest_of_sector(state_slot_bytes), '\0'));
   impl_->refresh = std::move(refresh);
   impl_->on_failure = std::move(on_failure);
 }
@@ -142,10 +145,9 @@ void StateFile::put(std::function<void()> done) {
   impl_->begin();
 }
 
-void StateFile::put_anew(std::function<void()> done) {
-  COTERIE_ASSERT(!impl_->busy && impl_->waiting.empty());
-  impl_->waiting.push_back(std::move(done));
-  impl_->write_anew();
+void StateFile::put_anew(std::string_view unfinished, std::function<void()> done) {
+  impl_->new_file = unfinished;
+  put(std::move(done));
 }
 
 const StateRecord& StateFile::durable() const { return impl_->durable; }

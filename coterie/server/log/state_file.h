@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "coterie/base/ids.h"
@@ -17,8 +18,8 @@ namespace coterie::store {
 class StateFile {
  public:
   // `refresh` is asked, when a round begins, to bring the record up to date. `on_failure`: the
-  // state is not durable and nothing is called any more.
-  StateFile(world::Disk& disk, std::function<void(StateRecord&)> refresh,
+  // state is not durable and nothing is called any more. `wide_sectors`: as in LogOptions.
+  StateFile(world::Disk& disk, bool wide_sectors, std::function<void(StateRecord&)> refresh,
             std::function<void(Error)> on_failure);
   ~StateFile();
 
@@ -31,8 +32,8 @@ class StateFile {
   void put(std::function<void()> done);
   // The same, into a new file that takes the place of the old one when it is durable: what was only
   // read back of that is not relied on, not even while its other slot is being written. If there is
-  // no room for a new file the old one is used after all. REQUIRES: idle
-  void put_anew(std::function<void()> done);
+  // no room for a new file the old one is used after all. `unfinished`: its name until then, a constant.
+  void put_anew(std::string_view unfinished, std::function<void()> done);
   const StateRecord& durable() const;  // of the last round
   // A write found no space, which a preallocated file should never see; retry() tries again.
   bool no_space() const;

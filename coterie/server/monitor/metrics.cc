@@ -212,6 +212,10 @@ void add_storage(Families& out, const MetricSources& sources) {
   const node::NodeStatus& status = sources.reading.status;
   out.histogram("sync_duration_seconds", "The time that syncs of the log take.", status.sync_times);
   out.gauge("disk_full", "1 while the log cannot be written for lack of space.", status.disk_full);
+  out.gauge("damaged_files", "Files that a start needs, and that are damaged.",
+            status.saves.damaged_files);
+  out.counter("replaced_files_total", "Damaged files that were replaced from memory.",
+              status.saves.replaced_files);
   if (sources.disk) {
     out.gauge("disk_size_bytes", "The size of the data directory's file system.",
               sources.disk->size_bytes);

@@ -25,6 +25,9 @@ void add_encryption(EncryptionStatus& all, const EncryptionStatus& one) {
 void add_saves(SaveStatus& all, const SaveStatus& one) {
   all.last.ms = std::min(all.last.ms, one.last.ms);
   all.changes += one.changes;
+  all.damaged_files += one.damaged_files;
+  all.replaced_files += one.replaced_files;
+  all.scrub_rounds += one.scrub_rounds;
   all.failed = all.failed || one.failed;
   all.running_for = std::max(all.running_for, one.running_for);
 }

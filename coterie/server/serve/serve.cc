@@ -114,6 +114,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.log.fsync = options.fsync;
   node.log.keys = options.keys;
   node.log.reuse_secret = static_cast<uint32_t>(entropy) | 1;
+  node.log.wide_sectors = true;
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.tiering.on = options.tiering;
@@ -125,6 +126,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.replica.may_have_promised_leases = true;
   node.asks_for_detours = true;
   node.replica.snapshot_replay_time = seconds(1);
+  node.replica.scrub_pause = seconds(60);
   node.replica.raft.witness = options.witness;
   node.replica.request_timeout = options.request_timeout;
   node::set_election_timeout(node.replica.raft, options.election_timeout);

@@ -255,6 +255,9 @@ std::string persistence_section(const Facts& facts) {
   out.add("aof_last_bgrewrite_status", saves.failed ? "err" : "ok");
   out.add("aof_rewrites", saves.made);
   out.add("aof_last_write_status", facts.status.disk_full ? "err" : "ok");
+  out.add("damaged_files", saves.damaged_files);
+  out.add("replaced_files", saves.replaced_files);
+  out.add("scrub_rounds", saves.scrub_rounds);
   out.add("aof_current_size", facts.status.log_bytes);
   const node::BackupStatus& backups = facts.status.backups;
   if (backups.last) {

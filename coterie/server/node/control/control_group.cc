@@ -31,6 +31,8 @@ void ControlGroup::start_replica(store::Recovery&& recovery,
                                  std::optional<LoadedSnapshot>&& snapshot,
                                  const BootstrapRecord& record) {
   Group::start_replica(std::move(recovery), std::move(snapshot), record);
+  replica_->snapshotter().scrubber().also_check(
+      [this](store::FileChecks& checks) { eventual_.backlog().list_checks(checks); });
   if (auto& reencryption = replica_->snapshotter().reencryption())
     reencryption->also_wait_for([this] { return eventual_.backlog().master_keys(); });
 }
@@ -84,6 +86,7 @@ Ticket ControlGroup::write_eventually(const state::CommandDefinition& definition
   if (const Ticket refused = refuse_unless_serving()) return refused;
   io_.want_turn();
   if (const Ticket refused = refuse_in_doubt("not stored")) return refused;
+  eventual_.backlog().set_wide_batches(log_.has_wide_batches());
   return eventual_.accept(replica_.get(), definition, db, args, caller, user,
                           parameters_.eventual_backlog_bytes_max);
 }

@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
+#include "coterie/base/crc32c.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/state/format/eventual_write.h"
@@ -17,7 +18,7 @@ namespace {
 constexpr uint64_t backlog_file_bytes = 4u << 20;  // the batch that passes this is the file's last
 constexpr size_t write_size_bytes = 4;             // in a batch, before each write
 constexpr Duration backlog_linger = seconds(1);    // an open file waits so long for further writes
-constexpr Duration backlog_retry = milliseconds(100);
+constexpr Duration backlog_retry = milliseconds(100), backlog_rewrite_retry = seconds(2);
 constexpr std::string_view backlog_disk_full =
     "DISKFULL not stored: the disk of this node is full: make room, then write again";
 
@@ -27,6 +28,11 @@ state::EventualWrite stored_write(const Payload& bytes) {
   return *write;
 }
 }  // namespace
+
+void Backlog::File::note_written(const Payload& bytes) {
+  size_bytes += bytes.size();
+  crc = crc32c(bytes.view(), crc);
+}
 
 Result<void> Backlog::open(std::shared_ptr<const store::Keyring> keys) {
   keys_ = std::move(keys);
@@ -53,8 +59,11 @@ Result<void> Backlog::load(const std::string& name, uint64_t stream) {
   COTERIE_TRY(bytes, world_.disk().load(name));
   COTERIE_TRY(scan, store::scan_backlog(bytes, stream, keys_.get()));
   File& file = files_.emplace_back(File{name, std::move(scan.header)});
+  file.note_written(bytes);
   for (const Payload& batch : scan.batches) {
-    if (!keep(file, batch)) return fail(Fault::corrupt, "a write in it is malformed");
+    // A slice would keep the padding in memory.
+    if (!keep(file, file.header.wide ? Payload::copy_of(batch.view()) : batch))
+      return fail(Fault::corrupt, "a write in it is malformed");
   }
   if (scan.damaged_bytes > 0) {
     world_.log(world::LogLevel::error,
@@ -72,6 +81,7 @@ Result<void> Backlog::load(const std::string& name, uint64_t stream) {
 
 // False: the batch is malformed.
 bool Backlog::keep(File& file, const Payload& batch) {
+  file.batch_bytes += batch.size();
   for (size_t at = 0; at < batch.size();) {
     if (batch.size() - at < write_size_bytes) return false;
     const auto size_bytes = load_le<uint32_t>(batch.data() + at);
@@ -121,11 +131,12 @@ void Backlog::flush(Instant now, bool stopping) {
   if (open_ && !writing_) {
     const File& last = files_.back();
     const bool unused = last.writes.empty() && added_.empty() && (stopping || now >= close_at_);
-    open_ = !unused && offset_ < backlog_file_bytes &&
-            last.header.key.master() == (keys_ ? keys_->current() : 0);
+    open_ = !unused && last.size_bytes < backlog_file_bytes && !last.is_damaged &&
+            last.header.wide == wide_ && last.header.key.master() == (keys_ ? keys_->current() : 0);
   }
   if (!writing_ && !added_.empty()) write_batch();
   if (!removing_ && now >= remove_from_) remove_finished_file();
+  if (!removing_ && now >= std::max(remove_from_, rewrite_from_)) rewrite_file();
 }
 
 Instant Backlog::next_deadline() const {
@@ -138,27 +149,27 @@ void Backlog::write_batch() {
   world::Disk& disk = world_.disk();
   std::vector<store::Step> steps;
   if (!open_) {
-    const File& file = files_.emplace_back(
+    File& file = files_.emplace_back(
         File{store::BacklogName{++last_sequence_, stream_}.text(),
              store::make_backlog_header(
                  node_, stream_, COTERIE_MUTANT("eventual-in-clear") ? nullptr : keys_.get())});
+    file.header.wide = wide_ && !COTERIE_MUTANT("disk-backlog-shares-sectors");
     const Payload header = store::encode_backlog_header(file.header);
-    store::add_new_file(disk, steps, file.name, 0, {header});
-    offset_ = header.size();
+    store::add_new_file(disk, steps, file.name, file.header.wide ? header.size() : 0, {header});
+    file.note_written(header);
   }
   const Payload body = batch_.take();
-  const Payload batch = store::encode_backlog_batch(files_.back().header, offset_, body.view());
-  steps.emplace_back(
-      [&disk, name = files_.back().name, at = offset_, batch](world::Disk::Done done) {
-        disk.write(name, at, {batch},
-                   COTERIE_MUTANT("eventual-not-synced") ? world::Sync::no : world::Sync::yes,
-                   std::move(done));
-      });
+  const uint64_t at = files_.back().size_bytes;
+  const Payload batch = store::encode_backlog_batch(files_.back().header, at, body.view());
+  steps.emplace_back([&disk, name = files_.back().name, at, batch](world::Disk::Done done) {
+    disk.write(name, at, {batch},
+               COTERIE_MUTANT("eventual-not-synced") ? world::Sync::no : world::Sync::yes,
+               std::move(done));
+  });
   writing_ = true;
   store::run_steps(alive_, std::move(steps),
-                   [this, body, end = offset_ + batch.size(),
-                    waiting = std::exchange(added_, {})](Result<void> written) {
-                     if (written) offset_ = end;
+                   [this, body, batch, waiting = std::exchange(added_, {})](Result<void> written) {
+                     if (written) files_.back().note_written(batch);
                      batch_written(body, waiting, written);
                    });
 }
@@ -221,6 +232,64 @@ void Backlog::remove_finished_file() {
     if (removed) std::erase_if(files_, [&](const File& file) { return file.name == name; });
     if (!removed) remove_from_ = world_.now().monotonic + backlog_retry;
   });
+}
+
+// Nothing is appended to it any more, so it needs no padding. Each write gets a batch of its own, so
+// that later damage takes few of them.
+void Backlog::rewrite_file() {
+  const auto due = std::ranges::find_if(files_, [this](const File& file) {
+    const bool wastes_room =
+        file.header.wide && &file != front() && file.batch_bytes < file.size_bytes / 2;
+    return (file.is_damaged || wastes_room) && !appends_to(file);
+  });
+  if (due == files_.end()) return;
+  store::BacklogHeader header = due->header;
+  header.wide = false;
+  PayloadBuilder out, body;
+  out.append(store::encode_backlog_header(header).view());
+  for (const Payload& write : due->writes) {
+    body.clear();
+    store_le(body.extend(write_size_bytes), static_cast<uint32_t>(write.size()));
+    body.append(write.view());
+    out.append(store::encode_backlog_batch(header, out.size(), body.view()).view());
+  }
+  const Payload bytes = out.take();
+  const auto done = [this, bytes, name = due->name](const Result<void>& written) {
+    removing_ = false;
+    if (!written) {
+      files_.push_front({std::string(store::finished_backlog_file), find(name)->header});
+      rewrite_from_ = world_.now().monotonic + backlog_rewrite_retry;
+      return;
+    }
+    File& file = *find(name);
+    file.header.wide = file.is_damaged = false;
+    file.size_bytes = file.crc = 0;
+    file.note_written(bytes);
+    ++file.rewrites;
+  };
+  removing_ = true;
+  store::run_steps(
+      alive_,
+      store::replacement(world_.disk(), due->name, store::finished_backlog_file, 0, {bytes}), done);
+}
+
+Backlog::File* Backlog::find(const std::string& name) {
+  const auto found = std::ranges::find(files_, name, &File::name);
+  return found == files_.end() ? nullptr : &*found;
+}
+
+void Backlog::list_checks(store::FileChecks& checks) {
+  for (const File& file : files_) {
+    if (file.writes.empty()) continue;
+    store::FileCheck& check =
+        checks.emplace_back(store::check_by_crc(file.name, file.size_bytes, file.crc));
+    check.is_needed = [this, name = file.name, rewrites = file.rewrites] {
+      const File* now = find(name);
+      return now != nullptr && now->rewrites == rewrites &&
+             (now->is_damaged || !now->writes.empty());
+    };
+    check.replace = [this, name = file.name] { find(name)->is_damaged = true; };
+  }
 }
 
 void Backlog::add_to(EventualStatus& status) const {

@@ -3,7 +3,8 @@
 // forms the next batch, so that all of it shares one sync.
 //
 // The files belong to the node, not to its replica: they stay when the replica is given up. Nothing
-// is appended to a file of an earlier run, so a torn end needs no repair.
+// is appended to a file of an earlier run, so a torn end needs no repair. A complete file is
+// written again from memory if it is damaged, or has to wait and is mostly padding.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "coterie/server/log/backlog_format.h"
+#include "coterie/server/log/file_check.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/world/world.h"
 
@@ -29,6 +31,13 @@ class Backlog {
     std::string name;
     store::BacklogHeader header;
     std::deque<Payload> writes = {};  // each a well-formed state::EventualWrite
+    uint64_t size_bytes = 0;
+    uint64_t batch_bytes = 0;  // of those, the bodies
+    uint32_t crc = 0;          // of the whole file
+    uint64_t rewrites = 0;
+    bool is_damaged = false;
+
+    void note_written(const Payload& bytes);
   };
 
   // `world` and `answers` outlive it. The tickets of add() are answered there.
@@ -38,6 +47,8 @@ class Backlog {
   // Reads the files; before the first turn. Nothing is changed if it fails.
   Result<void> open(std::shared_ptr<const store::Keyring> keys);
   void set_keys(std::shared_ptr<const store::Keyring> keys) { keys_ = std::move(keys); }
+  void set_wide_batches(bool wide) { wide_ = wide; }  // as those of the log
+  void list_checks(store::FileChecks& checks);
 
   // Answered with the write's id once it is durable, or with an error if it is not stored.
   void add(Ticket ticket, std::string_view command, std::string_view user, uint64_t bytes_max);
@@ -65,6 +76,8 @@ class Backlog {
   void write_batch();
   void batch_written(const Payload& body, const Answers& waiting, const Result<void>& written);
   void remove_finished_file();
+  void rewrite_file();
+  File* find(const std::string& name);
   bool appends_to(const File& file) const { return (open_ || writing_) && &file == &files_.back(); }
 
   world::World& world_;
@@ -76,14 +89,14 @@ class Backlog {
   uint64_t stream_ = 0;  // drawn for the first write
   uint64_t last_number_ = 0;
   PayloadBuilder batch_;
-  Answers added_;        // those in batch_, with the replies that they get if all goes well
-  bool open_ = false;    // the next batch goes into the last file
-  uint64_t offset_ = 0;  // there
+  Answers added_;      // those in batch_, with the replies that they get if all goes well
+  bool open_ = false;  // the next batch goes into the last file
+  bool wide_ = false;
   bool writing_ = false;
-  bool removing_ = false;
+  bool removing_ = false;  // or rewriting
   Instant close_at_{0};    // an open file whose writes are all applied
   Instant full_until_{0};  // the disk was full lately
-  Instant remove_from_{0};
+  Instant remove_from_{0}, rewrite_from_{0};
   uint64_t bytes_ = 0;           // of the writes in files_
   uint64_t unstored_bytes_ = 0;  // of those on their way there
   uint64_t stored_ = 0, dropped_ = 0, accepted_ = 0;

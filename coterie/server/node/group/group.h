@@ -172,6 +172,7 @@ class Group {
   void compare_replicas();
   void excuse_own_work();
   bool has_successor() const;
+  bool has_checked_files();
 
   // group_peers.cc
   void on_message(NodeId from, NodeMessage&& message);
@@ -216,6 +217,7 @@ class Group {
   Instant hello_at_{0};
   bool misplaced_ = false;
   bool has_ended_ = false;
+  bool hurried_ = false;
   std::function<void()> shut_down_done_;
   Instant shut_down_by_;
 };

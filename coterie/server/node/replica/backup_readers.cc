@@ -9,6 +9,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/node/messages/tiering_status.h"
+#include "coterie/server/node/tiering/lost_keys.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {
@@ -211,7 +212,10 @@ size_t BackupReaders::piece_bytes(Reader& reader) const {
 
 void BackupReaders::serve_snapshot(Reader& reader) {
   if (!reader.copy) return refuse(reader, no_memory_for_backup_error);
-  if (reader.copy->is_damaged()) return refuse(reader, damaged_value_error);
+  if (reader.copy->is_damaged()) {
+    if (lost_keys_ == nullptr || lost_keys_->is_searching()) return;
+    return refuse(reader, fmt::format("{} {}", damaged_value_error, lost_keys_->names()));
+  }
   if (!reader.copy->is_ready(backup_piece_bytes_min)) return;
   const Payload data = reader.copy->next(piece_bytes(reader));
   reader.copy->is_read() ? reader.pace.reset() : reader.pace->advance(data.size());

@@ -23,6 +23,8 @@
 
 namespace coterie::node {
 
+class LostKeys;  // tiering/lost_keys.h
+
 struct LogPiece {
   Index applied;  // by the replica
   std::vector<Entry> entries = {};
@@ -49,6 +51,8 @@ class BackupReaders {
   void end(uint64_t reader);
   // Readers that are within a snapshot get no_memory_for_backup_error for their next piece.
   void drop_copies();
+  // For the error of a reader that meets a damaged value. It outlives this object's last turn.
+  void set_lost_keys(const LostKeys& keys) { lost_keys_ = &keys; }
 
   // For a sharded cluster, whose backup knows from a point how far to read. `done` gets one piece of
   // the applied entries from `first` to `last`, perhaps at once, and never after the log is closed. An
@@ -91,6 +95,7 @@ class BackupReaders {
   ApplyPace& pace_;
   Duration request_timeout_;
   size_t piece_bytes_max_;
+  const LostKeys* lost_keys_ = nullptr;
   std::map<uint64_t, std::unique_ptr<Reader>> readers_;
   std::deque<StateDigest> digests_;
   std::deque<std::pair<Index, Instant>> kept_;  // from where and until when; both rise

@@ -25,6 +25,7 @@
 #include "coterie/server/node/replica/session.h"
 #include "coterie/server/node/replica/snapshotter.h"
 #include "coterie/server/node/replica/state_checks.h"
+#include "coterie/server/node/tiering/lost_keys.h"
 
 namespace coterie::node {
 
@@ -51,6 +52,9 @@ class Replica {
             uint64_t line = 0);
   bool needs_lost_value(const state::CommandDefinition& definition, uint8_t db,
                         std::span<const std::string_view> args) const;
+  // It runs a script, which could come upon such a value and would then end the only replica.
+  bool may_meet_lost_value(const state::CommandDefinition& definition,
+                           std::span<const std::string_view> args) const;
   // No peer can repair its damaged values, and the group can do without it until it has joined anew.
   bool needs_new_copy() const;
   TieringStatus tiering_status() const;
@@ -182,6 +186,7 @@ class Replica {
   void watch_for_overdue_keys(Now now);
   // replica_tiering.cc
   void tend_values(Now now);
+  void name_lost_keys(Instant now);
   void exchange_values(Now now);
   // replica_witness.cc
   void send_rules(const Hello& witness);
@@ -247,6 +252,7 @@ class Replica {
   bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};
+  LostKeys lost_keys_;
   Index stuck_at_;  // the last entry that was reported to need a lost value
   std::optional<std::pair<uint64_t, Instant>> term_write_;  // its number, and when it began
 };

@@ -6,9 +6,34 @@
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/needed_values.h"
 
 namespace coterie::node {
+
+namespace {
+bool runs_a_script(const state::CommandDefinition& definition,
+                   std::span<const std::string_view> args) {
+  std::vector<std::string_view> words;
+  if (definition.number == state::number::exec && args.size() == 2) {
+    std::string_view rest = args[1];
+    while (const auto command = state::CommandView::check(rest)) {
+      command->args(words);
+      const state::CommandDefinition* queued = state::command_by_number(command->command());
+      if (queued != nullptr && runs_a_script(*queued, words)) return true;
+      rest.remove_prefix(command->size_bytes());
+    }
+    return false;
+  }
+  words.push_back(definition.name);
+  words.insert(words.end(), args.begin(), args.end());
+  const state::CommandDefinition* inner =
+      state::innermost_request(state::command_table(), {&definition, words}).command;
+  return inner != nullptr && inner->reach == state::Reach::script;
+}
+}  // namespace
 
 std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
                                       const ReplicaOptions& options) {
@@ -18,7 +43,8 @@ std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
       TieringIo{io.disk(), [&log] { return log.keys(); }, [&io] { return io.entropy(); },
                 [&io](world::LogLevel level, const std::string& line) { io.log(level, line); },
                 [&io](const std::string& reason) { io.stop(reason); },
-                io.group() == only_group ? "" : file_of_group(io.group(), "")},
+                io.group() == only_group ? "" : file_of_group(io.group(), ""),
+                log.has_wide_sectors()},
       options.tiering, ceiling.at_level(feature_level_known), log.reserve_bytes());
 }
 
@@ -42,6 +68,26 @@ bool Replica::needs_lost_value(const state::CommandDefinition& definition, uint8
   return wanted.are_beyond_repair();
 }
 
+bool Replica::may_meet_lost_value(const state::CommandDefinition& definition,
+                                  std::span<const std::string_view> args) const {
+  const ValueStore& values = core_.tiering->store();
+  if (values.damaged().empty() || core_.raft.membership().members.size() > 1) return false;
+  return runs_a_script(definition, args) &&
+         std::ranges::any_of(values.damaged(), [&](const state::ValueName& name) {
+           return values.values()->find(name)->references > 0;
+         });
+}
+
+void Replica::name_lost_keys(Instant now) {
+  if (lost_keys_.step(core_.state, core_.tiering->store().damaged().size(), now) &&
+      !lost_keys_.names().empty()) {
+    core_.io.log(world::LogLevel::error,
+                 "no peer has supplied the damaged values of these keys: " + lost_keys_.names());
+  }
+  if (lost_keys_.is_searching()) core_.io.want_turn();
+  backup_readers_.set_lost_keys(lost_keys_);
+}
+
 void Replica::exchange_values(Now now) {
   ValueExchange& exchange = core_.tiering->exchange();
   const NodeId self = core_.options.raft.node, leader = core_.raft.leader();
@@ -57,6 +103,8 @@ void Replica::exchange_values(Now now) {
     core_.io.send(to, encode_frame(message));
   if (!core_.tiering->store().values()->is_beyond_repair) return;
   if (!was_beyond_repair) core_.io.want_turn();  // requests have waited for that verdict
+  if (!was_beyond_repair) lost_keys_ = {};
+  name_lost_keys(now.monotonic);
   const Index next = core_.state.applied().next();
   if (was_beyond_repair && core_.tiering->holds_entries() &&
       std::exchange(stuck_at_, next) != next) {

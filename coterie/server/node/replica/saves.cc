@@ -1,6 +1,8 @@
 // See saves.h.
 #include "coterie/server/node/replica/saves.h"
 
+#include "coterie/server/node/replica/scrubber.h"
+
 namespace coterie::node {
 
 void Saves::submit(Ticket ticket, Index applied) { wanted_ = requests_[ticket] = applied; }
@@ -30,16 +32,32 @@ void Saves::installed(Revision revision, Now now) {
 
 void Saves::answer_up_to(Index snapshot, Now now) {
   while (!requests_.empty() && requests_.begin()->second <= snapshot)
-    answers_.emplace_back(requests_.extract(requests_.begin()).key(), reply_ok());
-  if (!wanted_ || *wanted_ > snapshot) return;
-  wanted_.reset();
-  status_.last = now.wall;
+    checked_[requests_.extract(requests_.begin()).key()] = scrubber_.demand();
+  if (wanted_ && *wanted_ <= snapshot) {
+    wanted_.reset();
+    check_ = scrubber_.demand();
+  }
+  while (!checked_.empty()) {
+    const auto verdict = scrubber_.verdict(checked_.begin()->second);
+    if (!verdict) break;
+    answers_.emplace_back(checked_.extract(checked_.begin()).key(),
+                          *verdict ? reply_ok()
+                                   : reply_error("ERR " + verdict->error().message +
+                                                 ": take a backup before you stop this node"));
+  }
+  const auto verdict = check_ ? scrubber_.verdict(*check_) : std::nullopt;
+  if (!verdict) return;
+  check_.reset();
+  status_.failed = !*verdict;
+  if (*verdict) status_.last = now.wall;
 }
 
 SaveStatus Saves::status(Revision revision, bool making, Now now) const {
   SaveStatus status = status_;
   status.changes = revision.value - saved_.value;
-  if (making || wanted()) status.running_for = making ? now.monotonic - begun_ : Duration{};
+  scrubber_.add_to(status);
+  if (making || wanted() || check_)
+    status.running_for = making ? now.monotonic - begun_ : Duration{};
   return status;
 }
 

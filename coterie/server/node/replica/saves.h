@@ -1,6 +1,7 @@
 // The snapshots that clients ask for (SAVE, BGSAVE), and what INFO says about snapshots. A request
 // is met by any durable snapshot that holds all that was applied when it came: one made for it, one
-// that was due anyway, one from the leader, or the last one if nothing has happened since.
+// that was due anyway, one from the leader, or the last one if nothing has happened since. It is
+// answered once the scrubber has then found that the node can start from its files.
 #pragma once
 
 #include <map>
@@ -13,14 +14,18 @@
 
 namespace coterie::node {
 
+class Scrubber;
+
 class Saves {
  public:
-  // `saved`: the revision of the state that the node begins with.
-  Saves(Revision saved, Now now) : saved_(saved) { status_.last = now.wall; }
+  // `saved`: the revision of the state that the node begins with. `scrubber` outlives it.
+  Saves(Revision saved, Scrubber& scrubber, Now now) : scrubber_(scrubber), saved_(saved) {
+    status_.last = now.wall;
+  }
 
   void submit(Ticket ticket, Index applied);
   // No answer is wanted any more, but the snapshot is.
-  bool cancel(Ticket ticket) { return requests_.erase(ticket) > 0; }
+  bool cancel(Ticket ticket) { return requests_.erase(ticket) + checked_.erase(ticket) > 0; }
   bool wanted() const { return wanted_.has_value(); }
 
   // A snapshot of this replica's own. When it cannot be written, all requests get the error.
@@ -40,8 +45,11 @@ class Saves {
   std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
 
  private:
+  Scrubber& scrubber_;
   std::map<Ticket, Index> requests_;
-  std::optional<Index> wanted_;  // the highest that was asked for
+  std::map<Ticket, uint64_t> checked_;  // these have their snapshot, and await that verdict
+  std::optional<uint64_t> check_;       // likewise for `wanted_`
+  std::optional<Index> wanted_;         // the highest that was asked for
   std::vector<std::pair<Ticket, Reply>> answers_;
   SaveStatus status_;
   Revision saved_, saving_;

@@ -279,10 +279,14 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
                                                   " not written: " + file.error().message);
     return callbacks_.made(point, tl::unexpected(std::move(file).error()));
   }
-  if (newest_ && newest_->index >= file->index && !COTERIE_MUTANT("older-snapshot-wins")) {
+  if (newest_ && newest_->index > file->index && !COTERIE_MUTANT("older-snapshot-wins")) {
     // The log behind the older one is gone: it must not take the place of the leader's.
     COTERIE_COVERAGE_MARK("snapshot: a newer one was received while it was made");
     return store::remove_old_snapshots(disk_, *file, *newest_);
+  }
+  if (newest_ && newest_->index == file->index) {
+    ++rewrites_;
+    unreadable_ = {};
   }
   store::remove_old_snapshots(disk_, newest_, *file);
   newest_ = *std::move(file);
@@ -290,9 +294,23 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
   callbacks_.made(point, {});
 }
 
+void Snapshots::list_checks(store::FileChecks& checks) {
+  if (!newest_) return;
+  for (const store::SnapshotFile* file : newest_->files()) {
+    store::FileCheck& check = checks.emplace_back(store::snapshot_check(*file));
+    check.is_needed = [this, index = file->index, rewrites = rewrites_] {
+      return newest_->has_file(index) && rewrites_ == rewrites;
+    };
+    check.replace = [this, index = file->index] { unreadable_ = index; };
+    if (COTERIE_MUTANT("increment-base-not-checked")) break;
+  }
+}
+
 void Snapshots::read(const raft::SnapshotRead& wanted) {
   raft::SnapshotData answer{wanted.to, wanted.index, wanted.offset_bytes, 0, {}};
-  if (!newest_ || newest_->index != wanted.index) return callbacks_.data(std::move(answer));
+  // A follower must not get parts of two files with one index.
+  if (!newest_ || newest_->index != wanted.index || making_at() == wanted.index)
+    return callbacks_.data(std::move(answer));
   store::read_snapshot(
       disk_, *newest_, wanted.offset_bytes, wanted.size_bytes_max,
       [this, alive = alive_, answer, total = newest_->total_bytes()](Result<Payload> data) mutable {

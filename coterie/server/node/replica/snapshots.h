@@ -136,7 +136,9 @@ class Snapshots {
   void abandon_up_to(Index index);
 
   const std::optional<store::SnapshotFile>& newest() const { return newest_; }
-  // A follower has needed it, and it could not be read.
+  // Adds its files. To replace a damaged one, make() may be called at the same index again.
+  void list_checks(store::FileChecks& checks);
+  // It has failed its check, or could not be read for a follower.
   bool is_newest_damaged() const { return newest_ && newest_->has_file(unreadable_); }
   // The master keys of the newest snapshot and of those that are being written, by index.
   std::map<Index, store::KeyId> keys_in_use() const;
@@ -158,6 +160,7 @@ class Snapshots {
   world::Disk& disk_;
   std::optional<store::SnapshotFile> newest_;
   Index unreadable_;
+  uint64_t rewrites_ = 0;  // of the newest, at its own index
   uint64_t bytes_max_;
   const world::BlockCodec* codec_;
   ValueStore* values_;

@@ -23,6 +23,11 @@ constexpr uint64_t freed_bytes_a_second = 256u << 20;
 constexpr uint64_t negligible_data_bytes = 4u << 20;
 // Under critical pressure, a snapshot that its disk has held up for so long is given up.
 constexpr Duration stalled_snapshot_patience = seconds(10);
+constexpr Duration failed_rewrite_pause = seconds(10);
+// A stop does not wait longer for its files to be read, well within what service managers allow.
+constexpr Duration last_check_patience = seconds(10);
+// With their padding, small batches may take so many times the room that the limits give to entries.
+constexpr uint64_t padding_factor_max = 3;
 
 std::string base_in_words(const std::optional<store::SnapshotFile>& file) {
   if (!file || file->base == nullptr) return {};
@@ -49,10 +54,27 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
                           const std::string& text) { core_.io.log(level, text); },
            .keys = [this] { return core_.log.keys(); }},
           core.options.codec, &core.tiering->store(), core.options.increments) {
-  take_changes();
+  note_loaded();
+  if (level_has(core_.options.founding_level, Feature::wide_sectors) ||
+      core_.state.has(Feature::wide_sectors))
+    core_.log.widen_batches();
+  scrubber_.also_check([this](store::FileChecks& checks) {
+    list_header_checks(core_.tiering->store(), checks);
+    snapshots_.list_checks(checks);
+  });
   if (core_.log.keys() == nullptr) return;
   reencryption_.emplace(core_.io, core_.log, snapshots_);
   reencryption_->also_wait_for([this] { return core_.tiering->master_keys(); });
+}
+
+// Values that did not fit into memory were stored on the way, as every start would store them again.
+void Snapshotter::note_loaded() {
+  take_changes();
+  const auto& newest = snapshots_.newest();
+  holds_values_twice_ = newest && newest->current_bytes == 0 &&
+                        newest->plain_bytes > negligible_data_bytes &&
+                        !core_.tiering->store().values()->empty();
+  if (holds_values_twice_) rewrite_at_ = core_.io.now().monotonic + seconds(1);
 }
 
 // REQUIRES: the state is that of the newest snapshot, or of one that begins now
@@ -116,12 +138,24 @@ void Snapshotter::carry_out(raft::Effects& effects) {
 }
 
 Instant Snapshotter::next_deadline() const {
-  return std::min(snapshot_step_at_,
-                  reencryption_ ? reencryption_->next_deadline() : Instant::never());
+  return std::min({snapshot_step_at_, scrubber_.next_deadline(),
+                   reencryption_ ? reencryption_->next_deadline() : Instant::never()});
+}
+
+bool Snapshotter::is_ready_to_stop(Instant now) {
+  if (!last_check_) {
+    last_check_ = scrubber_.demand();
+    last_check_until_ = now + last_check_patience;
+  }
+  return scrubber_.verdict(*last_check_) ||
+         (now >= last_check_until_ && !(scrubber_.has_damage() && snapshots_.making()));
 }
 
 bool Snapshotter::compact(Now now) {
   if (core_.state.has(Feature::reused_segments)) core_.log.reuse_segments();
+  if (core_.state.has(Feature::wide_sectors)) core_.log.widen_batches();
+  scrubber_.turn(snapshots_.making() && !has_failed_, now.monotonic);
+  log_is_damaged_ = core_.log.drop_damaged_segments(core_.raft.snapshot().index);
   if (log_needed_from_ && log_needed_from_ <= catch_up_.first_needed())
     core_.log.compact(std::exchange(log_needed_from_, {}));
   const uint64_t applied_bytes =
@@ -167,6 +201,20 @@ bool Snapshotter::make_step(size_t bytes, Instant now) {
   return goes_on;
 }
 
+// None of these waits for a further entry, which needs a majority.
+bool Snapshotter::wants_rewrite(Instant now) const {
+  if (now < rewrite_at_) return false;
+  if (log_is_damaged_ && core_.state.applied() > core_.raft.snapshot().index) return true;
+  return (holds_values_twice_ || (scrubber_.has_damage() && snapshots_.is_newest_damaged())) &&
+         !core_.raft.sends_snapshot();
+}
+
+// The log before this entry takes too much of the disk for a limit of `entry_bytes`. 0: none does.
+Index Snapshotter::first_within_room(uint64_t entry_bytes) const {
+  if (!core_.log.has_wide_batches()) return {};
+  return core_.log.places().first_within(entry_bytes * padding_factor_max);
+}
+
 void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   Tiering& tiering = *core_.tiering;
@@ -176,7 +224,12 @@ void Snapshotter::snapshot_if_due(Now now) {
                                   ? std::min(last->plain_bytes + tiering.changed_bytes(core_.state),
                                              core_.state.nominal_bytes())
                                   : 0;
-  const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
+  const Index within_room = first_within_room(std::max(
+      core_.options.snapshot_log_bytes, data_bytes * core_.options.snapshot_log_percent / 100));
+  const bool is_padded = within_room > core_.raft.snapshot().index.next() &&
+                         core_.state.applied() >= first_within_room(core_.options.keep_log_bytes);
+  const bool asked =
+      saves_.wanted() || is_padded || (reencryption_ && reencryption_->wants_snapshot());
   disk_budget_.observe(core_.log.space(), tiering.checkpoint_bytes(core_.state), now.monotonic);
   const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
   const bool replaces_files =
@@ -187,7 +240,9 @@ void Snapshotter::snapshot_if_due(Now now) {
     callbacks_.wants_entry(now.monotonic);
   }
   const bool makes_room = (disk_budget_.wants_snapshot() || replaces_files) && has_news;
-  if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
+  if (!makes_room && !wants_rewrite(now.monotonic) &&
+      !compaction_.due(data_bytes, asked, now.monotonic))
+    return;
   if (!tiering.is_ready_for_checkpoint(core_.state)) return;
   compaction_.begun();
   disk_budget_.begun();
@@ -205,15 +260,20 @@ void Snapshotter::snapshot_if_due(Now now) {
 
 void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written) {
   saves_.ended(written, core_.io.now());
+  has_failed_ = !written;
+  if (has_failed_) rewrite_at_ = core_.io.now().monotonic + failed_rewrite_pause;
   if (!written && !COTERIE_MUTANT("snapshot-not-written-counts")) {
     COTERIE_COVERAGE_MARK("replica: a snapshot could not be made");
     disk_budget_.failed(written.error().fault == Fault::no_space, core_.io.now().monotonic);
     return compaction_.failed(core_.io.now().monotonic);
   }
   compaction_.made();
+  holds_values_twice_ = false;
   const bool is_tight = disk_budget_.is_tight();
   disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());
-  const Index keep_from = core_.log.places().reach_back(point.index, core_.options.keep_log_bytes);
+  const Index keep_from = std::clamp(
+      first_within_room(core_.options.keep_log_bytes),
+      core_.log.places().reach_back(point.index, core_.options.keep_log_bytes), point.index);
   core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made" +
                                           base_in_words(snapshots_.newest()));
   core_.step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
@@ -241,7 +301,7 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
   state->keep_view_copies_of(core_.state);
   saves_.installed(state->revision(), core_.io.now());
   core_.state = *std::move(state);
-  take_changes();
+  note_loaded();
   core_.applied_membership = point.membership;
   compaction_.installed(point.index);
   disk_budget_.installed(sizes_of_snapshot(), old_files_gone_at());

@@ -1,5 +1,5 @@
 // The Snapshotter keeps a replica's log short. It makes a snapshot when compaction.h, the disk budget,
-// SAVE or a new key asks for one, and takes in the snapshots of the leader.
+// SAVE, a new key or a damaged file asks for one, and takes in the snapshots of the leader.
 #pragma once
 
 #include <deque>
@@ -13,6 +13,7 @@
 #include "coterie/server/node/replica/reencryption.h"
 #include "coterie/server/node/replica/replica_core.h"
 #include "coterie/server/node/replica/saves.h"
+#include "coterie/server/node/replica/scrubber.h"
 
 namespace coterie::node {
 
@@ -39,6 +40,8 @@ class Snapshotter {
   // Of this node's disk. Once in each turn, also before the log is recovered.
   DiskRoom measure_room();
   void set_compression(bool on) { compresses_snapshots_ = on; }
+  // In each turn of a shutdown, until it is true: the files are checked, and damaged ones replaced.
+  bool is_ready_to_stop(Instant now);
   // The log is being closed: what its disk completes from now on changes nothing here.
   void retire() { retired_ = true; }
   // The state is wrong (group/divergence.h), so no snapshot is sent from now on.
@@ -46,6 +49,7 @@ class Snapshotter {
 
   const Snapshots& files() const { return snapshots_; }
   const DiskBudget& disk_budget() const { return disk_budget_; }
+  Scrubber& scrubber() { return scrubber_; }
   Saves& saves() { return saves_; }
   const Saves& saves() const { return saves_; }
   std::optional<Reencryption>& reencryption() { return reencryption_; }  // none: no keyring
@@ -54,6 +58,9 @@ class Snapshotter {
  private:
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void snapshot_if_due(Now now);
+  bool wants_rewrite(Instant now) const;
+  void note_loaded();
+  Index first_within_room(uint64_t entry_bytes) const;
   state::ChangedKeys take_changes();
   bool may_keep_old_files() const;
   bool make_step(size_t bytes, Instant now);
@@ -69,7 +76,8 @@ class Snapshotter {
   Snapshots snapshots_;
   DiskBudget disk_budget_{core_.log.reserve_bytes(), sizes_of_snapshot()};
   std::optional<Reencryption> reencryption_;  // none: the log has no keyring
-  Saves saves_{core_.state.revision(), core_.io.now()};
+  Scrubber scrubber_{core_};
+  Saves saves_{core_.state.revision(), scrubber_, core_.io.now()};
   std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft
   Instant chunks_from_{0};            // none are taken before
   Compaction compaction_{core_.raft,
@@ -81,6 +89,12 @@ class Snapshotter {
   Instant advanced_at_{0};                       // when that was last read
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   Instant entry_wanted_at_{0};
+  Instant rewrite_at_{0};
+  bool has_failed_ = false;          // the last snapshot
+  bool log_is_damaged_ = false;      // behind the newest snapshot
+  bool holds_values_twice_ = false;  // the newest snapshot has contents that went into value files
+  std::optional<uint64_t> last_check_;  // of a shutdown
+  Instant last_check_until_;
   bool retired_ = false;
   bool distrusted_ = false;
   bool compresses_snapshots_ = true;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/crc32c.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::node {
@@ -63,15 +64,17 @@ void FileCare::look(bool is_tight, Instant now) {
 ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
   std::erase_if(stuck_, [&](const auto& one) { return one.second <= now; });
   const store::KeyId key = io_.keys() != nullptr ? io_.keys()->current() : 0;
-  const auto records_bytes = [](const ValueFile& file) {
-    const uint64_t end = file.index_offset != 0 ? file.index_offset : file.size;
+  const auto records_bytes = [this](const ValueFile& file) {
+    uint64_t end = file.index_offset != 0 ? file.index_offset : file.size;
+    // The padding of one sector would come back after every move.
+    if (io_.wide_sectors) end -= std::min(end, world::physical_sector_bytes);
     return std::max(end, file.live_bytes + store::value_header_bytes) - store::value_header_bytes;
   };
   ValueFile* emptiest = nullptr;
   uint64_t unused = 0;
   for (auto& [number, file] : store_.files().all()) {
     if (file.live_bytes == 0 || stuck_.contains(number)) continue;
-    if (file.is_damaged ||
+    if (file.is_damaged || (!is_tight && store_.files().cannot_get_index(file)) ||
         (file.format.key.master() != key && !COTERIE_MUTANT("tiering-values-keep-old-key")))
       return &file;
     unused += records_bytes(file) - file.live_bytes;
@@ -174,6 +177,21 @@ void FileCare::take_records(size_t end, const Result<Payload>& bytes) {
       job.next = job.entries.size();
       return;
     }
+  }
+}
+
+void list_header_checks(ValueStore& values, store::FileChecks& checks) {
+  auto& files = values.files().all();
+  for (const auto& each : files) {
+    const ValueFile& file = each.second;
+    if (file.live_bytes == 0 || file.size == 0) continue;
+    const std::string header = file.format.header();
+    store::FileCheck& check =
+        checks.emplace_back(store::check_by_crc(file.name(), header.size(), crc32c(header)));
+    check.is_needed = [&files, number = each.first] {
+      return files.contains(number) && !files.at(number).is_being_removed;
+    };
+    check.replace = [&files, number = each.first] { files.at(number).is_damaged = true; };
   }
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "coterie/server/log/file_check.h"
 #include "coterie/server/node/tiering/value_store.h"
 
 namespace coterie::node {
@@ -52,5 +53,8 @@ class FileCare {
   uint32_t scrubbed_ = 0;              // the last file of this round
   std::map<uint32_t, Instant> stuck_;  // files that could not be emptied, and when to try again
 };
+
+// Without its header, a start would lose all values of a file. FileCare empties one that fails.
+void list_header_checks(ValueStore& values, store::FileChecks& checks);
 
 }  // namespace coterie::node

@@ -46,6 +46,7 @@ struct TieringIo {
   std::function<void(world::LogLevel, const std::string&)> log;
   std::function<void(const std::string&)> stop;
   std::string file_prefix = {};  // for messages
+  bool wide_sectors = false;     // as in LogOptions
 };
 
 }  // namespace coterie::node

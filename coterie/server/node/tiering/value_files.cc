@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::node {
 
 namespace {
@@ -127,8 +129,21 @@ bool ValueFiles::flush() {
   return true;
 }
 
+bool ValueFiles::flush_whole_sectors() {
+  if (open_ != nullptr && io_.wide_sectors && !COTERIE_MUTANT("disk-values-share-sectors")) {
+    const size_t padding = world::rest_of_sector(open_->size + buffer_.size());
+    if (padding > 0) std::fill_n(buffer_.extend(padding), padding, '\0');
+  }
+  return flush();
+}
+
+bool ValueFiles::cannot_get_index(const ValueFile& file) const {
+  return io_.wide_sectors && file.index_offset == 0 && !is_open(file) &&
+         world::rest_of_sector(file.size) != 0;
+}
+
 void ValueFiles::close_file() {
-  if (open_ == nullptr || !flush()) return;
+  if (open_ == nullptr || !flush_whole_sectors()) return;
   std::exchange(open_, nullptr)->synced_size = 0;  // its index follows the next sync
   ++appended_;
 }
@@ -137,7 +152,7 @@ bool ValueFiles::is_behind() const { return appended_ - durable_ > unsynced_valu
 
 bool ValueFiles::sync() {
   if (syncs_ > 0 || durable_ == appended_) return true;
-  if (!flush()) return false;
+  if (!flush_whole_sectors()) return false;
   for (const auto& each : files_) {
     const ValueFile& file = each.second;
     if (file.synced_size == file.size || file.is_being_removed) continue;
@@ -161,6 +176,7 @@ void ValueFiles::on_synced(uint32_t number, uint32_t size) {
   file.synced_size = size;
   // An index would hide for good what could not be read.
   if (is_open(file) || file.size != size || file.index_offset != 0 || file.is_damaged) return;
+  if (cannot_get_index(file)) return;
   const Payload index = file.format.encode_index(file.entries, size);
   if (!write(file, index.view())) return;  // the next start scans the file instead
   file.index_offset = size;

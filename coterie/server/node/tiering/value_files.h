@@ -1,6 +1,6 @@
 // The value files of a replica (log/value_format.h). Records are appended to the newest one, and can be read
 // at once. They become durable in the background. A file gets its index only when its records are durable,
-// and no later process adds records to it.
+// and no later process adds records to it. Before each sync it is padded to a whole physical sector.
 #pragma once
 
 #include <cstdint>
@@ -46,6 +46,8 @@ class ValueFiles {
   std::optional<state::FilePlace> append(const state::ValueName& name, std::string_view content,
                                          uint64_t free_bytes_least);
   bool is_open(const ValueFile& file) const { return open_ == &file; }
+  // An earlier process has left its last sector partly filled, where an index would endanger records.
+  bool cannot_get_index(const ValueFile& file) const;
   void close_file();  // the next record begins another, unless the disk is full
 
   // Begins to make all records durable, unless that is under way. False: the disk is full.
@@ -69,6 +71,7 @@ class ValueFiles {
   bool is_in_buffer(const state::FilePlace& range) const;
   bool write(ValueFile& file, std::string_view bytes);
   bool flush();
+  bool flush_whole_sectors();
   void on_synced(uint32_t number, uint32_t size);
   void scan(ValueFile& file);
 

@@ -1,0 +1,304 @@
+// Whole nodes keep their files fit for the next start: they replace damaged ones, and write into no
+// physical sector that holds durable data.
+#include <map>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/testing/node_test_util.h"
+
+namespace coterie::node {
+namespace {
+
+using ::testing::HasSubstr;
+
+// The helpers concern node 1.
+class CheckedCluster : public testing::NodeCluster {
+ public:
+  explicit CheckedCluster(uint64_t nodes = 1, const std::function<void(NodeOptions&)>& change = {},
+                          uint64_t seed = 1)
+      : NodeCluster(nodes, seed) {
+    options.log.wide_sectors = true;
+    options.replica.scrub_pause = seconds(1'000);
+    options.replica.increments.data_bytes_least = 0;
+    options.replica.snapshot_log_bytes = 1u << 30;
+    if (change) change(options);
+    for (uint64_t id = 1; id <= nodes; ++id) restart(id);
+    EXPECT_TRUE(run_until([&] { return whole(); }));
+  }
+
+  void restart(uint64_t id = 1) {
+    if (simulation.running(NodeId(id))) simulation.crash(NodeId(id));
+    simulation.start(NodeId(id));
+    EXPECT_TRUE(run_until([&] { return at(id) != nullptr; }));
+  }
+  static std::string value(int key) {
+    return "<" + std::to_string(key) + ">" + std::string(500, 'v');
+  }
+  void write(int count) {
+    for (; count > 0; --count, ++keys_) ASSERT_TRUE(set(1, std::to_string(keys_), value(keys_)));
+  }
+  // A snapshot, an increment, and two segments of log behind them.
+  void make_files() {
+    for (const int count : {20, 1}) {
+      write(count);
+      ASSERT_EQ(save(), "+OK\r\n");
+    }
+    write(16);
+    simulation.run_for(milliseconds(50));
+  }
+  std::string request(const std::function<Ticket(ControlGroup&)>& submit) {
+    Ticket ticket = 0;
+    simulation.poke(NodeId(1), [&] { ticket = submit(*at(1)->node()); });
+    return run_until([&] { return at(1)->replies.contains(ticket); }) ? at(1)->replies[ticket] : "";
+  }
+  std::string save() {
+    return request([](ControlGroup& node) { return *node.save(); });
+  }
+  void write_eventually() {
+    const std::string key = std::to_string(keys_), text = value(keys_++);
+    const std::string_view args[] = {key, text};
+    ASSERT_THAT(request([&](ControlGroup& node) {
+                  return node.write_eventually(*state::find_command("set"), 0, args, {}, "default");
+                }),
+                ::testing::StartsWith("$"));
+  }
+  std::vector<std::string> files(std::string_view suffix) {
+    std::vector<std::string> names = disk(1).names();
+    std::erase_if(names, [&](const std::string& name) { return !name.ends_with(suffix); });
+    return names;
+  }
+  uint64_t bytes_of(std::string_view suffix) {
+    uint64_t bytes = 0;
+    for (const std::string& name : files(suffix)) bytes += disk(1).content(name).size();
+    return bytes;
+  }
+  void damage(std::string_view suffix, const std::string& text) {
+    int hits = 0;
+    for (const std::string& name : files(suffix)) {
+      const std::string content = disk(1).content(name);
+      for (size_t at = content.find(text); at != std::string::npos;
+           at = content.find(text, at + 1), ++hits)
+        disk(1).flip_bit(name, at, 0);
+    }
+    ASSERT_GT(hits, 0);
+  }
+  SaveStatus status() { return replica(1)->save_status(); }
+  void expect_start_with_all_keys() {
+    restart();
+    ASSERT_NE(replica(1), nullptr);
+    ASSERT_FALSE(replica(1)->raft().hard_state().damaged);
+    simulation.heal();
+    ASSERT_TRUE(
+        run_until([&] { return replica(1)->state().keys() == static_cast<uint64_t>(keys_); }));
+    EXPECT_THAT(ask(1, "get", {"0"}).value_or(""), HasSubstr(value(0)));
+  }
+  // The sectors of such files that `act` writes into, although they held something.
+  int sectors_shared(std::string_view suffix, const std::function<void()>& act) {
+    constexpr size_t sector = world::physical_sector_bytes;
+    std::map<std::string, std::string> before;
+    for (const std::string& name : files(suffix)) before[name] = disk(1).content(name);
+    EXPECT_FALSE(before.empty());
+    act();
+    int shared = 0;
+    for (const auto& [name, old] : before) {
+      const std::string now = disk(1).exists(name) ? disk(1).content(name) : old;
+      for (size_t at = 0; at < old.size(); at += sector) {
+        const std::string held = old.substr(at, sector);
+        shared += held != now.substr(at, sector) && held != std::string(held.size(), '\0') ? 1 : 0;
+      }
+    }
+    return shared;
+  }
+
+ private:
+  int keys_ = 0;
+};
+
+void with_cold_values(NodeOptions& options) {
+  options.replica.tiering = {
+      .on = true, .cache_bytes = 0, .file_bytes = 32u << 10, .first_scrub = seconds(1'000)};
+}
+
+// Each of these would cost a start its data.
+void for_each_damage(Duration scrub_pause, const std::function<void(CheckedCluster&)>& then) {
+  const std::pair<std::string, std::string> places[] = {
+      {".snap", "<3>"},         {".snap", "<20>"},     {".snap", "COTERSNP"},
+      {".snap", "COTSNEND"},    {".log", "<22>"},      {".log", "<36>"},
+      {"identity", "COTPAPER"}, {"state", "COTSTATE"}, {".values", "COTVALUE"}};
+  for (const auto& place : places) {
+    SCOPED_TRACE(place.first + " " + place.second);
+    CheckedCluster cluster(1, [&](NodeOptions& options) {
+      options.replica.scrub_pause = scrub_pause;
+      if (place.first == ".values") with_cold_values(options);
+    });
+    cluster.make_files();
+    cluster.damage(place.first, place.second);
+    then(cluster);
+    cluster.expect_start_with_all_keys();
+  }
+}
+
+TEST(Scrubbing, AfterSaveTheNodeCanStart) {
+  for_each_damage(seconds(1'000),
+                  [](CheckedCluster& cluster) { EXPECT_EQ(cluster.save(), "+OK\r\n"); });
+}
+
+TEST(Scrubbing, AfterACleanStopTheNodeCanStart) {
+  for_each_damage(seconds(1'000), [](CheckedCluster& cluster) { EXPECT_TRUE(cluster.stop(1)); });
+}
+
+TEST(Scrubbing, DamageThatNobodyReadsIsRepaired) {
+  for_each_damage(seconds(3), [](CheckedCluster& cluster) {
+    EXPECT_TRUE(cluster.run_until([&] {
+      return cluster.status().replaced_files > 0 && cluster.status().damaged_files == 0;
+    }));
+  });
+}
+
+TEST(Scrubbing, AnUnreadableSectorCountsEvenIfItIsUnused) {
+  CheckedCluster cluster(1, [](NodeOptions& options) { options.replica.scrub_pause = seconds(3); });
+  cluster.write(2);
+  for (const std::string& name : cluster.files(".log"))
+    cluster.disk(1).mark_unreadable(name, 60'000, 1);
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.status().replaced_files >= 2 && cluster.status().damaged_files == 0; }));
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(Scrubbing, ARepairNeedsNoMajority) {
+  CheckedCluster cluster(3);
+  cluster.make_files();
+  cluster.simulation.partition({NodeId(1)});
+  for (int i = 0; i < 3; ++i) cluster.write_eventually();
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.damage(".snap", "<3>");
+  cluster.damage(".log", "<36>");
+  cluster.damage(".eventual", "<38>");
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  EXPECT_EQ(cluster.status().replaced_files, 3u);
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(Scrubbing, SaveFailsWhileThereIsNoRoomForTheRepair) {
+  CheckedCluster cluster;
+  cluster.make_files();
+  cluster.damage(".snap", "<3>");
+  cluster.disk(1).set_capacity(cluster.disk(1).used_bytes() + 12'000);
+  cluster.disk(1).on_effect([&](const sim::DiskEffect& effect) {
+    if (effect.to.ends_with(".snap")) cluster.disk(1).set_capacity(0);
+  });
+  EXPECT_THAT(cluster.save(), HasSubstr(".snap is damaged"));
+  EXPECT_TRUE(cluster.status().failed);
+  cluster.disk(1).on_effect({});
+  cluster.disk(1).set_capacity(1u << 30);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.status().damaged_files == 0; }));
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(Scrubbing, FilesThatComeAndGoAreNotTakenForDamaged) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    CheckedCluster cluster(
+        3,
+        [](NodeOptions& options) {
+          with_cold_values(options);
+          options.log.reuse_secret = 77;
+          options.replica.snapshot_log_bytes = 8u << 10;
+        },
+        seed);
+    for (int i = 1; i <= 60; ++i) {
+      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.at(1)->node()->save(); });
+      cluster.write(1);
+      ASSERT_TRUE(cluster.set(1, "large", std::string(i % 25 == 0 ? 600'000 : 3'000, 'l')));
+      ASSERT_EQ(cluster.status().damaged_files + cluster.status().replaced_files, 0u);
+      if (i == 20) cluster.restart();
+    }
+    EXPECT_GT(cluster.status().scrub_rounds, 3u);
+  }
+}
+
+TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.make_files();
+  cluster.damage(".values", "<7>");
+  EXPECT_THAT(cluster.request([](ControlGroup& node) {
+    return node.read_backup(1, {BackupRequest::Kind::snapshot});
+  }),
+              HasSubstr("delete the key \"7\" in database 0\r\n"));
+  EXPECT_THAT(cluster.simulation.log_lines(),
+              ::testing::Contains(
+                  ::testing::Field(&sim::LogLine::text, HasSubstr("keys: \"7\" in database 0"))));
+  const std::vector<std::string_view> script = {"return redis.call('append', 7, 'x')", "0"};
+  EXPECT_THAT(cluster.ask(1, "eval", script).value_or(""), HasSubstr("damaged"));
+  EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
+  cluster.simulation.run_for(milliseconds(100));
+  EXPECT_EQ(cluster.ask(1, "eval", script), ":1\r\n");
+}
+
+TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
+  CheckedCluster cluster(1, [](NodeOptions& options) {
+    options.replica.feature_level = first_level_of(Feature::wide_sectors) - 1;
+  });
+  const auto shared_by_writes = [&] {
+    int shared = 0;
+    for (int i = 0; i < 20; ++i)
+      shared += cluster.sectors_shared(".log", [&] { cluster.write(1); });
+    return shared;
+  };
+  EXPECT_GT(shared_by_writes(), 10) << "the older version must be able to read it";
+  cluster.options.replica.feature_level = feature_level_known;
+  cluster.restart();
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.replica(1)->state().has(Feature::wide_sectors); }));
+  EXPECT_EQ(shared_by_writes(), 0);
+  cluster.restart();  // it has no snapshot that tells the level
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(1)->state().applied() > Index(); }));
+  const uint64_t before = cluster.bytes_of(".log");
+  cluster.write(1);
+  cluster.simulation.run_for(milliseconds(50));
+  EXPECT_EQ(cluster.bytes_of(".log"), before) << "a narrow batch would have ended the segment";
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(WideSectors, ValueFilesShareNone) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.make_files();
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(cluster.sectors_shared(".values",
+                                     [&] {
+                                       if (i == 10) cluster.restart();
+                                       cluster.write(1);
+                                       cluster.save();
+                                     }),
+              0);
+  }
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(WideSectors, TheBacklogSharesNoneAndDropsItsPadding) {
+  CheckedCluster cluster(3);
+  cluster.write(1);
+  cluster.simulation.partition({NodeId(1)});
+  cluster.write_eventually();
+  for (int run = 0; run < 2; ++run) {
+    for (int i = 0; i < 10; ++i)
+      EXPECT_EQ(cluster.sectors_shared(".eventual", [&] { cluster.write_eventually(); }), 0);
+    cluster.restart();
+    cluster.simulation.run_for(seconds(3));
+  }
+  EXPECT_LT(cluster.bytes_of(cluster.files(".eventual").back()), 8'000u);
+  cluster.expect_start_with_all_keys();
+}
+
+TEST(WideSectors, PaddingDoesNotLetTheLogGrow) {
+  CheckedCluster cluster(
+      1, [](NodeOptions& options) { options.replica.snapshot_log_bytes = 64u << 10; });
+  for (int i = 0; i < 300; ++i) ASSERT_TRUE(cluster.set(1, "k", "v"));
+  EXPECT_LT(cluster.bytes_of(".log"), 500'000u);
+  EXPECT_LT(cluster.status().made, 10u);
+}
+
+}  // namespace
+}  // namespace coterie::node

@@ -1,0 +1,144 @@
+// See scrubber.h.
+#include "coterie/server/node/replica/scrubber.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr uint64_t background_ns_a_byte = 125;  // 8 MB a second, for all replicas of a node
+constexpr int64_t pause_per_round_time = 100;
+constexpr Duration round_pause_max = seconds(6 * 60 * 60);
+constexpr Duration file_repair_interval = milliseconds(100), file_repair_patience = seconds(8);
+constexpr unsigned bad_rounds_max = 3;  // the disk damages the new files too
+}  // namespace
+
+uint64_t Scrubber::demand() {
+  if (!is_on() || COTERIE_MUTANT("disk-files-trusted-unread")) return 0;
+  if (!is_demanded()) give_up_at_ = core_.io.now().monotonic + file_repair_patience;
+  core_.io.want_turn();
+  return ++demanded_;
+}
+
+std::optional<Result<void>> Scrubber::verdict(uint64_t number) const {
+  if (number <= passed_) return Result<void>();
+  if (number > decided_) return std::nullopt;
+  return Result<void>(fail(Fault::corrupt, last_damage_ + ", and could not be replaced"));
+}
+
+void Scrubber::turn(bool is_saving, Instant now) {
+  if (!is_on()) return;
+  if (has_damage()) repair(now);
+  if (is_saving) give_up_at_ = now + file_repair_patience;
+  if (is_reading_ || (!is_demanded() && now < read_at_)) return;
+  if (is_demanded() && !in_round_ && has_damage()) {
+    if (now >= give_up_at_) give_up();
+    return;
+  }
+  // A round in the background gives way, since it may have passed a file long ago.
+  if (!in_round_ || (is_demanded() && served_ <= decided_)) begin_round(now);
+  const auto is_settled = [this](const store::FileCheck& check) {
+    return !check.is_needed() ||
+           std::ranges::count(damaged_, check.file, &store::FileCheck::file) > 0;
+  };
+  while (!round_.empty() && is_settled(round_.front())) round_.pop_front();
+  round_.empty() ? end_round(now) : read_next(now);
+}
+
+Instant Scrubber::next_deadline() const {
+  const Instant next = is_on() && !is_reading_ && !is_demanded() ? read_at_ : Instant::never();
+  return has_damage() ? std::min(next, repair_at_) : next;
+}
+
+void Scrubber::begin_round(Instant now) {
+  round_.clear();
+  core_.log.list_checks(round_, core_.raft.snapshot().index, !is_demanded());
+  for (const Source& source : sources_) source(round_);
+  in_round_ = true;
+  has_found_damage_ = has_damage();
+  served_ = demanded_;
+  began_at_ = now;
+}
+
+void Scrubber::end_round(Instant now) {
+  in_round_ = false;
+  ++rounds_;
+  if (served_ <= decided_) {
+    read_at_ = now + std::max(core_.options.scrub_pause,
+                              std::min((now - began_at_) * pause_per_round_time, round_pause_max));
+    return;
+  }
+  core_.io.want_turn();
+  give_up_at_ = now + file_repair_patience;
+  if (!has_found_damage_) {
+    passed_ = decided_ = served_;
+    bad_rounds_ = 0;
+  } else if (++bad_rounds_ == bad_rounds_max) {
+    give_up();
+  }
+}
+
+void Scrubber::give_up() {
+  decided_ = demanded_;
+  bad_rounds_ = 0;
+  core_.io.want_turn();
+}
+
+void Scrubber::read_next(Instant now) {
+  const store::FileCheck& check = round_.front();
+  if (!is_demanded()) {
+    read_at_ = now + nanoseconds(static_cast<int64_t>(check.next.bytes * background_ns_a_byte *
+                                                      core_.replicas_of_node));
+    if (core_.pressure != MemoryPressure::none && check.next.bytes > 2 * store::checked_piece_bytes)
+      return;
+  }
+  is_reading_ = true;
+  core_.io.disk().read_back(check.file, check.next.offset, check.next.bytes,
+                            [this, alive = std::weak_ptr(alive_)](const Result<Payload>& piece) {
+                              if (!alive.expired()) take(piece);
+                            });
+}
+
+void Scrubber::take(const Result<Payload>& piece) {
+  is_reading_ = false;
+  store::FileCheck& check = round_.front();
+  if (!check.is_needed()) return round_.pop_front();
+  const Result<store::FileRange> next =
+      piece ? check.take(check.next.offset, *piece) : tl::unexpected(piece.error());
+  if (next && next->bytes > 0) {
+    check.next = *next;
+    return;
+  }
+  if (!next) {
+    const GroupId group = core_.io.group();
+    last_damage_ = fmt::format("the file {} is damaged ({})",
+                               group == only_group ? check.file : file_of_group(group, check.file),
+                               next.error().message);
+    core_.io.log(world::LogLevel::error, last_damage_ + ", and is being replaced: check the disk");
+    has_found_damage_ = true;
+    repair_at_ = {0};
+    damaged_.push_back(std::move(check));
+  }
+  round_.pop_front();
+}
+
+void Scrubber::repair(Instant now) {
+  replaced_ +=
+      std::erase_if(damaged_, [](const store::FileCheck& check) { return !check.is_needed(); });
+  if (!has_damage()) core_.io.log(world::LogLevel::warning, "all damaged files are replaced");
+  if (now < repair_at_) return;
+  repair_at_ = now + file_repair_interval;
+  for (const store::FileCheck& check : damaged_) check.replace();
+}
+
+void Scrubber::add_to(SaveStatus& status) const {
+  status.damaged_files = damaged_.size();
+  status.replaced_files = replaced_;
+  status.scrub_rounds = rounds_;
+}
+
+}  // namespace coterie::node
