@@ -109,6 +109,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Free some space. The node resumes by itself."
 
+      - alert: CoterieFilesDamaged
+        expr: coterie_damaged_files > 0 or increase(coterie_replaced_files_total[60m]) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in the files that a start needs"
+          description: "Check its disk. Keep the node running until `coterie doctor` says that all files are replaced."
+
       - alert: CoterieValuesDamaged
         expr: coterie_tiering_damaged_values > 0 or increase(coterie_tiering_repaired_values_total[60m]) > 0
         for: 0s

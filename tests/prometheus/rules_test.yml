@@ -148,6 +148,16 @@ tests:
           - {labels: '{alertname="CoterieGroupMismatches"}', value: 1}
       - {expr: ALERTS, eval_time: 75m, exp_samples: []}
 
+  - name: a file that stays damaged, and one that is replaced between two scrapes
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'coterie_damaged_files{job="coterie",instance="a"}', values: 0+0x5 1+0x15}
+      - {series: 'coterie_replaced_files_total{job="coterie",instance="b"}', values: 0+0x5 1+0x15}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="CoterieFilesDamaged"})', eval_time: 10m, exp_samples: [{labels: '{}', value: 2}]}
+
   - name: damage that stays, and damage that is repaired between two scrapes
     interval: 1m
     input_series:

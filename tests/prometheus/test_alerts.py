@@ -134,7 +134,7 @@ class Faults(ClusterTest):
                      self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
                      self.lose_copies, self.lose_all_nodes):
             step()
-        made_up = {"ClusterMissing", "Divergence", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck", "ValuesDamaged"}
+        made_up = {"ClusterMissing", "Divergence", "FilesDamaged", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck", "ValuesDamaged"}
         self.assertEqual(ALERTS - self.fired, made_up | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
 
     def upgrade_and_back_up(self):
