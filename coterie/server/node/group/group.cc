@@ -17,6 +17,9 @@ constexpr Duration shut_down_interval = milliseconds(20);  // between looks at w
 constexpr Duration hand_over_interval = seconds(1);        // between attempts of a diverged leader
 constexpr std::string_view refusal_of_removed =
     "CLUSTERDOWN not executed: this node was removed from the cluster";
+constexpr std::string_view refusal_of_script =
+    "CLUSTERDOWN not executed: a script could need a value that is damaged on this node's disk. "
+    "Overwrite or delete the keys that the node's log names";
 }  // namespace
 
 Group::Group(GroupIo io, NodeOptions options, ClientSink& sink)
@@ -162,6 +165,7 @@ Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
   if (const Ticket refused = refuse_unless_serving()) return refused;
   if (replica_ && replica_->needs_lost_value(definition, db, args))
     return refuse(damaged_value_error);
+  if (replica_ && replica_->may_meet_lost_value(definition, args)) return refuse(refusal_of_script);
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->write(ticket, definition, db, args, time_of_requests(), caller);
@@ -176,6 +180,7 @@ Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
                    uint64_t line) {
   if (const Ticket refused = refuse_unless_serving()) return refused;
   if (const Ticket refused = stale ? refuse_in_doubt("not executed") : 0) return refused;
+  if (replica_ && replica_->may_meet_lost_value(definition, args)) return refuse(refusal_of_script);
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->read(ticket, definition, db, args, stale, time_of_requests(), caller, line);
@@ -317,7 +322,7 @@ void Group::finish_turn() {
   }
   // Before the next turn's messages and clients see the clock.
   if (replica_ && replica_->was_busy()) excuse_own_work();
-  if (shut_down_done_ && may_close(now().monotonic >= shut_down_by_)) {
+  if (shut_down_done_ && has_checked_files() && may_close(now().monotonic >= shut_down_by_)) {
     closing_ = true;
     if (replica_) replica_->snapshotter().retire();
     log_.close(std::exchange(shut_down_done_, nullptr));
@@ -344,7 +349,13 @@ void Group::shut_down(std::function<void()> done) {
   io_.want_turn();
 }
 
+bool Group::has_checked_files() {
+  return hurried_ || removed_ || !awake() ||
+         replica_->snapshotter().is_ready_to_stop(now().monotonic);
+}
+
 void Group::hurry() {
+  hurried_ = true;
   shut_down_by_ = io_.now().monotonic;
   io_.want_turn();
 }

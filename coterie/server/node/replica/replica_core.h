@@ -55,6 +55,8 @@ struct ReplicaOptions {
   // a replay would take ten times as long. 0: only sizes count.
   Duration snapshot_replay_time = {};
   IncrementPolicy increments = {};
+  // Between two checks of the files, at least (scrubber.h). 0: they are never checked.
+  Duration scrub_pause = {};
   // Of the log kept behind a snapshot, for followers a little behind
   uint64_t keep_log_bytes = 8u << 20;
   uint64_t snapshot_bytes_max = store::snapshot_body_bytes_max;
