@@ -72,22 +72,36 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
       status.keys, status.libraries);
 }
 
-std::string refusal_of_size(const TargetStatus& status, const Options& options,
-                            const Report& report) {
-  const uint64_t kept = options.existing == Existing::merge ? status.used_bytes : 0;
-  if (options.force || status.limit_bytes == 0 ||
-      kept + report.estimated_bytes <= status.limit_bytes)
-    return {};
+std::string refusal_of_size(const TargetStatus& status, const std::optional<TieredRoom>& tiered,
+                            const Options& options, const Report& report) {
+  if (options.force) return {};
+  const bool keeps = options.existing == Existing::merge;
+  const uint64_t all = (keeps ? status.used_bytes : 0) + report.estimated_bytes;
+  if (const uint64_t limit = tiered ? tiered->limit_bytes : status.limit_bytes;
+      limit > 0 && all > limit) {
+    return fmt::format(
+        "the data need {}, and the target's memory limit is {}. {}. With --force keys are evicted, "
+        "or the import stops at the limit",
+        mebibytes(all), mebibytes(limit),
+        tiered ? "Raise maxmemory, which also counts values on the disk"
+               : "Give its nodes more memory or raise maxmemory");
+  }
+  if (!tiered || tiered->memory_limit_bytes == 0) return {};
+  const uint64_t in_memory =
+      (keeps ? tiered->used_memory_bytes : 0) + report.estimated_bytes - report.storable_bytes;
+  if (in_memory <= tiered->memory_limit_bytes) return {};
   return fmt::format(
-      "the data need {}, and the target's memory limit is {}. Give its nodes more memory or raise "
-      "maxmemory. With --force keys are evicted, or the import stops at the limit",
-      mebibytes(kept + report.estimated_bytes), mebibytes(status.limit_bytes));
+      "the keys, and the values that tiering cannot keep on the disk, need {}, and the target has "
+      "memory for {}. Give its nodes more memory. With --force a cache evicts keys, and otherwise "
+      "the import stops at the limit",
+      mebibytes(in_memory), mebibytes(tiered->memory_limit_bytes));
 }
 
 }  // namespace
 
 void add_to_report(std::span<const FullCopy> copies, Report& report) {
-  report.keys = report.libraries = report.expired = report.estimated_bytes = 0;
+  report.keys = report.libraries = report.expired = report.estimated_bytes = report.storable_bytes =
+      0;
   report.left_out.clear();
   std::set<std::string> modules;
   for (const FullCopy& copy : copies) {
@@ -96,6 +110,7 @@ void add_to_report(std::span<const FullCopy> copies, Report& report) {
     report.libraries = std::max(report.libraries, survey.libraries);  // each primary has them all
     report.expired += survey.expired;
     report.estimated_bytes += survey.bytes;
+    report.storable_bytes += survey.storable_bytes;
     modules.insert(survey.modules.begin(), survey.modules.end());
     for (const auto& [what, found] : survey.obstacles) {
       Finding& all = report.left_out[what];
@@ -130,10 +145,11 @@ bool replace_is_new(const TargetStatus& status, const std::string& source, const
 Result<bool> begin_full_copy(const Origin& origin, Target& target, const Options& options,
                              Report& report) {
   COTERIE_TRY(status, target.status());
+  COTERIE_TRY(tiered, target.tiered_room(status));
   if (!report.left_out.empty() && !options.force)
     report.refusals.emplace_back("some data cannot be imported: add --force to leave them out");
   for (const std::string& why : {refusal_of_existing(status, origin, options, report),
-                                 refusal_of_size(status, options, report)}) {
+                                 refusal_of_size(status, tiered, options, report)}) {
     if (!why.empty()) report.refusals.push_back(why);
   }
   if (!report.refusals.empty() || options.dry_run) return false;

@@ -64,6 +64,7 @@ struct Report {
   uint64_t keys = 0, libraries = 0;
   uint64_t expired = 0;          // keys of a file that had expired, and were skipped
   uint64_t estimated_bytes = 0;  // as the memory limit counts them
+  uint64_t storable_bytes = 0;   // the part of that which tiering keeps on the disk
   Findings left_out;
   // Of the replication stream.
   uint64_t commands = 0;

@@ -33,6 +33,7 @@ bool survey_key(const RdbItem& item, const Examination& found, int64_t expired_m
     return survey.obstacles[found.obstacle].add(item.name, item.db), false;
   ++survey.keys;
   survey.bytes += found.bytes;
+  survey.storable_bytes += found.storable_bytes;
   return true;
 }
 

@@ -15,7 +15,7 @@ namespace coterie::importer {
 struct Survey {
   uint64_t keys = 0, libraries = 0;  // that will be imported
   uint64_t expired = 0;
-  uint64_t bytes = 0;
+  uint64_t bytes = 0, storable_bytes = 0;  // as in Examination
   Findings obstacles;
   std::set<std::string> modules;  // that have data of their own beside the keys
   uint64_t checksum = 0;

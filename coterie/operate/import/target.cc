@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::importer {
 
@@ -99,6 +100,21 @@ Result<TargetStatus> Target::ask_status(std::initializer_list<std::string_view> 
 Result<TargetStatus> Target::status() {
   COTERIE_CHECK(commit());
   return ask_status({"COTERIE", "IMPORT", "STATUS"});
+}
+
+Result<std::optional<TieredRoom>> Target::tiered_room(const TargetStatus& status) {
+  COTERIE_TRY(reply, exchange({"INFO"}));
+  InfoFields fields = info_fields(reply.text);
+  const auto number = [&](const char* name) {
+    return static_cast<uint64_t>(state::parse_integer(fields[name]).value_or(0));
+  };
+  if (number("tiering_in_force") == 0) return std::optional<TieredRoom>();
+  // The status of a sharded cluster names what all nodes can hold, unless maxmemory is lower.
+  const bool is_sharded = number("shard_groups") > 0;
+  return std::optional(
+      TieredRoom{.limit_bytes = number("maxmemory"),
+                 .used_memory_bytes = number("mem_counted_for_ceiling"),
+                 .memory_limit_bytes = is_sharded ? status.limit_bytes : number("memory_ceiling")});
 }
 
 Result<TargetStatus> Target::begin(const std::string& source, bool resumes) {

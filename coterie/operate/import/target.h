@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,12 @@ struct TargetStatus {
   uint64_t keys = 0, libraries = 0, used_bytes = 0, limit_bytes = 0;
 };
 
+// The two limits of a cluster with tiering. 0: there is none, or it is not known.
+struct TieredRoom {
+  uint64_t limit_bytes = 0;                                // of all data
+  uint64_t used_memory_bytes = 0, memory_limit_bytes = 0;  // of what must stay in memory
+};
+
 class Target {
  public:
   explicit Target(const Options& options) : options_(options), link_(options) {}
@@ -32,6 +39,8 @@ class Target {
   int64_t now_ms() const { return wall_clock_ms() + clock_ahead_ms_; }  // by its clock, about
 
   Result<TargetStatus> status();
+  // None: it has no tiering, or does not let this user ask.
+  Result<std::optional<TieredRoom>> tiered_room(const TargetStatus& status);
   // From now on only this run's steps are taken. `resumes`: a position of the same source is kept.
   Result<TargetStatus> begin(const std::string& source, bool resumes);
   // Commits, and sends no further step. The import can be resumed with begin().

@@ -284,7 +284,8 @@ Examination examine_key(const RdbItem& item) {
     return {.obstacle = std::string(huge_element)};
   state::SharedRecord record;
   record.assign(item.name, Value(decoded.value), item.deadline_ms);
-  return {.obstacle = "", .bytes = state::Keyspace::footprint_of(*record).heap};
+  const state::Footprint bytes = state::Keyspace::footprint_of(*record);
+  return {.obstacle = "", .bytes = bytes.heap, .storable_bytes = bytes.storable};
 }
 
 Result<void> write_key(const RdbItem& item, const CommandSink& sink) {

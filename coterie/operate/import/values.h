@@ -23,10 +23,11 @@ size_t request_bytes(Words words);  // at most
 bool fits_a_step(Words words);
 
 struct Examination {
-  std::string obstacle;    // "arrays", "keys in databases above 15". Empty: it can be imported
-  bool malformed = false;  // the obstacle is that the value cannot be decoded
-  bool is_empty = false;   // Redis skips such a key, too
-  uint64_t bytes = 0;      // of the memory limit that it will use
+  std::string obstacle;         // "arrays", "keys in databases above 15". Empty: it can be imported
+  bool malformed = false;       // the obstacle is that the value cannot be decoded
+  bool is_empty = false;        // Redis skips such a key, too
+  uint64_t bytes = 0;           // of the memory limit that it will use
+  uint64_t storable_bytes = 0;  // the part of that which tiering keeps on the disk
 };
 // REQUIRES of both: the item is a key
 Examination examine_key(const RdbItem& item);
