@@ -106,7 +106,10 @@ void close_idle(Services& services) {
 void share_output(Services& services) {
   OutputBudget& budget = services.clients().output();
   const ConnectionLimits& limits = services.limits();
-  const auto maxmemory = static_cast<uint64_t>(services.cluster_settings().maxmemory);
+  const state::ClusterSettings& settings = services.cluster_settings();
+  auto maxmemory = static_cast<uint64_t>(settings.maxmemory);
+  if (settings.tiering && settings.memory_ceiling > 0)  // then maxmemory is sized for the disk
+    maxmemory = std::min(maxmemory, settings.memory_ceiling);
   const uint64_t share = maxmemory / 100 * limits.clients_percent_max;
   const uint64_t configured = share > 0 ? share : limits.clients_bytes_max;
   budget.begin_turn(

@@ -29,16 +29,16 @@ std::string MemoryWarnings::observe(const state::State& state) {
         credit > 0 ? " with its memory-credit" : "", (maxmemory + credit) >> 20, ceiling >> 20);
   }
   const MemoryLevel level = state::memory_level(state.data());
-  const auto [limit, beside, is_ceiling] = state::nearest_limit(state.data());
-  const uint64_t counted = state::counted_bytes(state.data()) + beside;
+  const auto [counted, limit, is_ceiling] = state::fullest_limit(state.data());
   // Only well below the limit, so that data that hover around a threshold do not fill the log.
   const bool relieved = level == MemoryLevel::ok && (limit == 0 || counted < limit / 10 * 7);
   if (level <= told_ && (!relieved || told_ == MemoryLevel::ok)) return {};
   told_ = level;
   if (level == MemoryLevel::ok) return "the data are well below the memory limit again";
-  return fmt::format("{}: the data take {} MiB of the {} MiB that {} allows. Delete keys, or {}",
+  return fmt::format("{}: the data{} take {} MiB of the {} MiB that {} allows. Delete keys, or {}",
                      level == MemoryLevel::full ? "out of memory, writes that add data are refused"
                                                 : "memory is nearly full",
+                     is_ceiling && state.settings().tiering ? " that must stay in memory" : "",
                      counted >> 20, limit >> 20, is_ceiling ? "the memory ceiling" : "maxmemory",
                      is_ceiling ? "give the smallest node more memory" : "raise maxmemory");
 }

@@ -76,6 +76,11 @@ monitor::Reading NodeMonitor::read() {
     reading.counted_bytes = state::counted_bytes(local->data());
     reading.credit_bytes = state::credit_bytes(local->data());
     reading.data_limit_bytes = state::data_limit_bytes(local->data());
+    // As in a sharded cluster: the size at which a node is full if the data grow in proportion.
+    if (const state::LimitUse use = state::fullest_limit(local->data());
+        use.is_ceiling && state::has_two_limits(local->data()))
+      reading.data_limit_bytes =
+          static_cast<uint64_t>(static_cast<double>(reading.counted_bytes) / use.share());
     reading.memory_level = state::memory_level(local->data());
     reading.views = state::view_figures(local->data());
   }

@@ -56,19 +56,21 @@ std::string move_health_json(const MoveHealth& move) {
 uint64_t shared_limit_bytes(const std::vector<GroupHealth>& groups) {
   uint64_t maxmemory = 0, surveyed = 0;
   double fullest = 0;
+  bool has_two_limits = false;
   for (const GroupHealth& group : groups) {
     const auto report = state::decode_room_report(group.status.room);
     if (!report) continue;
     maxmemory = std::max(maxmemory, report->maxmemory);
     const state::RoomShare& node = report->room.shares.node;
     if (node.limit == 0) continue;
-    surveyed += node.base;
+    has_two_limits |= report->has_two_limits;
+    surveyed += node.base + report->beside_ceiling;
     fullest = std::max(
         fullest, static_cast<double>(node.base + node.elsewhere) / static_cast<double>(node.limit));
   }
-  return maxmemory > 0 || fullest == 0
-             ? maxmemory
-             : static_cast<uint64_t>(static_cast<double>(surveyed) / fullest);
+  if (fullest == 0 || (maxmemory > 0 && !has_two_limits)) return maxmemory;
+  const auto of_nodes = static_cast<uint64_t>(static_cast<double>(surveyed) / fullest);
+  return has_two_limits ? std::min(maxmemory, of_nodes) : of_nodes;
 }
 
 }  // namespace

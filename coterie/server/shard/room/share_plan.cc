@@ -142,15 +142,16 @@ RoomShare SharePlanner::share_in(const RoomPool& pool, uint64_t limit, const Use
           std::min(elsewhere, pool.reserved - static_cast<uint64_t>(use.reserved))};
 }
 
-// As on one server, a maxmemory above the ceiling replaces it. A node has the part of its slots.
+// As on one server, a maxmemory above the ceiling replaces it, unless there is tiering. A node has the
+// part of its slots.
 uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
   uint64_t ceiling = node.ceiling, maxmemory = 0, credit = 0;
   state::SlotSet owned;
   for (const GroupId group : node.groups) {
     const RoomReport& report = report_of(group);
     if (node.ceiling == 0) ceiling = std::max(ceiling, report.ceiling);
-    maxmemory = std::max(maxmemory, report.maxmemory);
-    credit += report.credit;
+    if (!report.has_two_limits) maxmemory = std::max(maxmemory, report.maxmemory);
+    if (report.beside_ceiling == 0) credit += report.credit;
     owned |= state::slot_set_of(report.owned);
   }
   if (ceiling == 0) return 0;
@@ -167,7 +168,7 @@ void SharePlanner::share_node(const Survey::Node& node) {
   const uint64_t limit = limit_of(node);
   if (limit == 0) return;
   const auto use_of = [](const RoomReport& one) {
-    return Use{one.own, one.room.shares.node, one.room.reserved.bytes};
+    return Use{one.own_on_node(), one.room.shares.node, one.room.reserved.bytes};
   };
   RoomPool pool = pool_of(node.groups, use_of);
   for (const GroupId group : node.groups) {
@@ -176,7 +177,8 @@ void SharePlanner::share_node(const Survey::Node& node) {
     // A silent group may be at work beyond a partition, so it keeps its part of what was free.
     const RoomShare& old = report.room.shares.node;
     if (!shares_.contains(group) && !report.owned.empty())
-      pool.used += bytes_above(old.limit, report.own + old.elsewhere) / node.groups.size();
+      pool.used +=
+          bytes_above(old.limit, report.own_on_node() + old.elsewhere) / node.groups.size();
   }
   for (const GroupId group : node.groups) {
     if (!shares_.contains(group)) continue;
@@ -203,7 +205,8 @@ void SharePlanner::limit_claim(const Survey::Node& node, GroupId group, const Ro
   const RoomReport& report = report_of(group);
   RoomShares& shares = shares_.at(group);
   // In a cache the node is above its limit until keys have been evicted.
-  const uint64_t most = share.limit + report.working + (report.evictable ? report.working / 2 : 0);
+  const uint64_t most = share.limit + report.beside_ceiling + report.working +
+                        (report.evictable ? report.working / 2 : 0);
   uint64_t taken = share.elsewhere, may_yield = 0;
   for (const GroupId other : node.groups) {
     const RoomReport& rival = report_of(other);
@@ -327,13 +330,17 @@ SurveyNeed need_of_survey(const RoomReport& report) {
   const RoomShares& shares = report.room.shares;
   if (shares.ceiling != report.ceiling) return SurveyNeed::now;
   SurveyNeed need = std::max(need_of_share(shares.memory, report.maxmemory, report.own),
-                             need_of_share(shares.node, shares.node.limit, report.own));
+                             need_of_share(shares.node, shares.node.limit, report.own_on_node()));
   for (const state::QuotaReport& quota : report.quotas)
     need =
         std::max(need, need_of_share(share_of_quota(shares, quota.name), quota.limit, quota.own));
   const uint64_t stored = report.own - static_cast<uint64_t>(report.room.reserved.bytes);
-  if (report.evictable && (shares.memory.is_exceeded(stored) || shares.node.is_exceeded(stored)))
+  if (report.evictable && (shares.memory.is_exceeded(stored) ||
+                           shares.node.is_exceeded(bytes_above(stored, report.beside_ceiling))))
     need = std::max(need, SurveyNeed::soon);
+  // Such a share is from the time when maxmemory replaced the ceiling.
+  if (report.has_two_limits && shares.node.limit > report.ceiling + shares.node.elsewhere)
+    need = std::max(need, SurveyNeed::some_time);
   if (shares.partial || shares.claimed_elsewhere > 0 || report.room.claim > 0 ||
       (shares.node.limit > 0 && report.arriving > shares.slack))
     need = std::max(need, SurveyNeed::some_time);

@@ -45,6 +45,19 @@ TEST_F(SharePlan, LeavesASilentGroupItsPartOfTheNode) {
   EXPECT_EQ(plan.at(first).node.elsewhere, 600u);
 }
 
+TEST_F(SharePlan, WithTieringANodeKeepsItsCeilingForWhatStaysInMemory) {
+  for (const GroupId group : {first, second}) {
+    report(group).own = 50'600;
+    report(group).beside_ceiling = 50'000;
+    report(group).maxmemory = 900'000;
+    report(group).has_two_limits = report(group).evictable = true;
+    report(group).samples = {{.bytes = 600}};
+  }
+  const auto plan = plan_shares(survey_);
+  EXPECT_EQ(plan.at(first).node.limit, 1'000u);
+  EXPECT_EQ(plan.at(first).evict_until + plan.at(second).evict_until, 200u);
+}
+
 TEST_F(SharePlan, GoesByTheFullestNodeOfAGroup) {
   report(second).own = 900;
   survey_.nodes.push_back({500, {first}});

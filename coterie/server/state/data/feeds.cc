@@ -132,13 +132,37 @@ bool swap_would_hit_feed(const StateData& state, uint8_t db, uint8_t other) {
   return state.feeds != nullptr && std::ranges::any_of(state.feeds->all, is_hit);
 }
 
-uint64_t feed_limit_bytes(const StateData& state, const Feed& feed) {
-  const uint64_t of_data = data_limit_bytes(state);
+namespace {
+
+uint64_t part_for_feed(const StateData& state, const Feed& feed, uint64_t of_data) {
   if (of_data == 0) return feed.max_bytes;
   const std::vector<Feed>& all = state.feeds->all;
   const auto of_owner = static_cast<size_t>(std::ranges::count(all, feed.owner, &Feed::owner));
   return std::clamp<uint64_t>(of_data / 4 / state.feeds->owners / of_owner, Feed::max_bytes_least,
                               feed.max_bytes);
+}
+
+// How many bytes of entries are on the disk for each that stays in memory. These numbers are format.
+uint64_t stored_bytes_per_byte(const Stream* stream) {
+  constexpr uint64_t memory_of_block = 170, block_bytes_least = 4'096;
+  const uint64_t blocks = stream == nullptr ? 0 : stream->entries.blocks().size();
+  const uint64_t mean = blocks == 0 ? 0 : stream->entries.content_bytes() / blocks;
+  return std::max(mean, block_bytes_least) / memory_of_block;
+}
+
+}  // namespace
+
+uint64_t feed_memory_bytes(const StateData& state, const Feed& feed) {
+  return part_for_feed(state, feed, resident_limit_bytes(state));
+}
+
+uint64_t feed_limit_bytes(const StateData& state, const Feed& feed) {
+  const uint64_t in_memory = feed_memory_bytes(state, feed);
+  if (!state.settings.tiering || !state.has(Feature::feeds_on_disk)) return in_memory;
+  const uint64_t most = part_for_feed(state, feed, static_cast<uint64_t>(state.settings.maxmemory));
+  if (most <= in_memory) return most;
+  const uint64_t factor = stored_bytes_per_byte(stream_of(state, feed));
+  return in_memory > most / factor ? most : in_memory * factor;
 }
 
 StreamId first_feed_position(const Stream& stream) {

@@ -87,7 +87,10 @@ bool swap_would_hit_feed(const StateData& state, uint8_t db, uint8_t other);
 
 // What its entries may take: max_bytes, but all feeds together get a quarter of the data's limit.
 // Each owner gets an equal part of that, and so do the feeds without an owner together.
+// With tiering, from level 18 on, only what its blocks keep in memory counts against its part of the ceiling.
 uint64_t feed_limit_bytes(const StateData& state, const Feed& feed);
+// The same for entries that cannot leave memory, as in an outbox.
+uint64_t feed_memory_bytes(const StateData& state, const Feed& feed);
 
 // The earliest id after which the stream has every entry.
 StreamId first_feed_position(const Stream& stream);

@@ -27,11 +27,21 @@ constexpr std::string_view above_ceiling =
 bool checks_at_apply(const StateData& state) { return state.has(Feature::memory_limits); }
 
 // With tiering, maxmemory is usually far above the ceiling, and so does not protect the nodes.
-bool are_keys_above_ceiling(const StateData& state) {
-  const ClusterSettings& settings = state.settings;
+bool is_maxmemory_for_disk(const ClusterSettings& settings) {
   return settings.tiering && settings.memory_ceiling > 0 &&
-         static_cast<uint64_t>(settings.maxmemory) > settings.memory_ceiling &&
-         state.keyspace.memory_bytes() - tiered_bytes(state) > settings.memory_ceiling;
+         static_cast<uint64_t>(settings.maxmemory) > settings.memory_ceiling;
+}
+
+// Below level 18 the ceiling then only refuses writes.
+bool are_keys_above_ceiling(const StateData& state) {
+  return is_maxmemory_for_disk(state.settings) && !has_two_limits(state) &&
+         state.keyspace.memory_bytes() - tiered_bytes(state) > state.settings.memory_ceiling;
+}
+
+// The ceiling as a limit of counted_bytes(). REQUIRES: has_two_limits(state)
+uint64_t ceiling_with_disk(const StateData& state) {
+  return std::max<uint64_t>(
+      bytes_above(state.settings.memory_ceiling + tiered_bytes(state), credit_bytes(state)), 1);
 }
 
 uint64_t bytes_on_node(const StateData& state) {
@@ -40,8 +50,8 @@ uint64_t bytes_on_node(const StateData& state) {
 }
 
 uint64_t higher_limit_bytes(const StateData& state) {
-  if (state.room != nullptr && state.room->shares.node.limit > 0)
-    return state.room->shares.node.limit;
+  if (state.room != nullptr && state.room->shares.node.limit > 0) return share_of_node(state).limit;
+  if (has_two_limits(state)) return std::min(data_limit_bytes(state), ceiling_with_disk(state));
   uint64_t ceiling = state.settings.memory_ceiling;
   if (!state.settings.ceiling_is_nominal) ceiling -= std::min(ceiling, credit_bytes(state));
   return std::max(data_limit_bytes(state), ceiling);
@@ -65,24 +75,50 @@ uint64_t hard_limit_bytes(const StateData& state) {
 bool evicts_beyond_grant(const StateData& state) {
   const RoomShares& shares = state.room->shares;
   return shares.node.limit > 0 && shares.memory.limit == data_limit_bytes(state) &&
-         own_limit_bytes(state) <= std::min(shares.memory.grant, shares.node.grant) &&
-         counted_bytes(state) > working_bytes(state) && evictable_keys(state) > 0;
+         own_limit_bytes(state) <= std::min(shares.memory.grant, share_of_node(state).grant) &&
+         counted_bytes(state) - bytes_beside_ceiling(state) > working_bytes(state) &&
+         evictable_keys(state) > 0;
 }
 
 // A grant begins at the group's size, so without its part of the node's excess each survey would raise it.
-uint64_t kept_bytes_max(const RoomShares& shares) {
+uint64_t kept_bytes_max(const StateData& state) {
+  const RoomShares& shares = state.room->shares;
   const RoomShare& node = shares.node;
   const uint64_t used = node.base + node.elsewhere;
   const uint64_t percent = node.base / (used / 100 + 1);
-  return bytes_above(node.grant,
+  return bytes_above(share_of_node(state).grant,
                      std::min(bytes_above(used, node.limit) / 100 * percent, shares.slack));
 }
 
 }  // namespace
 
+bool has_two_limits(const StateData& state) {
+  return is_maxmemory_for_disk(state.settings) && state.has(Feature::eviction_at_ceiling) &&
+         !COTERIE_MUTANT("tiering-cache-never-evicts");
+}
+
+uint64_t bytes_beside_ceiling(const StateData& state) {
+  return has_two_limits(state) ? bytes_above(tiered_bytes(state), credit_bytes(state)) : 0;
+}
+
+RoomShare share_of_node(const StateData& state) {
+  RoomShare share = state.room->shares.node;
+  const uint64_t beside = share.limit == 0 ? 0 : bytes_beside_ceiling(state);
+  share.limit += beside;
+  share.base += beside;
+  share.grant += beside;
+  return share;
+}
+
+uint64_t resident_limit_bytes(const StateData& state) {
+  return has_two_limits(state) ? state.settings.memory_ceiling : data_limit_bytes(state);
+}
+
 NearestLimit nearest_limit(const StateData& state) {
   const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
   const uint64_t limit = data_limit_bytes(state);
+  if (state.room == nullptr && has_two_limits(state) && ceiling_with_disk(state) < limit)
+    return {ceiling_with_disk(state), 0, true};
   if (state.room == nullptr || limit == 0) return {limit, 0, limit > maxmemory};
   const RoomShares& shares = state.room->shares;
   const auto reserved = static_cast<uint64_t>(state.room->reserved.bytes);
@@ -112,7 +148,7 @@ uint64_t bytes_to_evict(const StateData& state) {
   if (state.room == nullptr) return excess;
   const RoomShares& shares = state.room->shares;
   const uint64_t beyond =
-      evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), kept_bytes_max(shares)) : 0;
+      evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), kept_bytes_max(state)) : 0;
   return std::min(excess, std::max(beyond, bytes_above(shares.evict_until, state.room->evicted)));
 }
 
@@ -170,7 +206,9 @@ uint64_t counted_bytes(const StateData& state) {
 
 uint64_t counted_bytes(const StateData& state, const Record& record) {
   const Footprint bytes = Keyspace::footprint_of(record);
-  if (state.settings.tiering && state.settings.maxmemory == 0) return bytes.heap - bytes.storable;
+  if (has_two_limits(state) ? nearest_limit(state).is_ceiling
+                            : state.settings.tiering && state.settings.maxmemory == 0)
+    return bytes.heap - tiered_bytes(state, bytes);
   return credit_bytes(state) > 0 ? bytes.nominal : bytes.at(state.feature_level);
 }
 
@@ -186,10 +224,11 @@ uint64_t counted_table_bytes(const StateData& state) {
 // All groups share maxmemory, but only the few on one node share its ceiling.
 uint64_t limit_for_names(const StateData& state) {
   constexpr uint64_t groups_of_a_node = 4;
-  const uint64_t groups = state.settings.maxmemory > 0
+  const uint64_t groups = state.settings.maxmemory > 0 && !has_two_limits(state)
                               ? state.groups_with_names
                               : std::min(state.groups_with_names, groups_of_a_node);
-  return groups == 1 ? data_limit_bytes(state) : (data_limit_bytes(state) + groups - 1) / groups;
+  const uint64_t limit = resident_limit_bytes(state);
+  return groups == 1 ? limit : (limit + groups - 1) / groups;
 }
 
 uint64_t data_limit_bytes(const StateData& state) {
@@ -217,7 +256,7 @@ uint64_t eviction_mark_bytes(const StateData& state) {
   if (state.room != nullptr) {
     // Any other group must not hold writes back, since the next may be the one that tells it to evict.
     const RoomShares& shares = state.room->shares;
-    return evicts_beyond_grant(state) ? kept_bytes_max(shares) + shares.slack / 4 + 1 : UINT64_MAX;
+    return evicts_beyond_grant(state) ? kept_bytes_max(state) + shares.slack / 4 + 1 : UINT64_MAX;
   }
   return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
 }
@@ -232,7 +271,8 @@ bool is_out_of_memory(const StateData& state) {
   if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
     return state.settings.out_of_memory;
   if (are_keys_above_ceiling(state)) return true;
-  const uint64_t limit = state.room == nullptr ? data_limit_bytes(state) : own_limit_bytes(state);
+  const uint64_t limit = state.room == nullptr && !state.settings.tiering ? data_limit_bytes(state)
+                                                                          : own_limit_bytes(state);
   if (limit == 0 || counted_bytes(state) <= limit) return false;
   // While keys can be evicted, the leader's next decision makes room.
   return !can_evict(state) || bytes_on_node(state) > hard_limit_bytes(state);
@@ -268,10 +308,23 @@ std::string_view out_of_memory_error(const StateData& state) {
                                                                           : errors::out_of_memory;
 }
 
+LimitUse fullest_limit(const StateData& state) {
+  if (!has_two_limits(state)) {
+    const NearestLimit limit = nearest_limit(state);
+    return {counted_bytes(state) + limit.beside, limit.bytes, limit.is_ceiling};
+  }
+  const RoomShare node = state.room == nullptr ? RoomShare() : state.room->shares.node;
+  const uint64_t elsewhere = state.room == nullptr ? 0 : state.room->shares.memory.elsewhere;
+  const LimitUse of_node{bytes_on_node(state) - bytes_beside_ceiling(state),
+                         node.limit > 0 ? node.limit : state.settings.memory_ceiling, true};
+  const LimitUse of_cluster{own_bytes(state) + elsewhere, data_limit_bytes(state)};
+  return of_node.share() > of_cluster.share() ? of_node : of_cluster;
+}
+
 MemoryLevel memory_level(const StateData& state) {
   if (is_out_of_memory(state)) return MemoryLevel::full;
-  const NearestLimit limit = nearest_limit(state);
-  const bool near = limit.bytes > 0 && counted_bytes(state) + limit.beside > limit.bytes / 5 * 4;
+  const LimitUse use = fullest_limit(state);
+  const bool near = use.limit > 0 && use.used > use.limit / 5 * 4;
   return near && !can_evict(state) ? MemoryLevel::nearly_full : MemoryLevel::ok;
 }
 

@@ -13,6 +13,7 @@
 namespace coterie::state {
 
 class Record;
+struct RoomShare;
 struct StateData;
 
 // What keys count for against maxmemory or a quota. With the setting memory-credit that is the lower
@@ -30,16 +31,28 @@ uint64_t tiered_bytes(const StateData& state);  // of all keys
 // What one command may read of such values.
 uint64_t tiered_bytes_of_command_max(const StateData& state);
 
+// From level 18 on, a cluster with tiering and a maxmemory above its ceiling keeps both limits: maxmemory
+// for all data, and the ceiling for what must stay in memory.
+bool has_two_limits(const StateData& state);
+// The part of counted_bytes() that counts only against the first. 0 unless there are two.
+uint64_t bytes_beside_ceiling(const StateData& state);
+// Surveys leave that part out of the node's share. With it added, the share compares with own_bytes().
+// REQUIRES: state.room
+RoomShare share_of_node(const StateData& state);
+// data_limit_bytes() for what cannot leave memory.
+uint64_t resident_limit_bytes(const StateData& state);
+
 // What is compared with the limit: the estimate of keys and values, what an empty state takes, and
 // counted_table_bytes().
 uint64_t counted_bytes(const StateData& state);
-uint64_t counted_bytes(const StateData& state, const Record& record);  // its share of that
+// What removing it gains towards the nearest limit.
+uint64_t counted_bytes(const StateData& state, const Record& record);
 // The tables of ONCE and FENCE, from level 5 on. No command empties them, so they count as three
 // quarters of the limit at most: under a very low limit, deleting keys must still make room.
 uint64_t counted_table_bytes(const StateData& state);
 // The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
 uint64_t data_limit_bytes(const StateData& state);
-// This group's part of that, of which its tables of ONCE and FENCE get their shares.
+// This group's part of resident_limit_bytes(), of which its tables of ONCE and FENCE get their shares.
 uint64_t limit_for_names(const StateData& state);
 // The limit that leaves the least room, and what counts against it besides counted_bytes().
 struct NearestLimit {
@@ -55,7 +68,7 @@ uint64_t own_limit_bytes(const StateData& state);
 uint64_t evictable_in(const StateData& state, uint8_t db);
 uint64_t evictable_keys(const StateData& state);
 bool can_evict(const StateData& state);  // here, or in a group that shares the limit
-// What is above maxmemory. A group evicts only the part that a survey has assigned to it.
+// What is above the nearest limit of a cache. A group evicts only the part that a survey has assigned to it.
 uint64_t bytes_to_evict(const StateData& state);
 
 // What one request may use beside the data: for its reply, its messages, a script's heap or a
@@ -82,7 +95,17 @@ bool is_out_of_memory_for_names(const StateData& state);
 // The error for all of these, which names the limit that was reached.
 std::string_view out_of_memory_error(const StateData& state);
 
-// For operators. Nearly full: above four fifths of a limit that eviction does not keep.
+// For operators: the limit of which the greatest part is used.
+struct LimitUse {
+  uint64_t used = 0, limit = 0;
+  bool is_ceiling = false;
+
+  double share() const {
+    return limit == 0 ? 0 : static_cast<double>(used) / static_cast<double>(limit);
+  }
+};
+LimitUse fullest_limit(const StateData& state);
+// Nearly full: above four fifths of a limit that eviction does not keep.
 enum class MemoryLevel : uint8_t { ok, nearly_full, full };
 MemoryLevel memory_level(const StateData& state);
 

@@ -46,7 +46,7 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
   };
   // In a cache, other writers could use up every new grant first.
   const bool has_waited = options_.surveyed && can_evict(state_);
-  if ((is_used_up(shares.node) || (is_used_up(shares.memory) && !has_waited)) &&
+  if ((is_used_up(share_of_node(state_)) || (is_used_up(shares.memory) && !has_waited)) &&
       !evicts_by_itself())
     return doubt();
   // A transaction cannot wait half way, so it asks now for what its arguments may take.
@@ -69,7 +69,7 @@ bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
     return is_within;
   }
   const uint64_t slack = may_repeat_ ? shares.slack : working_bytes(state_);
-  if (shares.node.limit == 0 || after <= shares.node.grant + slack ||
+  if (shares.node.limit == 0 || after <= share_of_node(state_).grant + slack ||
       COTERIE_MUTANT("shard-grows-without-claim"))
     return true;
   has_used_claim_ = true;

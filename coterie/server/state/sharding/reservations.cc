@@ -102,8 +102,9 @@ RoomOffer offer_room(StateData& state, const Lock& lock, const RoomRequest& requ
   const uint64_t own = own_bytes(state);
   const uint64_t of_others = own - static_cast<uint64_t>(reservation.reserved.bytes);
   const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
+  const RoomShare node = share_of_node(state);
   uint64_t left = std::min({working_bytes(state), left_of_grant(shares.memory, maxmemory, own),
-                            left_of_grant(shares.node, shares.node.limit, own)});
+                            left_of_grant(node, node.limit, own)});
   offer.used.bytes = static_cast<int64_t>(
       of_others + used_elsewhere(shares.memory, request.reserved_elsewhere.bytes));
   // Of all quotas, because a script is checked before its next key is locked.
@@ -124,7 +125,7 @@ RoomOffer offer_room(StateData& state, const Lock& lock, const RoomRequest& requ
   reservation.allowed = offer.allowed;
   room.allowed += reservation.allowed;
   offer.ceiling = state.settings.memory_ceiling;
-  offer.node_limit = shares.node.limit;
+  offer.node_limit = node.limit;
   offer.node_used = of_others + used_elsewhere(shares.node, request.reserved_elsewhere.bytes);
   offer.can_evict = can_evict(state);
   return offer;

@@ -52,7 +52,9 @@ RoomReport report_room(const StateData& state) {
                     .own = own_bytes(state),
                     .credit = credit_bytes(state),
                     .arriving = arriving_bytes(state),
-                    .evictable = state.settings.maxmemory > 0 && evictable_keys(state) > 0};
+                    .evictable = state.settings.maxmemory > 0 && evictable_keys(state) > 0,
+                    .has_two_limits = has_two_limits(state),
+                    .beside_ceiling = bytes_beside_ceiling(state)};
   if (state.quotas == nullptr) return report;
   report.quotas.reserve(state.quotas->all.size());
   for (const Quota& quota : state.quotas->all) {

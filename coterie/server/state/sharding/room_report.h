@@ -46,8 +46,13 @@ struct RoomReport {
   std::vector<QuotaReport> quotas = {};  // by name
   SlotRanges owned = {};
   std::vector<EvictionSample> samples = {};
-  uint64_t prefix_rules = 0;  // their version
+  uint64_t prefix_rules = 0;    // their version
+  bool has_two_limits = false;  // these two as in memory_limits.h
+  uint64_t beside_ceiling = 0;
 
+  static constexpr size_t wire_fields_min = 13;
+
+  uint64_t own_on_node() const { return bytes_above(own, beside_ceiling); }
   const QuotaReport* quota(std::string_view name) const;  // nullptr: it has no such quota
 };
 

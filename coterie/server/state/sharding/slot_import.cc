@@ -80,8 +80,8 @@ Reply import_is_locked() { return reply_error("TRYAGAIN the slots are being hand
 Reply refusal_by_node(const StateData& state, uint64_t more_bytes) {
   const RoomShares& shares = state.room->shares;
   const uint64_t limit = shares.node.limit > 0 ? shares.node.limit : state.settings.memory_ceiling;
-  const uint64_t used =
-      own_bytes(state) + arriving_bytes(state) + shares.node.elsewhere + shares.claimed_elsewhere;
+  const uint64_t used = own_bytes(state) - bytes_beside_ceiling(state) + arriving_bytes(state) +
+                        shares.node.elsewhere + shares.claimed_elsewhere;
   if (limit == 0 || more_bytes <= bytes_above(limit + working_bytes(state), used)) return {};
   return reply_error("OOM the target has no room for the slots: its fullest node holds " +
                      std::to_string(used) + " bytes, " + std::to_string(more_bytes) +
