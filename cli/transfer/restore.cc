@@ -52,6 +52,7 @@ struct Restored {
   std::shared_ptr<const state::ShardMap> shards;
   std::vector<std::string> warnings = {};
   std::vector<uint64_t> groups = {};  // in this directory, with --nodes
+  bool tiering = false;
 };
 
 Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
@@ -66,7 +67,8 @@ Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
           .digests_compared = replayed.digests_compared,
           .tokens_above = state.revision().value,
           .master_key = replayed.master_key,
-          .shards = replayed.shards};
+          .shards = replayed.shards,
+          .tiering = state.settings().tiering};
 }
 
 WallTime restore_clock() {
@@ -203,9 +205,10 @@ std::vector<std::string> commands_to_shard(const state::ShardMap& map) {
   return commands;
 }
 
-std::string command_to_start(const RestoreWishes& wishes) {
+std::string command_to_start(const Restored& restored, const RestoreWishes& wishes) {
   std::string command =
       fmt::format("coterie serve --node {} --data {}", wishes.node, os::shell_word(wishes.data));
+  if (restored.tiering) command += " --tiering yes";
   for (const auto& [flag, value] :
        {std::pair{"--encryption-key-file", wishes.settings.encryption_key_file},
         std::pair{"--encryption-key-command", wishes.settings.encryption_key_command}}) {
@@ -243,7 +246,7 @@ void print_steps_for_groups(const Restored& restored, const RestoreWishes& wishe
   fmt::print("restore each other node with its --node and `{}`\n",
              flags_of_other_nodes(restored, wishes));
   fmt::print("then start all nodes with the same --cluster, this one with `{}`\n",
-             command_to_start(wishes));
+             command_to_start(restored, wishes));
 }
 
 void print_steps_for_one_group(const Restored& restored, const RestoreWishes& wishes) {
@@ -252,7 +255,7 @@ void print_steps_for_one_group(const Restored& restored, const RestoreWishes& wi
   fmt::print(
       "start it with `{}`, then further nodes with empty directories. Add --peer-listen if they "
       "are to --join it\n",
-      command_to_start(wishes));
+      command_to_start(restored, wishes));
 }
 
 void print_restored(const Restored& restored, const RestoreWishes& wishes) {
@@ -289,7 +292,7 @@ boost::json::object restored_json(const Restored& restored, const backup::Undone
                           {"digests_compared", restored.digests_compared},
                           {"tokens_above", restored.tokens_above},
                           {"encrypted", wishes.encrypts()},
-                          {"start_with", command_to_start(wishes)},
+                          {"start_with", command_to_start(restored, wishes)},
                           {"needs_requirepass", needs_no_password(restored)},
                           {"undone_users", users},
                           {"warnings", boost::json::value_from(restored.warnings)}};

@@ -27,10 +27,10 @@ TEST_P(TieringMutants, IsFound) {
 INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
                          ::testing::Values("cache-never-trimmed", "changes-digest",
                                            "checkpoint-keeps-nothing",
-                                           "checkpoint-without-deadlines", "if-any-node-has-it",
-                                           "never-repairs", "never-scrubs",
-                                           "transfer-without-values", "value-not-checked",
-                                           "values-keep-old-key", "increment-hides-only-next-part",
+                                           "checkpoint-without-deadlines", "never-repairs",
+                                           "never-scrubs", "transfer-without-values",
+                                           "value-not-checked", "values-keep-old-key",
+                                           "increment-hides-only-next-part",
                                            "increment-keeps-no-values", "increment-loses-its-base",
                                            "increment-misses-deletion", "increment-misses-edit"));
 

@@ -104,5 +104,43 @@ TEST_F(MemoryCeiling, RisesOnlyWithTheLevelOfTheTrueEstimate) {
   EXPECT_TRUE(comes_to(28 * mib));
 }
 
+class TieringSwitch : public MemoryCeiling {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  }
+  bool is_in_force_after_restarts(std::initializer_list<uint64_t> ids, bool with_flag) {
+    cluster.options.replica.tiering.on = with_flag;
+    for (const uint64_t id : ids) restart_with(id, mib);
+    cluster.simulation.run_for(seconds(3));
+    return cluster.replica(1)->state().settings().tiering;
+  }
+  void outgrow_memory() {
+    for (int i = 0; i < 30; ++i)
+      ASSERT_TRUE(cluster.set(1, std::to_string(i), std::to_string(i) + std::string(50'000, 'v')));
+  }
+};
+
+TEST_F(TieringSwitch, ItBeginsOnlyWhenAllVotersHaveTheFlag) {
+  EXPECT_FALSE(is_in_force_after_restarts({1, 2}, true));
+  EXPECT_TRUE(is_in_force_after_restarts({3}, true));
+}
+
+TEST_F(TieringSwitch, ItLastsWhileOneVoterHasTheFlag) {
+  ASSERT_TRUE(is_in_force_after_restarts({1, 2, 3}, true));
+  ASSERT_TRUE(is_in_force_after_restarts({2, 3}, false));
+  outgrow_memory();
+  EXPECT_GT(cluster.replica(3)->tiering_status().stored_values, 0u);
+}
+
+TEST_F(TieringSwitch, WithoutAnyFlagItLastsUntilTheDataFit) {
+  ASSERT_TRUE(is_in_force_after_restarts({1, 2, 3}, true));
+  outgrow_memory();
+  EXPECT_TRUE(is_in_force_after_restarts({1, 2, 3}, false));
+  EXPECT_TRUE(cluster.set(1, "one", "more"));
+  EXPECT_EQ(cluster.ask(1, "flushall", {}), "+OK\r\n");
+  EXPECT_FALSE(is_in_force_after_restarts({}, false));
+}
+
 }  // namespace
 }  // namespace coterie::node

@@ -180,6 +180,7 @@ bool Node::only_control_works() const {
 void Node::end_turn() {
   own_world_->network().tend();
   if (governor_) governor_->turn();
+  const state::WriteWatch watch(governor_.get());
   follow_map();
   if (only_control_works()) {
     end_turn_of_control();

@@ -17,4 +17,10 @@ bool Defragmenter::step(State& state, Heap& heap, size_t pieces) {
               data.subscribers);
 }
 
+void Defragmenter::pass_over_keys(State& state, Heap& heap) {
+  Mover::Bookmark bookmark;
+  Mover mover(heap, SIZE_MAX, bookmark);
+  state.impl_->keyspace.defragment(mover);
+}
+
 }  // namespace coterie::state

@@ -20,6 +20,8 @@ class Defragmenter {
   // Looks at about so many pieces; a long copy counts as several. True: a pass over the whole state
   // has ended, and the next call begins another. Between calls the state may change, or be replaced.
   bool step(State& state, Heap& heap, size_t pieces);
+  // A whole pass over the keys alone, which may come between two commands of an entry.
+  static void pass_over_keys(State& state, Heap& heap);
 
  private:
   std::vector<uint64_t> bookmark_;  // containers/mover.h

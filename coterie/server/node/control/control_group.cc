@@ -229,7 +229,7 @@ std::vector<NodeId> ControlGroup::peers() const {
 uint64_t ControlGroup::memory_ceiling_of(NodeId node) const {
   const uint16_t level = replica_ ? replica_->state().feature_level() : 0;
   if (node == options_.node)
-    return NodeCeiling{first_ceiling_, options_.replica.ceiling_percent}.at_level(level);
+    return NodeCeiling{whole_ceiling_, options_.replica.ceiling_percent}.at_level(level);
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return 0;
   const Hello& hello = peer->second.hello;

@@ -53,6 +53,7 @@ class Group {
   // Files that are not under the current one of these keys are replaced from now on. REQUIRES: the
   // node was started with a keyring, and `keys` is not null
   virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
+  void set_ceiling_of_node(NodeCeiling ceiling);  // its limit of memory has changed
   // From now on published messages go there, and not to the clients.
   void divert_messages(std::function<void(const state::Published&)> to) {
     diverted_ = std::move(to);
@@ -150,7 +151,7 @@ class Group {
 
   GroupIo io_;
   NodeOptions options_;
-  const uint64_t first_ceiling_ = options_.replica.memory_ceiling;
+  uint64_t whole_ceiling_ = options_.replica.memory_ceiling;  // of all groups of the node
   NodeParameters parameters_;
   ClientSink& sink_;
   std::function<void(const state::Published&)> diverted_;

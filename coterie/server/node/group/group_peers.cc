@@ -8,6 +8,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
 #include "coterie/server/node/group/group.h"
+#include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
 
@@ -214,6 +215,21 @@ void Group::on_link(NodeId peer, world::LinkChange change) {
   if (replica_) replica_->on_link(peer, change);
 }
 
+void Group::set_ceiling_of_node(NodeCeiling ceiling) {
+  ReplicaOptions& own = options_.replica;
+  const double part = whole_ceiling_ == 0 ? 1
+                                          : static_cast<double>(own.memory_ceiling) /
+                                                static_cast<double>(whole_ceiling_);
+  whole_ceiling_ = own.ceiling_of_node = ceiling.cautious;
+  own.memory_ceiling = static_cast<uint64_t>(static_cast<double>(whole_ceiling_) * part);
+  own.ceiling_percent = ceiling.percent;
+  tiering_->set_ceiling(ceiling.at_level(feature_level_known));
+  if (replica_)
+    replica_->ceiling().heard(options_.node, {own.memory_ceiling, ceiling.percent}, whole_ceiling_);
+  say_hello_soon();
+  io_.want_turn();
+}
+
 Hello Group::own_hello() const {
   Hello hello;
   hello.node = options_.node;
@@ -225,10 +241,10 @@ Hello Group::own_hello() const {
   hello.feature_level = options_.replica.feature_level;
   hello.memory_ceiling = options_.replica.memory_ceiling;
   hello.ceiling_percent = options_.replica.ceiling_percent;
-  if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
+  if (hello.memory_ceiling != whole_ceiling_) hello.ceiling_of_node = whole_ceiling_;
   hello.witness = is_witness();
   if (replica_) hello.rules_digest = replica_->rules_digest();
-  hello.tiering = options_.replica.tiering.on;
+  hello.tiering = replica_ ? replica_->wants_tiering() : options_.replica.tiering.on;
   hello.feature_level_max = parameters_.feature_level_max;
   hello.roster_version = members_->committed().version;
   hello.generation = members_->generation();

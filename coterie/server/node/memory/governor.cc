@@ -21,6 +21,7 @@ constexpr uint64_t harmless_hole_bytes = 96u << 20;
 }  // namespace
 
 void Governor::turn() {
+  if (allocator_.limit_bytes() != gauge_.limit()) follow_limit();
   const Instant now = world_.now().monotonic;
   const bool is_short = pressure() != MemoryPressure::none;
   if (now - looked_at_ >= (is_short ? short_look_interval : usual_look_interval) ||
@@ -44,8 +45,18 @@ void Governor::add_to(MemoryUse& use) const {
   use.defragmentation_passes = passes_;
 }
 
+void Governor::follow_limit() {
+  gauge_ = PressureGauge(allocator_.limit_bytes());
+  look_at_turnover_ = 0;
+  for (const auto& [id, group] : groups_)
+    group->set_ceiling_of_node(plan_memory(gauge_.limit()).announced);
+}
+
 void Governor::look(Instant now) {
-  const HeapUse use = measure_without_garbage();
+  const HeapUse use = use_ = measure_without_garbage();
+  immovable_bytes_ = std::min(immovable_bytes_, use.scattered);
+  room_at_look_ = room_for_data();
+  is_recovery_due_ = is_short_of(0);
   if (gauge_.observe(use.taken) == MemoryPressure::critical) warn(use, now);
   for (const auto& [id, group] : groups_) {
     if (Replica* replica = group->replica()) replica->set_pressure(pressure());

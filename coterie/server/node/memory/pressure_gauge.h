@@ -17,6 +17,8 @@ class PressureGauge {
   MemoryPressure observe(uint64_t taken_bytes);
   MemoryPressure pressure() const { return pressure_; }
 
+  uint64_t limit() const { return limit_; }
+  uint64_t ceiling() const { return limit_ - headroom_; }
   uint64_t high_mark() const { return limit_ - headroom_ / 2; }
   uint64_t critical_mark() const { return limit_ - headroom_ / 4; }
   // The least amount of memory that is worth acting for.

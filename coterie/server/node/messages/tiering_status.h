@@ -8,13 +8,13 @@ namespace coterie::node {
 
 struct TieringStatus {
   bool on = false;        // on this node
-  bool in_force = false;  // on all voters
+  bool in_force = false;  // in the cluster
   uint64_t stored_values = 0, stored_bytes = 0, file_bytes = 0, unstored_bytes = 0, cache_bytes = 0;
   uint64_t damaged_values = 0;
   uint64_t reads = 0, blocking_reads = 0, written_bytes = 0;
   uint64_t fetched_values = 0, repaired_values = 0, scrub_rounds = 0;
 
-  bool is_in_use() const { return on || stored_values > 0; }
+  bool is_in_use() const { return on || in_force || stored_values > 0; }
 };
 
 struct TieringFigure {

@@ -18,6 +18,10 @@ ApplyPace::Handle ApplyPace::add_copy() {
   return copy;
 }
 
+bool ApplyPace::has_copies() const {
+  return std::ranges::any_of(copies_, [](const auto& copy) { return !copy.expired(); });
+}
+
 void ApplyPace::observe(MemoryPressure pressure, Instant now) {
   const Duration passed = std::min(now - std::exchange(now_, now), longest_wait);
   pressure_ = pressure;

@@ -33,6 +33,7 @@ class ApplyPace {
   };
   using Handle = std::shared_ptr<Copy>;
   Handle add_copy();
+  bool has_copies() const;
 
   // In each turn, before applying.
   void observe(MemoryPressure pressure, Instant now);

@@ -69,15 +69,24 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
   return {};
 }
 
+void CeilingProposer::heard_tiering(NodeId node, bool on) {
+  const auto [known, is_new] = tiering_.try_emplace(node, on);
+  if (is_new || std::exchange(known->second, on) != on) settled_for_.reset();
+}
+
 bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::State& state) const {
   const bool current = state.settings().tiering;
-  const auto agrees = [&](const raft::Member& member) {
+  bool all = true, any = false;
+  for (const raft::Member& member : raft.membership().members) {
+    if (!bounds_the_data(member)) continue;
     const auto known = tiering_.find(member.node);
-    return !bounds_the_data(member) || (known == tiering_.end() ? current : known->second);
-  };
-  const bool wanted = COTERIE_MUTANT("tiering-if-any-node-has-it")
-                          ? std::ranges::any_of(raft.membership().members, agrees)
-                          : std::ranges::all_of(raft.membership().members, agrees);
+    const bool wants = known == tiering_.end() ? current : known->second;
+    all &= wants;
+    any |= wants;
+  }
+  const bool lasts = current && state.has(Feature::tiering_parameter) &&
+                     !COTERIE_MUTANT("tiering-ended-by-one-node");
+  const bool wanted = lasts || COTERIE_MUTANT("tiering-if-any-node-has-it") ? any : all;
   return state.applied() >= proposed_at_ && wanted != current;
 }
 

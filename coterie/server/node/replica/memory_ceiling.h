@@ -45,10 +45,7 @@ class CeilingProposer {
     ceilings_.erase(node);
     tiering_.erase(node);
   }
-  void heard_tiering(NodeId node, bool on) {
-    tiering_[node] = on;
-    settled_for_.reset();
-  }
+  void heard_tiering(NodeId node, bool on);
   // `whole`: that of all groups of the node together, as NodeCeiling::cautious; 0: it is the same.
   void heard(NodeId node, NodeCeiling ceiling, uint64_t whole = 0) {
     ceilings_[node] = {ceiling, {whole > 0 ? whole : ceiling.cautious, ceiling.percent}};
@@ -64,7 +61,8 @@ class CeilingProposer {
   // but rises only when all have been heard: the smallest may be the one that is down.
   std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state,
                               uint16_t feature_level);
-  // Whether the leader should switch ClusterSettings::tiering, by the same rule.
+  // Whether the leader should switch ClusterSettings::tiering. It comes into force when all voters want
+  // it, and ends when none does. Below level 18 one voter is enough to end it.
   bool is_tiering_wrong(const raft::Raft& raft, const state::State& state) const;
   // Both append a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);

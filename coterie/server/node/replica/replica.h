@@ -108,6 +108,9 @@ class Replica {
     if (std::exchange(core_.pressure, pressure) != pressure) core_.io.want_turn();
   }
   MemoryPressure pressure() const { return core_.pressure; }
+  // Those of its snapshot, of backups and of digests. Also between two commands of an entry.
+  void give_up_copies();
+  bool wants_tiering() const;  // what this node tells the leader
   ApplyPace& apply_pace() { return core_.apply_pace; }
   void recall_commit(Index index) { core_.raft.recall_commit(index); }
   void set_replicas_of_node(uint64_t count) { core_.replicas_of_node = count; }

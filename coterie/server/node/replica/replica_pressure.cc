@@ -17,6 +17,12 @@ void Replica::drop_copies() {
   backup_readers_.drop_copies();
 }
 
+void Replica::give_up_copies() {
+  state_checks_.drop_pending();
+  backup_readers_.drop_copies();
+  snapshotter_.give_up_copy();
+}
+
 bool Replica::may_apply_entry() const {
   return !core_.state.keys_dropped() && core_.apply_pace.allows_entry();
 }

@@ -9,6 +9,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/needed_values.h"
 
 namespace coterie::node {
@@ -127,7 +128,19 @@ void Replica::exchange_values(Now now) {
   if (successor.second) transfer_leadership(successor.second);
 }
 
+bool Replica::wants_tiering() const {
+  const TieringOptions& options = core_.options.tiering;
+  if (options.on || !core_.state.has(Feature::tiering_parameter)) return options.on;
+  const bool is_data_group = core_.options.remote_sessions != nullptr;
+  return (is_data_group && options.memory != nullptr && options.memory->is_in_force) ||
+         (core_.state.settings().tiering && core_.tiering->is_needed(core_.state));
+}
+
 void Replica::tend_values(Now now) {
+  if (const auto& node = core_.options.tiering.memory;
+      node && core_.options.remote_sessions == nullptr)
+    node->is_in_force = core_.state.settings().tiering;
+  ceiling().heard_tiering(core_.options.raft.node, wants_tiering());
   Tiering& tiering = *core_.tiering;
   if (!tiering.exchange().is_idle()) exchange_values(now);
   if (tiering.is_in_use(core_.state) &&

@@ -215,6 +215,12 @@ Index Snapshotter::first_within_room(uint64_t entry_bytes) const {
   return core_.log.places().first_within(entry_bytes * padding_factor_max);
 }
 
+void Snapshotter::give_up_copy() {
+  if (!snapshots_.holds_frozen_state()) return;
+  snapshots_.give_up_making({Fault::timed_out, "memory is short, and a request needs it"});
+  frozen_.reset();
+}
+
 void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   Tiering& tiering = *core_.tiering;

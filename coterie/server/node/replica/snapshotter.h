@@ -46,6 +46,7 @@ class Snapshotter {
   void retire() { retired_ = true; }
   // The state is wrong (group/divergence.h), so no snapshot is sent from now on.
   void distrust_state() { distrusted_ = true; }
+  void give_up_copy();  // a snapshot that is still reading the state fails
 
   const Snapshots& files() const { return snapshots_; }
   const DiskBudget& disk_budget() const { return disk_budget_; }

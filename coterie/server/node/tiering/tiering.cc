@@ -47,6 +47,12 @@ Tiering::~Tiering() {
   options_.memory->storable_bytes -= own_.storable_bytes;
 }
 
+bool Tiering::is_needed(const state::State& state) const {
+  const TieredMemory& all = *options_.memory;
+  return std::max({all.fixed_bytes + all.storable_bytes, state.memory_bytes(),
+                   static_cast<uint64_t>(state.settings().maxmemory)}) > ceiling_;
+}
+
 bool Tiering::is_in_use(const state::State& state) const {
   return options_.on || !values().empty() || !store_.files().all().empty() ||
          state.settings().tiering || own_.fixed_bytes > 0;
@@ -98,10 +104,15 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   // Without tiering the data may exceed the ceiling by a little, and then are not worth storing.
   const bool fits = all.fixed_bytes + all.storable_bytes <= ceiling_ ||
                     (values().empty() && !state.settings().tiering);
-  if (!std::exchange(stores_, options_.on || !fits) && !options_.on && !fits) {
-    io_.log(world::LogLevel::warning,
-            "tiering is off, but the data do not fit into memory: values stay on the disk until "
-            "they do");
+  const bool follows = state.settings().tiering && state.has(Feature::tiering_parameter);
+  if (!std::exchange(stores_, options_.on || follows || !fits) && !options_.on && stores_) {
+    io_.log(
+        world::LogLevel::warning,
+        follows
+            ? "this node lacks `--tiering yes`, but keeps values on its disk while the cluster has "
+              "tiering"
+            : "tiering is off, but the data do not fit into memory: values stay on the disk until "
+              "they do");
   }
   const uint64_t room =
       std::min(options_.cache_bytes.value_or(UINT64_MAX),

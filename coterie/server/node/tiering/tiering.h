@@ -1,6 +1,6 @@
 // Decides which values of a replica are in memory (docs/decisions/0091-tiering.md). Changed values are stored
 // before each checkpoint, and when they take a quarter of the memory that the keys leave. The rest of that
-// memory is the cache. Without the option it brings stored values back into memory, as soon as they fit.
+// memory is the cache. Once tiering is off, it brings stored values back into memory, as soon as they fit.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,10 @@ class Tiering {
   // `ceiling`: of the whole node; 0: it has none. `reserve_bytes`: as for ValueStore.
   Tiering(TieringIo io, TieringOptions options, uint64_t ceiling, uint64_t reserve_bytes);
   ~Tiering();
+
+  void set_ceiling(uint64_t bytes) { ceiling_ = bytes; }
+  // The node's data do not fit into its memory, or maxmemory allows such data.
+  bool is_needed(const state::State& state) const;
 
   // False: end_turn() has nothing to do.
   bool is_in_use(const state::State& state) const;
@@ -69,7 +73,7 @@ class Tiering {
 
   const TieringIo io_;
   const TieringOptions options_;
-  const uint64_t ceiling_;
+  uint64_t ceiling_;
   ValueStore store_;
   FileCare care_{io_, options_, store_};
   ValueExchange exchange_{store_};

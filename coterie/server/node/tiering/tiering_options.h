@@ -20,6 +20,7 @@ namespace coterie::node {
 struct TieredMemory {
   uint64_t fixed_bytes = 0;  // that cannot leave memory
   uint64_t storable_bytes = 0;
+  bool is_in_force = false;  // in the control group, which the data groups follow
 };
 
 struct TieringOptions {

@@ -291,12 +291,14 @@ TEST(Tiering, ItIsSwitchedOffAndOnNodeByNode) {
   TieredCluster cluster(3);
   cluster.fill(0, 40);
   cluster.options.replica.tiering.on = false;
-  cluster.restart(2);
-  EXPECT_EQ(cluster.get(2, 5), TieredCluster::reply(5));
+  for (const uint64_t id : {1, 2, 3}) {
+    cluster.restart(id);
+    EXPECT_EQ(cluster.get(id, 5), TieredCluster::reply(5));
+  }
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.status(2).file_bytes == 0 && !cluster.status(1).in_force; }));
   cluster.options.replica.tiering.on = true;
-  cluster.restart(2);
+  for (const uint64_t id : {1, 2, 3}) cluster.restart(id);
   EXPECT_TRUE(cluster.run_until(
       [&] { return cluster.status(2).stored_values == 40 && cluster.status(1).in_force; }));
 }

@@ -46,6 +46,8 @@ class Undo {
   void stand_within(Undo* outer) { outer_ = outer; }
 
   void roll_back();  // no other call may follow
+  size_t saved_records() const { return saved_.size(); }
+  bool has_saved_all() const { return all_ != nullptr; }
   size_t steps_count() const { return steps_count_; }
 
  private:

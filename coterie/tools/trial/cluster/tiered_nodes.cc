@@ -109,15 +109,22 @@ TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& rep
   const auto lacks_it = [&](const raft::Member& member) {
     return (member.voter || member.standby) && !member.witness && !starts_[member.node].options.on;
   };
-  if (status.in_force == std::ranges::any_of(replica.raft().membership().members, lacks_it))
-    return "has the wrong opinion of whether all voters have tiering";
+  const bool all_have_it = std::ranges::none_of(replica.raft().membership().members, lacks_it);
+  // Once it is in force, it lasts while a node has the flag or needs it.
+  const bool may_last =
+      replica.state().has(Feature::tiering_parameter) &&
+      (planned_ceiling(plan_, node) > 0 ||
+       std::ranges::any_of(starts_, [](const auto& one) { return one.second.options.on; }));
+  if (status.in_force ? !all_have_it && !may_last : all_have_it)
+    return "has the wrong opinion of whether the cluster has tiering";
   if (status.damaged_values > 0) return "does not get its damaged values repaired";
   if (replica.state().keys_dropped()) return "is still loading a snapshot";
   if (status.cache_bytes > start.options.cache_bytes)
     return "keeps more values in memory than its cache allows";
   const uint64_t slack = start.options.file_bytes + 512 * status.stored_values;
   if (status.file_bytes > 3 * status.stored_bytes + slack) return "does not free its value files";
-  if (!status.on && status.stored_values > 0 && plan_.feeds == 0 && plan_.shards == 0)
+  if (!status.on && !status.in_force && status.stored_values > 0 && plan_.feeds == 0 &&
+      plan_.shards == 0)
     return "keeps stored values although tiering is off";
   if (!has_damaged_ || node != damaged_node(plan_) || status.stored_values == 0) return {};
   start.scrubs_at_rest = start.scrubs_at_rest.value_or(status.scrub_rounds);

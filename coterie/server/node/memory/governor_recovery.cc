@@ -1,0 +1,100 @@
+// See governor.h. What the governor does within an entry, while its writer waits. If that takes long, it
+// is excused like any long command (replica/long_work.h).
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/memory/governor.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::node {
+
+void Governor::before_write(const state::Keyspace& keys, state::UndoCopy copy) {
+  using enum state::UndoCopy;
+  const bool has_grown = allocator_.turnover_bytes() >= look_at_turnover_;
+  if (!has_grown && copy != imminent && (!is_recovery_due_ || copy == kept)) return;
+  // Whoever tries commands on a copy may be pointing into the real state meanwhile.
+  const auto is_written = [&](Replica* one) { return &one->state().data().keyspace == &keys; };
+  if (std::ranges::none_of(replicas(), is_written) || COTERIE_MUTANT("flow-writes-outrun-governor"))
+    return;
+  if (has_grown) look_within_turn();
+  // Entries wait for copies, but this one has begun.
+  if (has_grown && use_.taken + 2 * gauge_.notch() >= gauge_.limit()) give_up_copies();
+  if (copy == imminent && !COTERIE_MUTANT("flow-script-freezes-scattered-keys"))
+    make_room_for_request();
+  if (copy == kept || !is_recovery_due_) return;
+  defragment_at_once();
+  is_recovery_due_ = false;
+}
+
+// Nothing can move until the request ends, and by then it may have filled the node.
+void Governor::make_room_for_request() {
+  const uint64_t growth = room_for_data();
+  if (!is_short_of(growth)) return;
+  if (state::reclaim_backlog() > 0 || growth > room_at_look_ + gauge_.notch() / 2) {
+    state::reclaim_all();
+    look_within_turn();
+    if (!is_short_of(growth)) return;
+  }
+  if (use_.taken - use_.unused + growth > gauge_.limit() &&
+      use_.scattered > immovable_bytes_ + 4 * gauge_.notch())
+    give_up_copies();
+  defragment_at_once();
+}
+
+void Governor::defragment_at_once() {
+  if (use_.scattered <= immovable_bytes_ + gauge_.notch() || has_copies()) return;
+  for (Replica* replica : replicas())
+    state::Defragmenter::pass_over_keys(replica->state_to_defragment(), allocator_);
+  ++passes_;
+  use_ = measure_without_garbage();
+  immovable_bytes_ = use_.scattered;
+}
+
+void Governor::look_within_turn() {
+  const Instant now = world_.now().monotonic;
+  look(now);
+  for (Replica* replica : replicas()) replica->apply_pace().observe(pressure(), now);
+}
+
+void Governor::give_up_copies() {
+  if (!has_copies()) return;
+  for (Replica* replica : replicas()) replica->give_up_copies();
+  state::reclaim_all();
+  look_within_turn();
+}
+
+bool Governor::has_copies() const {
+  return std::ranges::any_of(replicas(),
+                             [](Replica* one) { return one->apply_pace().has_copies(); });
+}
+
+// A notch early, since critical pressure costs clients their views and their connections.
+bool Governor::is_short_of(uint64_t bytes) const {
+  return use_.taken - use_.unused + bytes + gauge_.notch() >= gauge_.critical_mark();
+}
+
+// Stored values count too: the cache has filled their part of the memory already.
+uint64_t Governor::room_for_data() const {
+  uint64_t limit = gauge_.ceiling(), used = 0;
+  for (const Replica* replica : replicas()) {
+    const state::State& state = replica->state();
+    used += state.memory_bytes();
+    if (state.settings().maxmemory > 0)
+      limit = std::min(limit, static_cast<uint64_t>(state.settings().maxmemory));
+  }
+  return state::bytes_above(limit, used);
+}
+
+std::vector<Replica*> Governor::replicas() const {
+  std::vector<Replica*> all;
+  for (const auto& [id, group] : groups_) {
+    Replica* replica = group->replica();
+    if (replica != nullptr && !replica->state().keys_dropped()) all.push_back(replica);
+  }
+  return all;
+}
+
+}  // namespace coterie::node

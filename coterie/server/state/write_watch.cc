@@ -1,0 +1,41 @@
+// See write_watch.h.
+#include "coterie/server/state/write_watch.h"
+
+#include <utility>
+
+#include "coterie/server/state/data/undo.h"
+#include "coterie/server/state/execution/execution.h"
+
+namespace coterie::state {
+
+namespace {
+
+thread_local WriteWatcher* write_watcher = nullptr;
+
+UndoCopy undo_copy_before(const Execution& execution) {
+  const Undo* undo = execution.context().undo;
+  if (undo == nullptr) return UndoCopy::none;
+  if (undo->has_saved_all()) return UndoCopy::kept;
+  // Each argument may be a key, and a command without keys may change all.
+  const bool may_save_all = execution.command().keys.empty() ||
+                            undo->saved_records() + execution.argc() > Undo::records_max;
+  return may_save_all ? UndoCopy::imminent : UndoCopy::none;
+}
+
+}  // namespace
+
+WriteWatch::WriteWatch(WriteWatcher* watcher) : outer_(std::exchange(write_watcher, watcher)) {}
+
+WriteWatch::~WriteWatch() { write_watcher = outer_; }
+
+void tell_write_watcher(const Execution& execution) {
+  const Keyspace* keys = execution.context().writable;
+  if (write_watcher != nullptr && keys != nullptr && execution.command().has(flag_write))
+    write_watcher->before_write(*keys, undo_copy_before(execution));
+}
+
+void tell_write_watcher_of_copy(const Keyspace& keys) {
+  if (write_watcher != nullptr) write_watcher->before_write(keys, UndoCopy::imminent);
+}
+
+}  // namespace coterie::state
