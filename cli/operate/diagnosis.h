@@ -80,6 +80,9 @@ struct NodeReport {
   std::string memory_level;
   uint64_t data_bytes = 0, data_limit_bytes = 0;  // a limit of 0: none
   uint64_t own_ceiling_bytes = 0;
+  uint64_t resident_data_bytes = 0,
+           ceiling_bytes = 0;  // with tiering: what must stay in memory, and its limit
+  std::string allocator_failed_calls = {};
   uint64_t level_in_force = 0, level_known = 0, level_held_at = 0;  // 0: not said
   std::vector<CertificateFacts> certificates;
   bool reload_failed = false;  // of its certificates

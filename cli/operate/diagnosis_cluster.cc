@@ -301,8 +301,19 @@ class ClusterJudge {
            "Check that disk, and replace it if this recurs");
     }
     if (node.tiering && !node.witness && !node.tiering_in_force) {
+      std::vector<uint64_t> lacking;
+      for (const NodeReport* other : answered_) {
+        if (!other->tiering && !other->witness && (other->voter || other->standby)) lacking.push_back(other->id);
+      }
       warn(node.id, "has tiering, but all data must still fit into memory",
-           "Start every voter with `--tiering yes`, and without a feature-level-max below 14");
+           "Start every voter with `--tiering yes`, and without a feature-level-max below 14" +
+               (lacking.empty()
+                    ? ""
+                    : fmt::format(". The flag is missing on node {}", fmt::join(lacking, ", "))));
+    } else if (!node.tiering && !node.witness && node.tiering_in_force) {
+      warn(node.id, "was started without tiering, but the cluster has it",
+           "Add `--tiering yes`. Tiering ends when no voter has that flag, and the data and "
+           "maxmemory fit into memory");
     }
   }
 
@@ -409,21 +420,31 @@ class ClusterJudge {
 
   std::string memory() {
     const NodeReport& any = leader_ != nullptr ? *leader_ : *answered_.front();
+    for (const NodeReport* node : answered_) {
+      if (node->allocator_failed_calls.empty()) continue;
+      warn(node->id, "has a jemalloc that does not support " + node->allocator_failed_calls,
+           "Run it with jemalloc 5.3, built with the default options: it may outgrow its memory");
+    }
     if (any.data_limit_bytes == 0 || cluster_.shards) return "";
-    const std::string text =
+    const bool has_two_limits =
+        any.tiering_in_force && any.ceiling_bytes > 0 && any.ceiling_bytes < any.data_limit_bytes;
+    const uint64_t allowed = has_two_limits ? any.ceiling_bytes : any.data_limit_bytes;
+    std::string text =
         fmt::format("the data take {} of the {} allowed", size_in_words(any.data_bytes),
                     size_in_words(any.data_limit_bytes));
+    if (has_two_limits && any.resident_data_bytes > 0) {
+      text += fmt::format("; what must stay in memory takes {} of {}",
+                          size_in_words(any.resident_data_bytes), size_in_words(allowed));
+    }
     constexpr const char* advice =
         "Delete keys, or give the smallest node more memory, and raise maxmemory if it is set";
     if (any.memory_level == "full") alarm(0, text + ", and writes are refused", advice);
     if (any.memory_level == "nearly_full") warn(0, text, advice);
     for (const NodeReport* node : answered_) {
-      if (node->witness || node->own_ceiling_bytes == 0 ||
-          node->own_ceiling_bytes >= any.data_limit_bytes)
-        continue;
+      if (node->witness || node->own_ceiling_bytes == 0 || node->own_ceiling_bytes >= allowed) continue;
       warn(node->id,
            fmt::format("can hold {} of data, but the cluster allows {}",
-                       size_in_words(node->own_ceiling_bytes), size_in_words(any.data_limit_bytes)),
+                       size_in_words(node->own_ceiling_bytes), size_in_words(allowed)),
            "Give it more memory, or lower maxmemory: it may run out of memory");
     }
     return text;

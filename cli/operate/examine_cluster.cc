@@ -212,6 +212,9 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.data_limit_bytes = fields.number("maxmemory");
   if (node.data_limit_bytes == 0) node.data_limit_bytes = fields.number("memory_ceiling");
   node.own_ceiling_bytes = fields.number("memory_ceiling_of_node");
+  node.resident_data_bytes = fields.number("mem_counted_for_ceiling");
+  node.ceiling_bytes = fields.number("memory_ceiling");
+  node.allocator_failed_calls = fields.text("allocator_failed_calls");
   node.level_in_force = fields.number("feature_level");
   node.level_known = fields.number("feature_level_known");
   node.level_held_at = fields.number("feature_level_held_at");

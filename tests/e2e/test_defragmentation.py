@@ -39,6 +39,17 @@ class Defragmentation(ClusterTest):
             load.thin_out(client)
         self.assertEqual(client.dbsize(), load.keys())
 
+    def test_a_node_survives_requests_that_each_fill_it(self):
+        cluster = self.cluster(1, ["--fsync", "never"], start=False)
+        cluster[1].started_by = ["prlimit", f"--data={300 * MIB}"]
+        pipeline, kept = cluster.start()[1].client().pipeline(transaction=False), 0
+        for size in 2400, 3400, 5000, 7000:
+            keys = 90 * MIB // size // 8 * 8
+            pipeline.eval(f"local value = ('v'):rep({size}) for i = 1, {keys} do redis.call('set', '{size}:' .. i, value) end", 0)
+            pipeline.eval(f"for i = 1, {keys} do if i % 8 > 0 then redis.call('del', '{size}:' .. i) end end", 0)
+            kept += keys // 8
+        self.assertEqual(pipeline.dbsize().execute()[-1], kept)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -15,6 +15,7 @@
 #include "coterie/server/net/sockets/tcp_listener.h"
 #include "coterie/server/serve/client_connection.h"
 #include "coterie/server/serve/client_io.h"
+#include "coterie/server/serve/socket_budget.h"
 
 namespace coterie::server {
 
@@ -51,6 +52,8 @@ class ClientListener::Impl final : public ConnectionEvents {
   void set_filter(world::ConnectionFilter filter) { listener_.set_filter(std::move(filter)); }
   ClientCounts counts() const;
   bool all_sent() const;
+  void set_socket_budget(uint64_t bytes) { sockets_.set_bytes(bytes, clients_); }
+  size_t tighten_sockets(bool may_close);
 
  private:
   void on_accepted(world::Descriptor socket, const world::Endpoint& remote);
@@ -83,6 +86,7 @@ class ClientListener::Impl final : public ConnectionEvents {
   std::vector<ClientConnection*> sending_;          // those of them that send
   std::vector<std::unique_ptr<ByteStream>> ended_;  // destroyed after the turn
   ClientIo io_{limits_};
+  SocketBudget sockets_;
   ClientCounts counts_;
 };
 
@@ -152,6 +156,7 @@ void ClientListener::Impl::add_client(world::Accepted accepted) {
   clients_.emplace(connection.id, std::move(owned));
   if (clients_.size() > limits_.clients_max) return refuse(connection);
   ++counts_.accepted;
+  sockets_.add(connection, clients_);
   const world::HostPort local = world::Endpoint::local_of(fd).host_port();
   connection.local = local.text();
   connection.at_cluster_port = cluster_port_ != 0 && local.port == cluster_port_;
@@ -227,6 +232,7 @@ void ClientListener::Impl::decide(ClientConnection& connection, ClientConnection
       return drain(connection);
     case ClientConnection::Fate::cut_off:
       ++counts_.cut_off;
+      sockets_.discard_output(connection);
       return remove(connection);
   }
 }
@@ -277,6 +283,14 @@ void ClientListener::Impl::remove(ClientConnection& connection) {
   drop_stream(connection);
 }
 
+size_t ClientListener::Impl::tighten_sockets(bool may_close) {
+  const std::vector<ClientConnection*> largest = sockets_.tighten(clients_);
+  if (!may_close || largest.empty()) return 0;
+  for (ClientConnection* connection : largest) decide(*connection, ClientConnection::Fate::cut_off);
+  world_.want_turn();
+  return largest.size();
+}
+
 ClientCounts ClientListener::Impl::counts() const {
   ClientCounts result = counts_;
   result.connected = clients_.size();
@@ -312,6 +326,10 @@ void ClientListener::stop_accepting() { impl_->stop_accepting(); }
 void ClientListener::set_filter(world::ConnectionFilter filter) {
   impl_->set_filter(std::move(filter));
 }
+
+void ClientListener::set_socket_budget(uint64_t bytes) { impl_->set_socket_budget(bytes); }
+
+size_t ClientListener::tighten_sockets(bool may_close) { return impl_->tighten_sockets(may_close); }
 
 bool ClientListener::all_sent() const { return impl_->all_sent(); }
 

@@ -69,6 +69,9 @@ class ClientListener {
   ClientCounts counts() const;
   void stop_accepting();
   void set_filter(world::ConnectionFilter filter);  // see TcpListener
+  // Both as in socket_budget.h, between turns. The second returns how many clients it has closed.
+  void set_socket_budget(uint64_t bytes);
+  size_t tighten_sockets(bool may_close);
   // All that the streams have put out so far has been given to the clients' sockets: for a clean
   // end, after which the listener is destroyed.
   bool all_sent() const;

@@ -3,12 +3,15 @@
 
 #include <algorithm>
 #include <new>
+#include <utility>
 
 #include <fmt/format.h>
 #include <pthread.h>
 
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/script/interpreter.h"
+#include "coterie/server/serve/client_listener.h"
+#include "coterie/server/serve/process_memory.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
@@ -18,6 +21,7 @@ namespace coterie::server {
 namespace {
 
 constexpr Duration look_interval = milliseconds(20);
+constexpr Duration limit_look_interval = seconds(1), socket_look_interval = milliseconds(50);
 // A node that has been ready for so many looks has applied all that it found at its start.
 constexpr int looks_of_a_start = 250;
 
@@ -40,8 +44,7 @@ void give_new_threads_small_stacks() {
 }  // namespace
 
 MemoryGuard::MemoryGuard(uint64_t limit_bytes)
-    : limit_(limit_bytes > 0 ? MemoryLimit{limit_bytes, "--memory-limit"} : system_memory_limit()),
-      plan_(node::plan_memory(limit_.bytes)) {}
+    : allocator_(limit_bytes), plan_(node::plan_memory(allocator_.limit_bytes())) {}
 
 Result<void> MemoryGuard::reserve() const {
   std::set_new_handler(out_of_memory);
@@ -60,7 +63,7 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
 }
 
 void MemoryGuard::fit(Settings& settings) const {
-  settings.memory_limit_bytes = limit_.bytes;
+  settings.memory_limit_bytes = allocator_.limit_bytes();
   ConnectionLimits& limits = settings.limits;
   lower(limits.pending_bytes_max, plan_.input);
   lower(limits.unanswered_bytes_max, plan_.input);
@@ -72,10 +75,49 @@ void MemoryGuard::fit(Settings& settings) const {
   lower(limits.transaction_memory_max, plan_.clients);
 }
 
-void MemoryGuard::start(world::World& world, const std::string& data_directory) {
+void MemoryGuard::log_limit(world::World& world) const {
+  const MemoryLimit& limit = allocator_.limit();
   world.log(world::LogLevel::info,
             fmt::format("may use {} MiB of memory (set by {}), and can hold {} MiB of data",
-                        limit_.bytes >> 20, limit_.source, plan_.ceiling >> 20));
+                        limit.bytes >> 20, limit.source, plan_.ceiling >> 20));
+}
+
+// The governor takes the new limit from the allocator.
+void MemoryGuard::follow_limit(world::World& world) {
+  const uint64_t before = allocator_.limit_bytes();
+  allocator_.read_limits();
+  plan_ = node::plan_memory(allocator_.limit_bytes());
+  if (allocator_.limit_bytes() != before) log_limit(world);
+  const std::string failed = ProcessMemory::failed_calls();
+  if (std::exchange(told_failed_calls_, failed) == failed) return;
+  world.log(
+      world::LogLevel::warning,
+      fmt::format("this jemalloc does not support {}, so the node may outgrow its memory. Run "
+                  "it with jemalloc 5.3, built with the default options",
+                  failed));
+}
+
+size_t MemoryGuard::watch_sockets(world::World& world, ClientListener& clients,
+                                  node::MemoryPressure pressure, Instant now) {
+  if (now < next_look_at_sockets_) return 0;
+  next_look_at_sockets_ = now + socket_look_interval;
+  const std::optional<uint64_t> charged = allocator_.socket_bytes();
+  const uint64_t budget = plan_.clients / 4;
+  clients.set_socket_budget(charged ? budget : 0);
+  if (pressure == node::MemoryPressure::none || charged.value_or(0) <= budget) return 0;
+  const size_t closed = clients.tighten_sockets(pressure == node::MemoryPressure::critical);
+  if (closed > 0) {
+    world.log(
+        world::LogLevel::warning,
+        fmt::format("memory is short, and the buffers of sockets take {} MiB: the clients with "
+                    "the largest were closed ({}). If this recurs, give the node more memory",
+                    *charged >> 20, closed));
+  }
+  return closed;
+}
+
+void MemoryGuard::start(world::World& world, const std::string& data_directory) {
+  log_limit(world);
   looks_while_ready_ = 0;
   if (const auto death = crash_record_.open(data_directory))
     world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
@@ -86,6 +128,10 @@ void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Ins
   const state::State* state = node.local_state();
   if (state == nullptr) return;
   next_look_ = now + look_interval;
+  if (now >= next_look_at_limit_) {
+    next_look_at_limit_ = now + limit_look_interval;
+    follow_limit(world);
+  }
   // In a sharded cluster the fullest replica speaks for the node.
   for (const GroupId group : groups.held_here()) {
     const state::State* replica = groups.local_state(group);

@@ -22,6 +22,8 @@ class NodeGroups;
 
 namespace coterie::server {
 
+class ClientListener;
+
 class MemoryGuard {
  public:
   // `limit_bytes`: what the operator has given; 0: what the system allows.
@@ -38,16 +40,21 @@ class MemoryGuard {
   void watch(world::World& world, const shard::NodeGroups& groups, Instant now) {
     if (now >= next_look_) look(world, groups, now);
   }
+  // Likewise. Returns how many clients it has closed.
+  size_t watch_sockets(world::World& world, ClientListener& clients, node::MemoryPressure pressure,
+                       Instant now);
 
  private:
   void look(world::World& world, const shard::NodeGroups& groups, Instant now);
+  void follow_limit(world::World& world);
+  void log_limit(world::World& world) const;
 
-  const MemoryLimit limit_;
-  const node::MemoryPlan plan_;
-  ProcessAllocator allocator_{limit_};
+  ProcessAllocator allocator_;
+  node::MemoryPlan plan_;
   CrashRecord crash_record_;
   MemoryWarnings warnings_;
-  Instant next_look_{0};
+  Instant next_look_{0}, next_look_at_limit_{0}, next_look_at_sockets_{0};
+  std::string told_failed_calls_;
   int looks_while_ready_ = 0;
 };
 

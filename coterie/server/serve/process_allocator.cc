@@ -2,63 +2,105 @@
 #include "coterie/server/serve/process_allocator.h"
 
 #include <algorithm>
+#include <atomic>
+#include <string>
 #include <utility>
 
-#include <sys/mman.h>
 #include <sys/prctl.h>
 
 #include "coterie/server/serve/jemalloc.h"
+#include "coterie/server/serve/page_runs.h"
 #include "coterie/server/serve/process_memory.h"
 
 namespace coterie::server {
 
 namespace {
 
-// The answer of experimental.utilization.query. A slab is a run of pages with pieces of one size.
+constexpr const char* slab_query_name = "experimental.utilization.batch_query";
+
+// Its answer. A slab is a run of pages with pieces of one size.
 struct SlabUse {
-  uintptr_t next_slab = 0;  // from which the next piece of this size would come
   size_t free_pieces = 0;
   size_t pieces = 0;
   size_t bytes = 0;
-  size_t free_pieces_of_size = 0;  // in all slabs
-  size_t pieces_of_size = 0;
 };
 
-// jemalloc keeps the addresses of the pages that it has returned, and a ulimit counts them. So they
-// are given up, except for short runs: each gap costs one of the 65,530 mappings of a process.
-void unmap_unused_pages(uint64_t limit_bytes) {
+// Set under a ulimit, and never freed: the heap needs it until the process ends.
+std::atomic<PageRuns*> page_runs = nullptr;
+const extent_hooks_t* usual_hooks = nullptr;
+
+void* map_run(extent_hooks_t* own, void* at, size_t bytes, size_t alignment, bool* zero,
+              bool* commit, unsigned arena) {
+  PageRuns* runs = page_runs;
+  if (runs == nullptr) return usual_hooks->alloc(own, at, bytes, alignment, zero, commit, arena);
+  // jemalloc first asks for a stock of uncommitted addresses, and only then for just what it needs. The
+  // rests of such stocks would pile up, each too short for the next large piece.
+  if (!*commit) return nullptr;
+  if (void* kept = at == nullptr && alignment <= page_bytes() ? runs->take(bytes) : nullptr) {
+    *zero = true;
+    return kept;
+  }
+  void* run = usual_hooks->alloc(own, at, bytes, alignment, zero, commit, arena);
+  if (run != nullptr) runs->note_mapped(run, bytes);
+  return run;
+}
+
+// True: jemalloc keeps its addresses.
+bool unmap_run(extent_hooks_t* own, void* run, size_t bytes, bool committed, unsigned arena) {
+  PageRuns* runs = page_runs;
+  if (runs == nullptr || !committed) return usual_hooks->dalloc(own, run, bytes, committed, arena);
+  return !runs->give_back(run, bytes);
+}
+
+void install_page_hooks() {
   static extent_hooks_t hooks;
-  static size_t run_bytes_min = 0;
-  const auto* usual = ask_jemalloc<extent_hooks_t*>("arena.0.extent_hooks");
-  if (usual == nullptr || usual == &hooks) return;
-  run_bytes_min = limit_bytes / 32'768;
-  hooks = *usual;
-  // It first asks for a stock of uncommitted addresses, and only then for just what it needs. The rests
-  // of such stocks would pile up, each too short for the next large piece.
-  static extent_alloc_t* const map_run = usual->alloc;
-  hooks.alloc = [](extent_hooks_t* own, void* at, size_t bytes, size_t alignment, bool* zero,
-                   bool* commit, unsigned arena) -> void* {
-    return *commit ? map_run(own, at, bytes, alignment, zero, commit, arena) : nullptr;
-  };
-  hooks.dalloc = [](extent_hooks_t*, void* run, size_t bytes, bool, unsigned) {
-    return bytes < run_bytes_min || ::munmap(run, bytes) != 0;  // true: it is kept
-  };
-  tell_jemalloc("arena.0.extent_hooks", &hooks);
+  if (usual_hooks != nullptr) return;
+  usual_hooks = ask_jemalloc<extent_hooks_t*>("arena.0.extent_hooks");
+  if (usual_hooks == nullptr) return;
+  hooks = *usual_hooks;
+  hooks.alloc = map_run;
+  hooks.dalloc = unmap_run;
+  // Unless it can read that the system overcommits, jemalloc would give each free run a mapping of its own.
+  hooks.decommit = nullptr;
+  for (unsigned arena = 0; arena < ask_jemalloc<unsigned>("opt.narenas"); ++arena)
+    tell_jemalloc(("arena." + std::to_string(arena) + ".extent_hooks").c_str(), &hooks);
 }
 
 uint64_t surplus(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
 
 }  // namespace
 
-ProcessAllocator::ProcessAllocator(MemoryLimit limit)
-    : limit_(limit),
+ProcessAllocator::ProcessAllocator(uint64_t given_bytes)
+    : given_bytes_(given_bytes),
       turnover_(ask_jemalloc<uint64_t*>("thread.allocatedp")),
       started_with_huge_pages_(::prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0) {
+  read_limits();
   if (!has_jemalloc()) return;
   size_t parts = slab_query_.size();
-  knows_slabs_ =
-      mallctlnametomib("experimental.utilization.query", slab_query_.data(), &parts) == 0;
-  if (limit.counts != &ProcessSize::resident) unmap_unused_pages(limit.bytes);
+  knows_slabs_ = mallctlnametomib(slab_query_name, slab_query_.data(), &parts) == 0;
+  if (!knows_slabs_) failed_jemalloc_calls().insert(slab_query_name);
+  install_page_hooks();
+  // A call that is missing should be known before memory is short.
+  return_unused();
+  measure();
+}
+
+void ProcessAllocator::read_limits() {
+  constexpr int64_t gaps_max = 24'000;  // of short runs, and as many of long ones
+  of_system_ = limit_ = system_memory_limit();
+  const Cgroup cgroup = limiting_cgroup("");
+  const uint64_t of_machine = machine_bytes();
+  shared_bytes_ = std::min(of_machine, cgroup.limit_bytes.value_or(UINT64_MAX));
+  cgroup_ =
+      shared_bytes_ < physical_bytes() || given_bytes_ > 0 ? std::optional(cgroup) : std::nullopt;
+  if (of_system_.counts != &ProcessSize::resident && has_jemalloc()) {
+    if (page_runs == nullptr) page_runs = new PageRuns(gaps_max, of_system_.bytes / gaps_max);
+    // Longer values cannot use these addresses, so the ceiling falls: writes are refused in time.
+    const uint64_t step = std::max<uint64_t>(of_system_.bytes / 32, 1);
+    limit_.bytes = surplus(limit_.bytes, page_runs.load()->kept_bytes() / step * step);
+    if (limit_.bytes < of_system_.bytes) limit_.source = "its ulimit, less the gaps in its heap";
+  }
+  if (given_bytes_ > 0) limit_ = {given_bytes_, "--memory-limit"};
 }
 
 node::HeapUse ProcessAllocator::measure() {
@@ -67,9 +109,16 @@ node::HeapUse ProcessAllocator::measure() {
   const uint64_t active = ask_jemalloc<size_t>("stats.active");
   const uint64_t unused =
       ask_jemalloc<size_t>("stats.arenas.4096.pdirty") * ask_jemalloc<size_t>("arenas.page");
-  uint64_t taken = process_size().*limit_.counts;
-  if (limit_.counts != &ProcessSize::resident)  // addresses that were kept are used first
-    taken = surplus(taken, ask_jemalloc<size_t>("stats.arenas.0.retained"));
+  // The process is as near to its own limit as it is to the nearest of all.
+  const auto against = [&](uint64_t other_limit, uint64_t used) {
+    return surplus(used, surplus(other_limit, limit_.bytes));
+  };
+  const ProcessSize size = process_size();
+  const CgroupUse charged = cgroup_ ? use_of(*cgroup_) : CgroupUse();
+  socket_bytes_ = charged.socket_bytes;
+  const uint64_t taken = std::max({limit_.counts == &ProcessSize::resident ? size.resident : 0,
+                                   against(of_system_.bytes, size.*of_system_.counts),
+                                   against(shared_bytes_, charged.bytes)});
   // Pages that are allocated but untouched will be touched soon. And /proc may be out of reach.
   return {.taken = std::max(taken, active + unused),
           .allocated = allocated,
@@ -92,10 +141,7 @@ void* ProcessAllocator::better_place(const void* piece, size_t /*bytes*/) {
   if (!knows_slabs_ || mallctlbymib(slab_query_.data(), slab_query_.size(), &slab, &answer_bytes,
                                     static_cast<void*>(&piece), sizeof piece) != 0)
     return nullptr;
-  const bool is_next = reinterpret_cast<uintptr_t>(piece) - slab.next_slab < slab.bytes;
-  const bool size_is_dense =
-      slab.free_pieces_of_size < std::max(slab.pieces_of_size / 128, slab.pieces);
-  if (slab.free_pieces == 0 || is_next || size_is_dense) return nullptr;
+  if (slab.free_pieces <= slab.pieces / 128) return nullptr;
   return mallocx(slab.bytes / slab.pieces, MALLOCX_TCACHE_NONE);
 }
 

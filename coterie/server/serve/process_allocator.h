@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "coterie/server/node/messages/allocator.h"
 #include "coterie/server/serve/system_memory.h"
@@ -14,7 +15,14 @@ namespace coterie::server {
 // To be made and used on the thread that applies.
 class ProcessAllocator final : public node::Allocator {
  public:
-  explicit ProcessAllocator(MemoryLimit limit);
+  // `given_bytes`: the limit that the operator has set; 0: that of the system.
+  explicit ProcessAllocator(uint64_t given_bytes);
+
+  // The system's limits can change while the process runs. Reads several small files.
+  void read_limits();
+  const MemoryLimit& limit() const { return limit_; }
+  // As of the last measure(). None: the buffers of sockets do not count against a limit.
+  std::optional<uint64_t> socket_bytes() const { return socket_bytes_; }
 
   uint64_t limit_bytes() const override { return limit_.bytes; }
   node::HeapUse measure() override;
@@ -26,7 +34,11 @@ class ProcessAllocator final : public node::Allocator {
   void vacate(void* piece) override;
 
  private:
-  const MemoryLimit limit_;
+  const uint64_t given_bytes_;
+  MemoryLimit of_system_, limit_;
+  uint64_t shared_bytes_ = 0;     // as in shared_memory_bytes()
+  std::optional<Cgroup> cgroup_;  // none: it cannot be what limits the process
+  std::optional<uint64_t> socket_bytes_;
   const uint64_t* turnover_;
   std::array<size_t, 3> slab_query_{};  // the numeric form of its name
   bool knows_slabs_ = false;

@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <string>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "coterie/server/serve/jemalloc.h"
 #include "coterie/server/serve/system_memory.h"
 
@@ -46,6 +49,11 @@ void ProcessMemory::sample(Instant now) {
 void ProcessMemory::add_allocator_facts(ProcessFacts& facts) {
   facts.allocator_active_bytes = ask_jemalloc<size_t>("stats.active");
   facts.allocator_resident_bytes = ask_jemalloc<size_t>("stats.resident");
+  facts.allocator_failed_calls = failed_calls();
+}
+
+std::string ProcessMemory::failed_calls() {
+  return fmt::to_string(fmt::join(failed_jemalloc_calls(), " "));
 }
 
 std::string ProcessMemory::allocator_report() {
@@ -56,7 +64,7 @@ std::string ProcessMemory::allocator_report() {
 }
 
 void ProcessMemory::return_unused() {
-  if (has_jemalloc()) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // all arenas
+  call_jemalloc("arena.4096.purge");  // all arenas
 }
 
 void ProcessMemory::return_unused_in_background() {

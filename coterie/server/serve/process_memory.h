@@ -25,6 +25,7 @@ class ProcessMemory {
   // Of jemalloc; without it they do nothing. The figures are as of the last use().
   static void add_allocator_facts(ProcessFacts& facts);
   static std::string allocator_report();
+  static std::string failed_calls();  // as in ProcessFacts
   static void return_unused();
   // From now on a thread of the allocator returns pages within seconds of their last use. Without
   // it that is done in the course of allocations: within turns, and never in an idle process.

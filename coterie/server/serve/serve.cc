@@ -326,6 +326,9 @@ class Server {
     if (audit_) audit_->watch_members(node_->control());
     memory_.sample(turns_->turn_time());
     guard_.watch(*world_, node_->groups(), turns_->turn_time());
+    hub_->counters().clients_evicted +=
+        guard_.watch_sockets(*world_, *listener_, node_->memory_pressure(), turns_->turn_time());
+    hub_->set_memory_limit(guard_.allocator().limit_bytes());
   }
 
   // Those that were refused before they had a connection of the hub.

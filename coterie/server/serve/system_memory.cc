@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <map>
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -11,22 +12,38 @@ namespace coterie::server {
 
 namespace {
 
-uint64_t page_bytes() { return static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)); }
+// Of lines that begin with a name and a number.
+std::map<std::string, uint64_t> figures_in(const std::string& path) {
+  constexpr std::streamsize line_bytes_max = 256;
+  std::map<std::string, uint64_t> figures;
+  std::ifstream file(path);
+  std::string name;
+  for (uint64_t number = 0; file >> name >> number; file.ignore(line_bytes_max, '\n'))
+    figures[name] = number;
+  return figures;
+}
+
+void consider_limit(uint64_t bytes, const std::string& folder, Cgroup& least) {
+  if (bytes > 0 && bytes < least.limit_bytes.value_or(UINT64_MAX)) least = {bytes, folder};
+}
 
 // In a container the path of the cgroup may not exist, and its limit stands at the mount point.
-uint64_t least_up_from(const std::string& mount, std::string path, const char* file) {
-  uint64_t least = UINT64_MAX;
+void look_up_from(const std::string& mount, std::string path, const char* name, Cgroup& least) {
   while (true) {
+    const std::string folder = mount + path;
+    std::ifstream file(folder + "/" + name);
+    if (file && least.folder.empty()) least.folder = folder;
     uint64_t bytes = 0;  // "max" is no number
-    if (std::ifstream(mount + path + "/" + file) >> bytes && bytes > 0)
-      least = std::min(least, bytes);
+    if (file >> bytes) consider_limit(bytes, folder, least);
     const size_t slash = path.rfind('/');
-    if (slash == std::string::npos) return least;
+    if (slash == std::string::npos) return;
     path.resize(slash);
   }
 }
 
 }  // namespace
+
+uint64_t page_bytes() { return static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)); }
 
 ProcessSize process_size() {
   uint64_t pages[6] = {};
@@ -35,11 +52,21 @@ ProcessSize process_size() {
   return {pages[0] * page_bytes(), pages[1] * page_bytes(), pages[5] * page_bytes()};
 }
 
-uint64_t machine_bytes() { return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * page_bytes(); }
+uint64_t physical_bytes() {
+  return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * page_bytes();
+}
 
-std::optional<uint64_t> cgroup_memory_limit(const std::string& root) {
+uint64_t machine_bytes() {
+  const uint64_t physical = physical_bytes();
+  std::string name;
+  uint64_t kibibytes = 0;
+  std::ifstream("/proc/meminfo") >> name >> kibibytes;
+  return name == "MemTotal:" && kibibytes > 0 ? std::min(physical, kibibytes << 10) : physical;
+}
+
+Cgroup limiting_cgroup(const std::string& root) {
   const std::string mount = root + "/sys/fs/cgroup";
-  uint64_t least = UINT64_MAX;
+  Cgroup least;
   std::ifstream groups(root + "/proc/self/cgroup");
   // A line is "number:controllers:path". Version 2 names no controllers.
   for (std::string line; std::getline(groups, line);) {
@@ -48,17 +75,33 @@ std::optional<uint64_t> cgroup_memory_limit(const std::string& root) {
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     const std::string path = line.substr(second + 1);
     if (controllers == ",,") {
-      least = std::min({least, least_up_from(mount, path, "memory.max"),
-                        least_up_from(mount, path, "memory.high")});
+      look_up_from(mount, path, "memory.max", least);
+      look_up_from(mount, path, "memory.high", least);
     } else if (controllers.find(",memory,") != std::string::npos) {
-      least = std::min(least, least_up_from(mount + "/memory", path, "memory.limit_in_bytes"));
+      look_up_from(mount + "/memory", path, "memory.limit_in_bytes", least);
+      // That of a parent which the container cannot see.
+      consider_limit(figures_in(least.folder + "/memory.stat")["hierarchical_memory_limit"],
+                     least.folder, least);
     }
   }
-  return least == UINT64_MAX ? std::nullopt : std::optional(least);
+  return least;
+}
+
+CgroupUse use_of(const Cgroup& cgroup) {
+  CgroupUse use;
+  if (cgroup.folder.empty()) return use;
+  std::map<std::string, uint64_t> figures = figures_in(cgroup.folder + "/memory.stat");
+  if (figures.contains("total_rss"))  // version 1
+    return {.bytes = figures["total_rss"] + figures["total_shmem"]};
+  if (figures.contains("sock")) use.socket_bytes = figures["sock"];
+  for (const char* name : {"anon", "shmem", "sock", "kernel_stack", "pagetables", "percpu",
+                           "vmalloc", "slab_unreclaimable"})
+    use.bytes += figures[name];
+  return use;
 }
 
 uint64_t shared_memory_bytes() {
-  return std::min(machine_bytes(), cgroup_memory_limit("").value_or(UINT64_MAX));
+  return std::min(machine_bytes(), limiting_cgroup("").limit_bytes.value_or(UINT64_MAX));
 }
 
 MemoryLimit system_memory_limit() {
@@ -66,7 +109,7 @@ MemoryLimit system_memory_limit() {
   const auto consider = [&](MemoryLimit other) {
     if (other.bytes < limit.bytes) limit = other;
   };
-  consider({cgroup_memory_limit("").value_or(UINT64_MAX), "its cgroup"});
+  consider({limiting_cgroup("").limit_bytes.value_or(UINT64_MAX), "its cgroup"});
   rlimit resource{};
   if (::getrlimit(RLIMIT_AS, &resource) == 0)
     consider({resource.rlim_cur, "ulimit -v", &ProcessSize::addresses});

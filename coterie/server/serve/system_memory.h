@@ -15,7 +15,9 @@ struct ProcessSize {
   uint64_t writable = 0;  // the addresses that ulimit -d counts
 };
 ProcessSize process_size();
-uint64_t machine_bytes();
+uint64_t page_bytes();
+uint64_t physical_bytes();
+uint64_t machine_bytes();  // the same, but in a container of LXC it is the limit
 
 struct MemoryLimit {
   uint64_t bytes = 0;
@@ -30,7 +32,19 @@ MemoryLimit system_memory_limit();
 // The part that it shares with the processes beside it: that of the machine and the cgroups.
 uint64_t shared_memory_bytes();
 
-// That of the cgroups alone, of version 1 or 2. `root` stands before /proc and /sys.
-std::optional<uint64_t> cgroup_memory_limit(const std::string& root);
+// Of the process's cgroup and those above it, the one with the least limit. Version 1 or 2.
+struct Cgroup {
+  std::optional<uint64_t> limit_bytes = {};  // none: no limit is visible, and this is its own
+  std::string folder = {};
+};
+// `root` stands before /proc and /sys.
+Cgroup limiting_cgroup(const std::string& root);
+
+// What the kernel charges to it and cannot take back, for all its processes.
+struct CgroupUse {
+  uint64_t bytes = 0;
+  std::optional<uint64_t> socket_bytes = {};  // a part of that; none: sockets are not charged
+};
+CgroupUse use_of(const Cgroup& cgroup);
 
 }  // namespace coterie::server

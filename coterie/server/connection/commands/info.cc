@@ -131,9 +131,9 @@ void add_scripts(Fields& out, const state::ScriptCounts& counts) {
   out.add("number_of_libraries", counts.libraries);
 }
 
-uint64_t uncounted_tiered_bytes(const Facts& facts) {
+uint64_t tiered_bytes_of_cluster(const Facts& facts) {
   const state::State* local = facts.services.view().local_state();
-  if (local == nullptr || local->settings().maxmemory > 0) return 0;
+  if (local == nullptr) return 0;
   uint64_t bytes = state::tiered_bytes(local->data());
   for (size_t i = 1; facts.shards != nullptr && i < facts.shards->groups.size(); ++i)
     bytes += facts.shards->groups[i].status.tiered_bytes;
@@ -163,14 +163,16 @@ void add_views(Fields& out, const state::ViewFigures& views) {
 }
 
 // Monitors compare used_memory with maxmemory, so it is never lower than what decides about writes. In
-// a sharded cluster that includes the groups on other nodes.
+// a sharded cluster that includes the groups on other nodes, and with tiering the ceiling.
 uint64_t used_of_maxmemory(const Facts& facts) {
   const int64_t maxmemory = facts.services.cluster_settings().maxmemory;
   const state::State* local = facts.services.view().local_state();
   if (maxmemory == 0 || local == nullptr) return 0;
   const uint64_t counted = state::counted_bytes(local->data());
-  if (facts.shards == nullptr) return counted;
-  const double scaled = facts.shards->fullest_share() * static_cast<double>(maxmemory);
+  const state::LimitUse own = state::fullest_limit(local->data());
+  if (facts.shards == nullptr && !own.is_ceiling) return counted;
+  const double share = facts.shards == nullptr ? own.share() : facts.shards->fullest_share();
+  const double scaled = share * static_cast<double>(maxmemory);
   return std::max(counted, static_cast<uint64_t>(std::min(scaled, 0x1p62)));
 }
 
@@ -217,14 +219,19 @@ std::string memory_section(const Facts& facts) {
   const uint64_t credit = facts.shards != nullptr ? facts.shards->credit_bytes()
                           : local != nullptr      ? state::credit_bytes(local->data())
                                                   : 0;
+  const state::ClusterSettings& settings = facts.services.cluster_settings();
+  const uint64_t tiered = tiered_bytes_of_cluster(facts);
   out.add("mem_counted_for_evict",
-          excess(counted, std::max(credit, uncounted_tiered_bytes(facts))));
+          excess(counted, std::max(credit, settings.maxmemory > 0 ? 0 : tiered)));
+  if (settings.tiering) out.add("mem_counted_for_ceiling", excess(counted, tiered));
   out.add("memory_credit", credit);
   out.add("mem_not_counted_for_evict",
           excess(used, facts.shards != nullptr ? facts.shards->own_bytes : counted));
   out.add("mem_replication_backlog", facts.status.log_bytes);
   out.add("mem_clients_normal", facts.clients_bytes);
   if (!memory.allocator.empty()) out.add("mem_allocator", memory.allocator);
+  if (!facts.process.allocator_failed_calls.empty())
+    out.add("allocator_failed_calls", facts.process.allocator_failed_calls);
   constexpr std::string_view pressures[] = {"none", "high", "critical"};
   out.add("memory_pressure", pressures[static_cast<size_t>(memory.pressure)]);
   out.add("active_defrag_running", memory.defragmenting ? 1 : 0);

@@ -23,6 +23,7 @@ struct ProcessFacts {
   // Of jemalloc: the pages that hold allocations, and all that it has resident. 0: not known.
   uint64_t allocator_active_bytes = 0;
   uint64_t allocator_resident_bytes = 0;
+  std::string allocator_failed_calls = {};  // their names, with blanks between them
 };
 
 class HostProcess {

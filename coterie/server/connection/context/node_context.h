@@ -20,6 +20,7 @@ class NodeContext {
   NodeContext& operator=(const NodeContext&) = delete;
 
   const Settings& settings() const { return settings_; }
+  void set_memory_limit(uint64_t bytes) { settings_.memory_limit_bytes = bytes; }
   const ConnectionLimits& limits() const { return settings_.limits; }
   const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
 
