@@ -12,7 +12,7 @@ namespace {
 
 thread_local WriteWatcher* write_watcher = nullptr;
 
-UndoCopy undo_copy_before(const Execution& execution) {
+UndoCopy undo_copy_before(Execution& execution) {
   const Undo* undo = execution.context().undo;
   if (undo == nullptr) return UndoCopy::none;
   if (undo->has_saved_all()) return UndoCopy::kept;
@@ -28,7 +28,7 @@ WriteWatch::WriteWatch(WriteWatcher* watcher) : outer_(std::exchange(write_watch
 
 WriteWatch::~WriteWatch() { write_watcher = outer_; }
 
-void tell_write_watcher(const Execution& execution) {
+void tell_write_watcher(Execution& execution) {
   const Keyspace* keys = execution.context().writable;
   if (write_watcher != nullptr && keys != nullptr && execution.command().has(flag_write))
     write_watcher->before_write(*keys, undo_copy_before(execution));
