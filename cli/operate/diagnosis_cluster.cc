@@ -303,7 +303,8 @@ class ClusterJudge {
     if (node.tiering && !node.witness && !node.tiering_in_force) {
       std::vector<uint64_t> lacking;
       for (const NodeReport* other : answered_) {
-        if (!other->tiering && !other->witness && (other->voter || other->standby)) lacking.push_back(other->id);
+        if (!other->tiering && !other->witness && (other->voter || other->standby))
+          lacking.push_back(other->id);
       }
       warn(node.id, "has tiering, but all data must still fit into memory",
            "Start every voter with `--tiering yes`, and without a feature-level-max below 14" +
@@ -441,7 +442,8 @@ class ClusterJudge {
     if (any.memory_level == "full") alarm(0, text + ", and writes are refused", advice);
     if (any.memory_level == "nearly_full") warn(0, text, advice);
     for (const NodeReport* node : answered_) {
-      if (node->witness || node->own_ceiling_bytes == 0 || node->own_ceiling_bytes >= allowed) continue;
+      if (node->witness || node->own_ceiling_bytes == 0 || node->own_ceiling_bytes >= allowed)
+        continue;
       warn(node->id,
            fmt::format("can hold {} of data, but the cluster allows {}",
                        size_in_words(node->own_ceiling_bytes), size_in_words(allowed)),

@@ -126,10 +126,10 @@ enum class Feature : uint16_t {
   script_kills = 18,
   scripts_of_valkey = 18,
   strict_queries = 18,
-  tiering_parameter = 18,
+  lasting_tiering = 18,
   whole_scans = 18,
   wide_sectors = 18,
-  frames_in_pieces = 18,
+  detours = 18,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

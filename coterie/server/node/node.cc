@@ -167,7 +167,7 @@ void Node::listen_to_paths() {
     const Hello* hello = control_.hello_of(peer);
     return hello != nullptr &&
            level_has(std::min(hello->feature_level, control_.options().replica.feature_level),
-                     Feature::frames_in_pieces);
+                     Feature::detours);
   };
   own_world_->network().set_owner(std::move(owner));
 }

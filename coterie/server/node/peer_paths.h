@@ -25,7 +25,7 @@ class PeerPaths final : public world::Network {
     std::function<void(NodeId, world::LinkChange)> on_link;
     std::function<void(NodeId)> on_slow_link;
     std::function<std::vector<NodeId>()> peers;
-    std::function<bool(NodeId)> knows_paths;  // it is a peer, and has Feature::frames_in_pieces
+    std::function<bool(NodeId)> knows_paths;  // it is a peer, and has Feature::detours
   };
   struct Options {
     NodeId self;

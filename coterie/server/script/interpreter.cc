@@ -53,7 +53,7 @@ int os_clock(lua_State* lua) {
   constexpr uint64_t steps_of_microsecond = 250;
   const Invocation& invocation = *current->invocation;
   const uint64_t us = static_cast<uint64_t>(invocation.time_ms) * 1'000 + invocation.seed % 1'000 +
-                      (invocation.steps_max - current->steps_left) / steps_of_microsecond;
+                      (invocation.steps_max - current->budget_left()) / steps_of_microsecond;
   lua_pushnumber(lua, static_cast<double>(us) / 1e6);
   return 1;
 }
@@ -252,7 +252,6 @@ class Interpreter {
     run.random = invocation.seed;
     if (current_pacing != nullptr) {
       run.pacer = &current_pacing->pacer;
-      run.is_function = invocation.function.has_value();
       begin_slice(run, invocation.steps_max, current_pacing->first_steps);
     }
     run.invocation = &invocation;
@@ -436,7 +435,7 @@ void spend_beyond_slice(uint64_t steps) {
   if (steps > run.budget_left()) stop(Ending::out_of_steps);
   // Another script may make it copy its heap at each pause, so a large heap gets long slices.
   begin_slice(run, run.budget_left() - steps, run.heap->used_bytes() / 8);
-  if (!run.pacer->pause(run.is_function)) stop(Ending::killed);
+  if (!run.pacer->pause(run.invocation->function.has_value())) stop(Ending::killed);
 }
 
 Pacing::Pacing(Pacer& by, uint64_t steps) : pacer(by), first_steps(steps) {

@@ -33,7 +33,6 @@ struct Run {
   uint64_t steps_left;       // until the next pause
   uint64_t later_steps = 0;  // the rest of the budget; 0 without a pacer
   Pacer* pacer = nullptr;
-  bool is_function = false;
   size_t heap_bytes_max;
   uint16_t feature_level = 4;  // a source is loaded as at level 4, whatever the state's level
   uint64_t source_bytes = 0;   // of all that was compiled

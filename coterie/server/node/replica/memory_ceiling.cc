@@ -84,7 +84,7 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
     all &= wants;
     any |= wants;
   }
-  const bool lasts = current && state.has(Feature::tiering_parameter) &&
+  const bool lasts = current && state.has(Feature::lasting_tiering) &&
                      !COTERIE_MUTANT("tiering-ended-by-one-node");
   const bool wanted = lasts || COTERIE_MUTANT("tiering-if-any-node-has-it") ? any : all;
   return state.applied() >= proposed_at_ && wanted != current;

@@ -7,9 +7,9 @@
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
-#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/needed_values.h"
 
 namespace coterie::node {
@@ -130,7 +130,7 @@ void Replica::exchange_values(Now now) {
 
 bool Replica::wants_tiering() const {
   const TieringOptions& options = core_.options.tiering;
-  if (options.on || !core_.state.has(Feature::tiering_parameter)) return options.on;
+  if (options.on || !core_.state.has(Feature::lasting_tiering)) return options.on;
   const bool is_data_group = core_.options.remote_sessions != nullptr;
   return (is_data_group && options.memory != nullptr && options.memory->is_in_force) ||
          (core_.state.settings().tiering && core_.tiering->is_needed(core_.state));
