@@ -13,6 +13,7 @@ namespace {
 
 // ONCE also stores the errors of scripts, which may choose any code. So these are the server's own words.
 constexpr std::string_view not_executed_replies[] = {"CLUSTERDOWN not executed",
+                                                     "BUSY Redis is busy",
                                                      "CLUSTERDOWN The cluster is down",
                                                      "LOADING not ",
                                                      "LOADING this node",

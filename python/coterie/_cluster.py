@@ -28,7 +28,7 @@ _NODES = b"*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n"
 _EMPTY_TRANSACTION = b"*1\r\n$5\r\nMULTI\r\n*1\r\n$4\r\nEXEC\r\n"
 # ONCE also stores the errors of scripts, which may choose any code. So these are the server's own words.
 NOT_EXECUTED = ("CLUSTERDOWN not executed", "CLUSTERDOWN The cluster is down", "LOADING not ", "LOADING this node", "TRYAGAIN 'onerror'",
-                "TRYAGAIN too many logins", "ERR max number of clients reached")
+                "BUSY Redis is busy", "TRYAGAIN too many logins", "ERR max number of clients reached")
 UNKNOWN = "UNKNOWN the outcome of this command is not known"
 
 

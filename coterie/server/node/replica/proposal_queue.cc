@@ -1,8 +1,6 @@
 // See proposal_queue.h.
 #include "coterie/server/node/replica/proposal_queue.h"
 
-#include <algorithm>
-
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -20,14 +18,23 @@ void ProposalQueue::reset() {
   unapplied_bytes_ = 0;
 }
 
+void ProposalQueue::forget(SessionId session) {
+  expected_.erase(session);
+  blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<std::ptrdiff_t>(filled_));
+  filled_ = 0;
+  std::erase_if(blocks_, [&](const Block& block) {
+    if (block.session != session) return false;
+    bytes_ -= block.bytes.size();
+    requests_ -= block.requests;
+    return true;
+  });
+}
+
 void ProposalQueue::take_again_what_was_passed_over(SessionId session, Expected& expected,
                                                     const state::State& state) {
   const auto view = state.session(session);
-  if (!view) return;
+  if (!view || expected.waits) return;
   const uint64_t next = view->last_applied + 1;
-  expected.number =
-      std::max(expected.number, next);  // a verdict's request does not pass this queue
-  if (expected.waits) return;
   const auto& in_log = expected.in_log;
   if (next >= (in_log.empty() ? expected.number : in_log.front().first_number)) return;
   COTERIE_COVERAGE_MARK("proposals: taken again what apply has passed over");

@@ -29,6 +29,9 @@ class ProposalQueue {
  public:
   // Leadership begins or ends: what was gathered is dropped, its senders send it again.
   void reset();
+  // The same for one session, of which a request has entered the log past this queue.
+  // REQUIRES: all its blocks in the log are applied
+  void forget(SessionId session);
 
   // Blocks of `from`'s session, already checked when they are this node's own. Refusals are
   // appended. Fault::corrupt: a malformed block; nothing behind it is taken.

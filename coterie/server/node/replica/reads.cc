@@ -73,6 +73,13 @@ void Reads::refuse_waiting(std::string_view error) {
   }
 }
 
+void Reads::refuse_long_scripts(std::string_view error) {
+  std::erase_if(long_reads_, [&](const SlicedRead& read) {
+    if (read.is_script) answers_.emplace_back(read.ticket, reply_error(error));
+    return read.is_script;
+  });
+}
+
 void Reads::refuse_servable(Index applied, std::string_view error) {
   for (Read& read : std::exchange(stale_, {})) refuse(read, error);
   for (auto at = rounds_.begin(); at != rounds_.end();) {
@@ -253,7 +260,7 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
                            command.caller().user, long_scripts_);
     if (auto reply = script.advance(1))
       return answers_.emplace_back(read.ticket, *std::move(reply)).second.size();
-    long_reads_.push_back({read.ticket, {bytes, read.stale}, std::move(script)});
+    long_reads_.push_back({read.ticket, {bytes, read.stale}, std::move(script), true});
     return 0;
   }
   if (state::is_long_read(state, *read.definition, command.db(), args_)) {
@@ -387,8 +394,10 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
   size_t running = std::min(long_reads_.size(), long_reads_at_once);
   const size_t share = long_read_slice / std::max<size_t>(running, 1);
   std::erase_if(long_reads_, [&](auto& read) {
-    if (running == 0) return false;
-    --running;
+    if (!read.is_script) {  // scripts have a queue of their own
+      if (running == 0) return false;
+      --running;
+    }
     auto reply = read.work.advance(share);
     if (!reply) return false;
     answers_.emplace_back(read.ticket, *std::move(reply));

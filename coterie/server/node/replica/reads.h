@@ -52,6 +52,7 @@ class Reads {
   std::optional<Recalled> recall(Ticket ticket);
   // Those for which no round has begun get this error.
   void refuse_waiting(std::string_view error);
+  void refuse_long_scripts(std::string_view error);  // which frees their frozen copies
   // In place of serve(): those that need no later state than that at `applied` get this error.
   void refuse_servable(Index applied, std::string_view error);
 
@@ -138,6 +139,7 @@ class Reads {
     Ticket ticket = 0;
     Recalled request;
     state::LongRead work;
+    bool is_script = false;
   };
   struct GrantedProbe {
     uint64_t number = 0;

@@ -354,6 +354,7 @@ void Replica::apply(const Entry& entry) {
   }
   proposer_.applied(entry);
   proposer_.set_aside().applied(entry, applied_);
+  if (applied_.verdict_for) proposer_.queue().forget(applied_.verdict_for);
   if (core_.options.remote_sessions != nullptr)
     return core_.options.remote_sessions->applied(core_.state, applied_);
   const Now now = core_.io.now();

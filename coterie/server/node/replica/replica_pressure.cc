@@ -10,6 +10,7 @@ namespace coterie::node {
 void Replica::drop_copies() {
   if (!COTERIE_MUTANT("copy-of-view-outlives-pressure")) core_.state.drop_pinning_views();
   core_.state.drop_trial_copies();
+  reads_.refuse_long_scripts("OOM this node is short of memory, and has stopped the script");
   if (state::Activity* activity = core_.state.data().activity;
       activity != nullptr && !COTERIE_MUTANT("copy-of-search-outlives-pressure"))
     activity->search_copies.reset();

@@ -2,6 +2,8 @@
 #include "coterie/server/state/scripting/sliced_script.h"
 
 #include "coterie/server/script/sliced_work.h"
+#include "coterie/server/state/commands/current_time.h"
+#include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/scripting/long_scripts.h"
@@ -22,6 +24,9 @@ class SlicedScript final : public LargeReply {
           run_read(copy_, chance, *command, db, args, answer_, nullptr, nullptr, user);
         }) {
     all_.add(record_);
+    clock_.now_ms = current_ms(x);
+    clock_.not_touching = {0};
+    copy_.activity = &clock_;
   }
 
   Cost cost() const override { return {}; }
@@ -42,7 +47,8 @@ class SlicedScript final : public LargeReply {
  private:
   LongScripts& all_;
   const std::shared_ptr<LongScript> record_;
-  const StateData copy_;
+  Activity clock_;  // only for TIME and the times to live
+  StateData copy_;
   ReplyBuilder answer_;
   script::SlicedWork work_;  // last, because its end uses the others
 };
