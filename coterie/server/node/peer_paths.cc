@@ -15,6 +15,7 @@ namespace {
 constexpr char path_frame_kind = 6;
 constexpr size_t path_header_bytes = 18;
 constexpr Duration path_look_interval = milliseconds(250);
+constexpr size_t complaints_at_once = 3;
 // Frames of others are dropped beyond it, so that they cannot break this node's own link.
 constexpr uint64_t carrying_queue_bytes_max = 48u << 20;
 }  // namespace
@@ -106,6 +107,9 @@ void PeerPaths::take(Purpose purpose, NodeId origin, NodeId hop, Payload body) {
       return end_detour(origin, path);
     case Purpose::slow:
       return report_slow_path(origin, hop);
+    case Purpose::loss:
+      if (path.via == hop) owner_.on_link(origin, world::LinkChange::outgoing_up);
+      return;
   }
 }
 
@@ -127,6 +131,8 @@ void PeerPaths::on_link(NodeId peer, world::LinkChange change) {
   if (next_hop(peer) == peer) owner_.on_link(peer, change);
   for (auto& [node, path] : paths_) {
     if (change == outgoing_down && path.via == peer) end_detour(node, path);
+    if (change == outgoing_up && path.carried_to.contains(peer))
+      links_.send(node, {header(Purpose::loss, peer, node)});
   }
 }
 
@@ -154,6 +160,17 @@ void PeerPaths::on_slow_link(NodeId from) {
   report_slow_path(from, from);
 }
 
+// Through the node that carries its frames, and a few others in turn: a silent peer is usually just down.
+void PeerPaths::complain_to(NodeId peer, Path& path, Instant now) {
+  if (path.arrives_via) tell(peer, Purpose::complaint, path.arrives_via);
+  std::vector<NodeId> hops;
+  for (const auto& [hop, other] : paths_) {
+    if (hop != path.arrives_via && hears(other, now)) hops.push_back(hop);
+  }
+  for (size_t i = 0; i < std::min(hops.size(), complaints_at_once); ++i)
+    tell(peer, Purpose::complaint, hops[path.complaints++ % hops.size()]);
+}
+
 void PeerPaths::tend() {
   const Instant now = world_.now().monotonic;
   if (now < look_at_) return;
@@ -169,9 +186,7 @@ void PeerPaths::tend() {
     if (path.via) tell(peer, Purpose::probe, peer);
     if (hears(path, now) || !options_.asks_for_detours || COTERIE_MUTANT("flow-no-detour"))
       continue;
-    for (const auto& [hop, other] : paths_) {
-      if (hears(other, now)) tell(peer, Purpose::complaint, hop);
-    }
+    complain_to(peer, path, now);
   }
 }
 

@@ -3,7 +3,7 @@
 // (docs/decisions/0101-slow-and-broken-links.md).
 //
 // The receiver decides, so each direction is mended by itself. A node that no longer hears a peer tells
-// it so through all others. The peer sends through the first that has passed this on, for as long as the
+// it so through the others. The peer sends through the first that has passed this on, for as long as the
 // complaints continue, and keeps probing the direct link.
 //
 // Likewise only the receiver can see that a link is slow, so it tells the sender.
@@ -62,12 +62,13 @@ class PeerPaths final : public world::Network {
 
  private:
   // These numbers are format (docs/formats/frame.md).
-  enum class Purpose : char { carry, complaint, probe, probe_answer, slow };
+  enum class Purpose : char { carry, complaint, probe, probe_answer, slow, loss };
   struct Path {
     Instant heard_at;    // on the direct link, as of the last look
     bool heard = false;  // since then
     NodeId via = {};     // our frames go through that node; 0: directly
     Instant complained_at = {};
+    size_t complaints = 0;                      // that this node has sent
     NodeId arrives_via = {};                    // its last frame came through that node
     std::map<NodeId, Instant> carried_to = {};  // when this node last passed its frames on
   };
@@ -81,6 +82,7 @@ class PeerPaths final : public world::Network {
   void pass_on(Purpose purpose, NodeId origin, NodeId target, Payload frame);
   void take(Purpose purpose, NodeId origin, NodeId hop, Payload body);
   void report_slow_path(NodeId peer, NodeId hop);
+  void complain_to(NodeId peer, Path& path, Instant now);
   void end_detour(NodeId peer, Path& path);
 
   world::World& world_;

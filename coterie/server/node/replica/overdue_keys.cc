@@ -50,7 +50,8 @@ bool meets_overdue_key(const state::State& state, const state::CommandView& read
   if (command == nullptr) return false;
   std::vector<std::string_view> args, keys;
   read.args(args);
-  if (command->group == "search" || state::looks_keys_up(*command, args))
+  if (command->group == "search" || command->reach == state::Reach::script ||
+      state::looks_keys_up(*command, args))
     return state.data().keyspace.next_deadline_ms() <= time_ms;
   state::add_named_keys(*command, args, keys);
   return std::ranges::any_of(
