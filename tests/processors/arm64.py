@@ -15,7 +15,7 @@ from guest import CACHE, Unavailable, program, run  # noqa: E402
 TRIPLE = "aarch64-linux-gnu"
 ROOT = CACHE.with_name("arm64")
 LIBRARIES = ROOT / "usr/lib" / TRIPLE
-PACKAGES = "liblua5.1-0-dev nettle-dev libxxhash-dev libisal-dev libre2-dev libssl-dev".split()
+PACKAGES = "liblua5.1-0-dev nettle-dev libxxhash-dev libisal-dev libisal2 libre2-dev libssl-dev".split()
 MODULES = "base server/hashing server/script server/state".split()
 SOURCES_IN_A_UNIT = 60
 
@@ -65,5 +65,6 @@ def build(folder, optimization):
         (folder / f"{number}.cc").write_text("".join(f'#include "{path.relative_to(SOURCE)}"\n' for path in sources))
         run(*compiler, "-c", f"{number}.cc", cwd=folder)
         objects.append(f"{number}.o")
-    run(f"{TRIPLE}-g++", *objects, *(LIBRARIES / f"lib{name}.a" for name in ("nettle", "xxhash", "isal", "re2", "crypto")), "-o", "transcript", cwd=folder)
+    archives = [LIBRARIES / f"lib{name}.a" for name in ("nettle", "xxhash", "re2", "crypto")]
+    run(f"{TRIPLE}-g++", *objects, *archives, LIBRARIES / "libisal.so.2", f"-Wl,-rpath,{LIBRARIES}", "-o", "transcript", cwd=folder)
     return ["qemu-aarch64", "-cpu", "cortex-a72", "-L", f"/usr/{TRIPLE}", folder / "transcript"]
