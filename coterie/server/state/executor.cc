@@ -37,6 +37,7 @@
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/time_reset.h"
+#include "coterie/server/state/write_watch.h"
 
 namespace coterie::state {
 
@@ -156,6 +157,7 @@ void run_handler(Execution& execution) {
   if (execution.context().journal != nullptr && refuse_write_to_feed(execution)) return;
   if (execution.context().state != nullptr && !has_room_for_values(execution)) return;
   const Keyspace* changed = execution.context().writable;
+  tell_write_watcher(execution);
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
   const size_t pieces_before = reclaim_backlog();
   if (command.run != nullptr) {

@@ -30,6 +30,7 @@
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
+#include "coterie/server/state/write_watch.h"
 
 namespace coterie::state {
 
@@ -201,6 +202,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   std::optional<SavedTables> tables;
   if ((reserve == 0 || needs_undo) && state_.has(Feature::memory_limits)) {
     begin_undo(undo);
+    tell_write_watcher_of_copy(state_.keyspace);
     undo->save_all();
     tables.emplace(state_);
   }
@@ -232,6 +234,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
                                   size_t count, ReplyBuilder& reply) {
   std::optional<Undo> undo;
   begin_undo(undo);
+  tell_write_watcher_of_copy(state_.keyspace);
   undo->save_all();
   SavedTables tables(state_);
   const bool bounded = state_.has(Feature::memory_limits);
