@@ -17,7 +17,7 @@ struct Piece {
 
 // Work on a piece pauses after so many elements. A piece that is put aside meanwhile counts too, or
 // the backlog, and with it the share of one turn, would grow with the size of the first.
-constexpr size_t work_max = 2'048, work_of_new_piece = 32;
+constexpr size_t reclaim_work_max = 2'048, work_of_new_piece = 32;
 thread_local size_t work = 0;
 
 // Objects of static storage may be freed after the thread's own: then nothing is put aside any
@@ -36,14 +36,14 @@ struct Backlog {
     pieces.pop_back();
     if (piece.free != nullptr) return piece.free(piece.garbage), true;
     const auto position = std::ssize(pieces);  // below what it puts aside, which is freed first
-    for (work = 0; work < work_max;) {
+    for (work = 0; work < reclaim_work_max;) {
       if (piece.step(piece.garbage)) return true;
     }
     pieces.insert(pieces.begin() + position, piece);
     return true;
   }
 };
-thread_local Backlog backlog;
+thread_local Backlog unfreed;
 
 // So a backlog of n pieces is gone after about this many times log(n) entries, however fast it
 // grows.
@@ -53,7 +53,7 @@ constexpr size_t backlog_share = 64;
 
 void reclaim_later(void* garbage, void (*free)(void* garbage)) {
   if (thread_has_ended) return free(garbage);
-  backlog.pieces.push_back({garbage, free, nullptr});
+  unfreed.pieces.push_back({garbage, free, nullptr});
   work += work_of_new_piece;
 }
 
@@ -62,20 +62,20 @@ void reclaim_in_steps(void* garbage, bool (*step)(void* garbage)) {
     while (!step(garbage)) continue;
     return;
   }
-  backlog.pieces.push_back({garbage, nullptr, step});
+  unfreed.pieces.push_back({garbage, nullptr, step});
   work += work_of_new_piece;
 }
 
 void note_freed(size_t elements) { work += elements; }
 
 void reclaim_some() {
-  for (size_t count = 1 + backlog.pieces.size() / backlog_share; count > 0 && backlog.free_one();
+  for (size_t count = 1 + unfreed.pieces.size() / backlog_share; count > 0 && unfreed.free_one();
        --count)
     continue;
 }
 
 void reclaim_all() {
-  while (backlog.free_one()) continue;
+  while (unfreed.free_one()) continue;
 }
 
 void pace_reclaiming(size_t pieces_before, int64_t growth, uint64_t growth_max) {
@@ -85,9 +85,9 @@ void pace_reclaiming(size_t pieces_before, int64_t growth, uint64_t growth_max) 
   if (growth > 0) grown_bytes += static_cast<uint64_t>(growth);
   if (grown_bytes > growth_max) return reclaim_all();
   if (growth <= -large_bytes_least) return;
-  while (backlog.pieces.size() > pieces_before) backlog.free_one();
+  while (unfreed.pieces.size() > pieces_before) unfreed.free_one();
 }
 
-size_t reclaim_backlog() { return backlog.pieces.size(); }
+size_t reclaim_backlog() { return unfreed.pieces.size(); }
 
 }  // namespace coterie::state

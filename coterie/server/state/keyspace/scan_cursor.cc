@@ -10,7 +10,7 @@ namespace coterie::state {
 namespace {
 
 constexpr unsigned mark_bits = 15;
-constexpr uint64_t mark = 0x5a3d, mark_mask = (uint64_t{1} << mark_bits) - 1;
+constexpr uint64_t cursor_mark = 0x5a3d, mark_mask = (uint64_t{1} << mark_bits) - 1;
 constexpr uint64_t mark_of_stamped = 0x6b17;
 constexpr uint64_t exact_in_a_double = uint64_t{1} << 53;
 
@@ -26,11 +26,11 @@ ScanPlace split(uint64_t value, unsigned position_bits) {
 uint64_t encode_cursor(const ScanPlace& place, const CursorForm& form) {
   const uint64_t value =
       (place.slot << form.position_bits) | (place.hash >> (64 - form.position_bits));
-  return form.position_bits == long_position_bits ? value : (value << mark_bits) | mark;
+  return form.position_bits == long_position_bits ? value : (value << mark_bits) | cursor_mark;
 }
 
 ScanPlace decode_cursor(uint64_t cursor, const CursorForm& form) {
-  const bool marked = cursor < exact_in_a_double && (cursor & mark_mask) == mark;
+  const bool marked = cursor < exact_in_a_double && (cursor & mark_mask) == cursor_mark;
   if (marked && form.position_bits <= short_position_bits)
     return split(cursor >> mark_bits, form.position_bits);
   return split(cursor, long_position_bits);
