@@ -4,6 +4,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::shard {
 namespace {
@@ -147,11 +148,16 @@ TEST(ScriptKill, AReadingScriptHoldsUpNobodyAndSeesOneMoment) {
   for (const bool sharded : {false, true}) {
     ScriptCluster cluster(sharded);
     const std::string waits = "repeat for i = 1, 1e6 do end until redis.call('get', KEYS[1])";
-    const size_t script = cluster.send({"eval_ro", waits, "1", "key"});
+    const std::string_view load[] = {"script", "load"};
+    const std::string digest =
+        cluster.reply_to(cluster.send(*state::command_table().find(load), {waits})).substr(5, 40);
+    cluster.run({"evalsha", digest, "1", "first"});  // brings its source to the group
+    const size_t script = cluster.send({"evalsha_ro", digest, "1", "{first}key"});
     const auto is_reading = [&](uint64_t id) { return cluster.at(id).scripts.is_any_reading(); };
     ASSERT_TRUE(cluster.until([&] { return is_reading(1) || is_reading(2) || is_reading(3); }));
     EXPECT_EQ(cluster.at(1).scripts.obstacle(), nullptr);
-    EXPECT_EQ(cluster.run({"eval", "return redis.call('incr', KEYS[1])", "1", "key"}), ":1\r\n");
+    EXPECT_EQ(cluster.run({"eval", "return redis.call('incr', KEYS[1])", "1", "{first}key"}),
+              ":1\r\n");
     EXPECT_NE(cluster.kill(), 0u);
     EXPECT_THAT(cluster.reply_to(script), StartsWith("-ERR Script killed"));
   }

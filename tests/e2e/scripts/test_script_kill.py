@@ -75,7 +75,7 @@ class ScriptKill(ClusterTest):
 
     def test_a_reading_script_ends_with_its_client(self):
         node = self.quick_cluster(1)[1]
-        running = send(node, ("EVAL_RO", ENDLESS, 0))
+        running = send(node, ("EVALSHA_RO", patient(node).script_load(ENDLESS), 0))
         wait_until(lambda: error_of(node, "FUNCTION", "KILL").startswith("BUSY"), "the script to be long")
         self.assertTrue(patient(node).set("others", "go on"))
         patient(node).client_kill_filter(_type="normal")
@@ -85,11 +85,12 @@ class ScriptKill(ClusterTest):
     def test_in_a_sharded_cluster(self):
         cluster = self.quick_cluster(shards=2)
         patient(cluster[1]).mset({"{a}": 1, "{b}": 2})
+        reading = patient(cluster[1]).script_load("while true do end")
         for keys in (["{a}"], ["{a}", "{b}"]):
             running = send(cluster[1], ("EVAL", ENDLESS, len(keys), *keys))
             self.wait_busy(cluster[1])
             self.kill(cluster[2], running)
-            self.kill(cluster[3], send(cluster[1], ("EVAL_RO", "while true do end", len(keys), *keys)))
+            self.kill(cluster[3], send(cluster[1], ("EVALSHA_RO", reading, len(keys), *keys)))
             self.assertEqual(patient(cluster[3]).mget("{a}", "{b}"), ["1", "2"])
 
 

@@ -1,4 +1,4 @@
-// A long script that only reads, such as one of EVAL_RO, starts again on a frozen copy and runs there
+// A long script that only reads, such as one of FCALL_RO, starts again on a frozen copy and runs there
 // a slice at a time (long_read.h). It holds up nobody, and ends when it is killed or its client leaves.
 #pragma once
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/search/index.h"
