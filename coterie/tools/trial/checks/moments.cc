@@ -103,14 +103,16 @@ bool is_joined_scan(MomentSpan moments, const state::CommandView& request,
 }
 
 // None: one of the keys is not current.
-std::optional<state::StateData> server_with(MomentSpan from, const state::StateData& control,
-                                            const std::set<std::string>& keys) {
+std::optional<state::StateData> server_with(MomentSpan from, const std::set<std::string>& keys) {
+  const state::StateData& control = *from.back()->groups[0];
   state::StateData data;
   data.feature_level = control.feature_level;
   data.settings = control.settings;
   data.scripts = control.scripts;
   data.libraries = control.libraries;
-  data.keyspace.set_indexes(control.keyspace.empty_indexes());  // so a search examines every key
+  // Those of its own moment, since one may be dropped while the reply is on its way. They are empty, so
+  // a search examines every key.
+  data.keyspace.set_indexes(from[0]->groups[0]->keyspace.empty_indexes());
   data.feeds = control.feeds;
   for (const std::string& key : keys) {
     if (!is_current(from, key)) return std::nullopt;
@@ -126,11 +128,10 @@ std::optional<state::StateData> server_with(MomentSpan from, const state::StateD
 }
 
 // It is executed again for as long as it comes upon further keys.
-std::optional<resp::Value> reply_at(MomentSpan from, const state::StateData& control,
-                                    const state::CommandView& request, std::set<std::string> keys,
-                                    resp::Protocol protocol) {
+std::optional<resp::Value> reply_at(MomentSpan from, const state::CommandView& request,
+                                    std::set<std::string> keys, resp::Protocol protocol) {
   for (;;) {
-    std::optional<state::StateData> data = server_with(from, control, keys);
+    std::optional<state::StateData> data = server_with(from, keys);
     if (!data) return std::nullopt;
     state::Activity activity;
     activity.lists_accesses = true;
@@ -165,14 +166,8 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
     std::set<std::string> keys(scope.keys.begin(), scope.keys.end());
     for (uint8_t db = 0; with_all && db < state::databases; ++db)
       keys.merge(keys_at(*from[0], db, "*"));
-    const auto agrees_by = [&](const state::StateData& control) {
-      const std::optional<resp::Value> expected = reply_at(from, control, view, keys, protocol);
-      return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
-    };
-    // A search uses the indexes of its moment. A script is looked up after its keys have been read.
-    const state::StateData &then = *from[0]->groups[0], &last = *from.back()->groups[0];
-    return agrees_by(then) ||
-           (command.split != state::Split::findings && &last != &then && agrees_by(last));
+    const std::optional<resp::Value> expected = reply_at(from, view, std::move(keys), protocol);
+    return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
   };
   const bool has_scripts = command.reach == state::Reach::script || !scope.sources.empty();
   for (; !from.empty() && !scope.cursor_slot; from = from.subspan(1)) {

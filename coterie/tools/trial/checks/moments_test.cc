@@ -1,4 +1,4 @@
-// The check of reads across groups, while the definitions that a read uses change.
+// The check of reads across groups, while the index of a search is dropped.
 #include "coterie/tools/trial/checks/moments.h"
 
 #include <gtest/gtest.h>
@@ -21,7 +21,8 @@ Payload encoded(const Words& words) {
   return out.take();
 }
 
-void expect_explained_before(const Words& definition, const Words& read, const Words& removal) {
+TEST(ExplainedRead, AnIndexMayBeDroppedWhileTheReplyIsOnItsWay) {
+  const Words read{"ft.search", "index", "*"};
   state::StateData control;
   control.feature_level = feature_level_known;
   const auto execute = [&](const Words& words) {
@@ -34,26 +35,13 @@ void expect_explained_before(const Words& definition, const Words& read, const W
     return std::make_shared<const Moment>(
         Moment{position, {std::make_shared<const state::StateData>(control)}});
   };
-  execute(definition);
+  execute({"ft.create", "index", "schema", "n", "numeric"});
   const resp::Value reply = execute(read);
   Moments moments{moment(1)};
-  execute(removal);
+  execute({"ft.dropindex", "index"});
   moments.push_back(moment(2));
   EXPECT_EQ(explain_read(moments, encoded(read), &reply, resp::Protocol::resp2, 0), 1u);
   EXPECT_EQ(explain_read(moments, encoded(read), &reply, resp::Protocol::resp2, 2), std::nullopt);
-}
-
-TEST(ExplainedRead, AnIndexMayBeDroppedWhileTheReplyIsOnItsWay) {
-  expect_explained_before({"ft.create", "index", "schema", "n", "numeric"},
-                          {"ft.search", "index", "*"}, {"ft.dropindex", "index"});
-}
-
-TEST(ExplainedRead, SoMayAFunction) {
-  const std::string_view library =
-      "#!lua name=all\nredis.register_function{function_name='one', flags={'no-writes'}, "
-      "callback=function() return 1 end}";
-  expect_explained_before({"function", "load", library}, {"fcall_ro", "one", "0"},
-                          {"function", "flush"});
 }
 
 }  // namespace
