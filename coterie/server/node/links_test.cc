@@ -156,6 +156,29 @@ TEST(BrokenLinks, EveryNodeServesEveryKeyExactlyOnce) {
   }
 }
 
+// Either end of the detour crashes, or the node in between, while a write is under way.
+TEST(BrokenLinks, CrashesOnADetourLoseNoWriteAndRepeatNone) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    LinkedNodes cluster([](NodeOptions& options) { options.replica.request_timeout = seconds(30); },
+                        seed);
+    if (seed % 2 == 0) cluster.shard(2);
+    cluster.narrow(thin_link);
+    cluster.cut(1, 2);
+    Random random(seed);
+    for (int count = 1; count <= 8; ++count) {
+      const uint64_t writer = random.below(3) + 1;
+      const NodeId victim((writer + random.below(2)) % 3 + 1);
+      const auto answer = cluster.send(writer, {"incr", "a"});
+      cluster.simulation.run_for(milliseconds(random.between(0, 150)));
+      cluster.simulation.crash(victim);
+      cluster.simulation.start(victim);
+      ASSERT_EQ(cluster.await(answer), ":" + std::to_string(count) + "\r\n") << seed;
+      ASSERT_EQ(cluster.run(victim.value, {"get", "a"}), "$1\r\n" + std::to_string(count) + "\r\n")
+          << seed;
+    }
+  }
+}
+
 TEST(BrokenLinks, ALargeValueTakesASlowDetourToARestartedNode) {
   LinkedNodes cluster([](NodeOptions& options) { options.replica.request_timeout = seconds(30); });
   cluster.cut(1, 2);
@@ -170,6 +193,7 @@ TEST(SpareMembers, ASlowReadReplicaFallsBehindAndCatchesUpLater) {
   LinkedNodes cluster([](NodeOptions& options) {
     options.replica.catch_up_log_bytes = options.replica.snapshot_log_bytes = 256u << 10;
     options.replica.keep_log_bytes = 4u << 10;
+    options.replica.raft.pacing_interval = {};  // or a voter would lag by more than that bound
   });
   cluster.add(4);
   cluster.ask(1, [](Node& one) {

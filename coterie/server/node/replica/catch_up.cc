@@ -35,7 +35,7 @@ void CatchUp::observe(const Own& own, Instant now) {
     const Index needs = std::max(follower.has.next(), raft_.first_stored());
     const bool is_spare =
         can_spare(peer.member, own) && !COTERIE_MUTANT("flow-read-replica-holds-writers");
-    if (is_spare && places_.bytes_between(needs, raft_.last_index()) > kept_bytes_max) continue;
+    if (is_spare && needs < places_.first_within(kept_bytes_max)) continue;
     snapshot_is_needed_ |= peer.snapshotting && peer.snapshot.point.index;
     first_kept_ = std::min(first_kept_, needs);
     if (is_spare || needs > first_needed_) continue;
