@@ -270,6 +270,8 @@ TEST(OverdueKeys, AreRefusedWhileTheWitnessIsFull) {
   cluster.simulation.run_for(seconds(17));
   EXPECT_THAT(cluster.run(1, {"get", "login"}), HasSubstr("-DISKFULL"));
   EXPECT_THAT(cluster.run(1, {"hgetall", "hash"}), HasSubstr("-DISKFULL"));
+  EXPECT_EQ(cluster.run(1, {"keys", "log*"}), "*0\r\n");
+  EXPECT_EQ(cluster.run(1, {"dbsize"}), ":2\r\n");
   EXPECT_EQ(cluster.run(1, {"strlen", "filler"}), ":20000\r\n");
   cluster.simulation.start(NodeId(2));
   cluster.simulation.run_for(seconds(15));
@@ -285,9 +287,11 @@ TEST(OverdueKeys, AreWaitedForWhileTheirEntryIsHeldUp) {
     for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.stall_disk(id);
     cluster.simulation.run_for(milliseconds(300));
     const auto one = cluster.send(1, {"get", "a"}), many = cluster.send(2, {"mget", "a", "b"});
+    const auto count = cluster.send(3, {"dbsize"});
     EXPECT_EQ(cluster.run(1, {"get", "b"}), "_\r\n");
     cluster.simulation.run_for(milliseconds(100));
     for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.resume_disk(id);
+    EXPECT_EQ(cluster.await(count), ":0\r\n");
     EXPECT_EQ(cluster.await(one), "_\r\n");
     EXPECT_EQ(cluster.await(many), "*2\r\n_\r\n_\r\n");
   }

@@ -2,6 +2,7 @@
 #include "coterie/server/node/replica/overdue_keys.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/codec.h"
@@ -20,42 +21,55 @@ bool is_overdue(const state::State& state, uint8_t db, std::string_view key, int
   return record != nullptr && (record->expired(time_ms) || record->has_expired_fields(time_ms));
 }
 
-bool part_meets_overdue_key(const state::State& state, const state::ReadPart& part,
-                            int64_t time_ms) {
-  for (std::string_view rest = part.commands.view(); !rest.empty();) {
-    const auto read = state::CommandView::check(rest);
-    if (!read || read->command() == state::number::read_part) return false;
-    if (meets_overdue_key(state, *read, time_ms)) return true;
-    rest.remove_prefix(read->size_bytes());
-  }
+OverdueUse overdue_use_of_part(const state::State& state, const state::ReadPart& part,
+                               int64_t time_ms) {
   for (uint8_t db = 0; db < state::databases; ++db) {
     const auto overdue = [&](const std::string& key) {
       return is_overdue(state, db, key, time_ms);
     };
     if (std::ranges::any_of(part.keys, overdue) || std::ranges::any_of(part.whole_keys, overdue))
-      return true;
+      return OverdueUse::contents;
   }
-  return false;
+  OverdueUse use = OverdueUse::none;
+  for (std::string_view rest = part.commands.view(); !rest.empty();) {
+    const auto read = state::CommandView::check(rest);
+    if (!read || read->command() == state::number::read_part) break;
+    use = std::max(use, use_of_overdue_keys(state, *read, time_ms));
+    rest.remove_prefix(read->size_bytes());
+  }
+  return use;
 }
 
 }  // namespace
 
-bool meets_overdue_key(const state::State& state, const state::CommandView& read, int64_t time_ms) {
-  if (time_ms <= state.now_ms()) return false;
+OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
+                               int64_t time_ms) {
+  using state::Reach;
+  const state::CommandDefinition* command = state::command_by_number(read.command());
+  if (command == nullptr || time_ms <= state.now_ms() ||
+      time_ms < state.data().keyspace.next_deadline_ms())
+    return OverdueUse::none;
   if (read.command() == state::number::read_part && read.argc() == 1) {
     const auto part = from_wire<state::ReadPart>(Payload::copy_of(read.arg(0)));
-    return part && part_meets_overdue_key(state, *part, time_ms);
+    return part ? overdue_use_of_part(state, *part, time_ms) : OverdueUse::none;
   }
-  const state::CommandDefinition* command = state::command_by_number(read.command());
-  if (command == nullptr) return false;
   std::vector<std::string_view> args, keys;
   read.args(args);
-  if (command->group == "search" || command->reach == state::Reach::script ||
-      state::looks_keys_up(*command, args))
-    return state.data().keyspace.next_deadline_ms() <= time_ms;
   state::add_named_keys(*command, args, keys);
-  return std::ranges::any_of(
-      keys, [&](std::string_view key) { return is_overdue(state, read.db(), key, time_ms); });
+  const auto overdue = [&](std::string_view key) {
+    return is_overdue(state, read.db(), key, time_ms);
+  };
+  if (command->split == state::Split::findings || command->reach == Reach::script ||
+      state::looks_keys_up(*command, args) || std::ranges::any_of(keys, overdue))
+    return OverdueUse::contents;
+  const bool lists = command->reach == Reach::everything || command->reach == Reach::cursor;
+  return lists ? OverdueUse::names : OverdueUse::none;
+}
+
+state::State without_overdue_keys(const state::State& state, int64_t time_ms) {
+  state::StateData data = state.data();
+  data.now_ms = time_ms;
+  return state::State(std::move(data));
 }
 
 }  // namespace coterie::node

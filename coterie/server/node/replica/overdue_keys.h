@@ -1,6 +1,6 @@
 // Only an entry makes a key expire, or two nodes could disagree about it. While that entry is held up by
-// a slow link, an election or a full log, the key is *overdue*: no read may return it, and none may say
-// that it is gone.
+// a slow link, an election or a full log, the key is *overdue*: no read may return it, and one that
+// names it may not say that it is gone.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,14 @@
 
 namespace coterie::node {
 
-// Whether the read may use a key or a field that the state still has, and whose deadline is at most
-// `time_ms`. Reads that only list or count keys use none, so that a full disk can be cleaned up.
-bool meets_overdue_key(const state::State& state, const state::CommandView& read, int64_t time_ms);
+enum class OverdueUse : uint8_t { none, names, contents };
+
+// What the read may show of keys and fields that the state still has, and whose deadline is at most `time_ms`.
+OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
+                               int64_t time_ms);
+
+// A copy for reads that only list or count keys. They must work while the log is full, so that a user
+// can find something to delete.
+state::State without_overdue_keys(const state::State& state, int64_t time_ms);
 
 }  // namespace coterie::node

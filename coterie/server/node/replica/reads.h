@@ -29,6 +29,7 @@
 namespace coterie::node {
 
 class Session;
+enum class OverdueUse : uint8_t;
 
 class Reads {
  public:
@@ -161,7 +162,7 @@ class Reads {
   void refuse(Read& read, std::string_view error);
   bool long_reads_wait() const;
   void pop_pipelined();
-  bool awaits_expiry(const Read& read, const state::State& state, int64_t time_ms) const;
+  OverdueUse overdue_use(const Read& read, const state::State& state, int64_t time_ms) const;
   bool steps_aside(Read& read, const state::State& state);
   void serve_cold(const state::State& state, size_t reply_bytes_max);
   void refuse_cold(Instant due_by, std::string_view error);

@@ -17,13 +17,14 @@ namespace {
 constexpr size_t fetching_reads_max = 256;
 }
 
-bool Reads::awaits_expiry(const Read& read, const state::State& state, int64_t time_ms) const {
-  return time_ms != 0 && read.wanted && (!read.stale || !overdue_.refusal.empty()) &&
-         meets_overdue_key(state, state::CommandView::trusted(read.command.view()), time_ms);
+OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) const {
+  if (time_ms == 0 || !read.wanted || (read.stale && overdue_.refusal.empty()))
+    return OverdueUse::none;
+  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()), time_ms);
 }
 
 bool Reads::steps_aside(Read& read, const state::State& state) {
-  const bool awaits = awaits_expiry(read, state, overdue_.time_ms);
+  const bool awaits = overdue_use(read, state, overdue_.time_ms) != OverdueUse::none;
   const auto& values = state.data().stored_values;
   if (!read.wanted ||
       (!awaits && cold_.empty() && (values == nullptr || values->are_all_cached())) ||
@@ -64,13 +65,16 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
                          args_);
       values.fetch();
     }
-    const bool awaits = awaits_expiry(read, state, std::min(overdue_ms, overdue_.time_ms));
+    const OverdueUse use = overdue_use(read, state, std::min(overdue_ms, overdue_.time_ms));
+    const bool awaits = use != OverdueUse::none && overdue_.refusal.empty();
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
-    } else if (awaits && !overdue_.refusal.empty()) {
+    } else if (use == OverdueUse::contents && !awaits) {
       refuse(read, overdue_.refusal);
     } else if (!awaits && values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
-      reply_bytes += serve_one(read, state);
+      reply_bytes += use == OverdueUse::none
+                         ? serve_one(read, state)
+                         : serve_one(read, without_overdue_keys(state, overdue_.time_ms));
     } else {
       waiting_lines.push_back(read.line);
       held_bytes += values.bytes();
