@@ -58,7 +58,7 @@ class Subcommands(ImageTest):
         self.expect(f"queue work jobs --until-empty {CHILD}")
         self.expect(f"queue result jobs {job}", "done")
         self.expect("cron add nightly '0 3 * * *' --time-zone Europe/Oslo")
-        service = self.start("service run db --address 127.0.0.1:7379 --rise 1")
+        service = self.start("service run db --address 127.0.0.1:7400 --rise 1 --linger 1ms -- coterie serve --listen 127.0.0.1:7400 --http off --data offered")
         wait_until(lambda: self.start("service pick db").wait() == 0, "the instance to be offered", step_s=0.2)
         self.assertEqual(service.stop(), 0)
 
@@ -67,7 +67,7 @@ class Subcommands(ImageTest):
         self.expect("pipe --from people.csv --key-field id --to-prefix person: --once")
         self.assertEqual(self.redis_cli(7379, "HGET", "person:1", "name"), "Ann")
         self.expect("pipe --from 'person:*' --to exported --snapshot")
-        job = "mapreduce --input people.csv --mapper 'echo word' --reducer 'read line; echo $line' --output"
+        job = "mapreduce --input people.csv --mapper 'mapfile; echo word' --reducer 'read line; echo $line' --output"
         self.expect(f"{job} none", "sh", codes=[1])
         # Its programs are shell commands, so it needs an image that adds a shell.
         shell = [(os.path.realpath(path), path, False) for path in ["/bin/bash", *re.findall(r"=> (\S+)", run("ldd", "/bin/bash"))]]
