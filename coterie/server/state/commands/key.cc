@@ -212,7 +212,8 @@ uint64_t scan_from(Execution& x, uint64_t cursor, const CursorForm& form,
     if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
     if (options.type && !same_word(*options.type, type_name(record.value.type()))) return;
     if (options.pattern && !glob_matches(*options.pattern, record.key())) return;
-    found.push_back(record.key());
+    if (std::span(found).size_bytes() <= x.reply().bytes_max() || !x.has(Feature::whole_scans))
+      found.push_back(record.key());
   };
   // The keyspace also pauses after many empty slots, and does not say how many expired keys it has met.
   do {
@@ -250,6 +251,7 @@ void scan(Execution& x) {
   const uint64_t next = long_cursors
                             ? scan_from(x, *cursor, cursor_form_of_level_1, *options, found)
                             : scan_under_rules(x, *cursor, *options, found);
+  if (x.has(Feature::whole_scans) && !x.may_reply(std::span(found).size_bytes())) return;
   x.reply().array(2);
   x.reply().bulk(std::to_string(next));
   x.reply().array(found.size());

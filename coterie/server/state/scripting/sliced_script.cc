@@ -1,6 +1,8 @@
 // See sliced_script.h.
 #include "coterie/server/state/scripting/sliced_script.h"
 
+#include <algorithm>
+
 #include "coterie/server/script/sliced_work.h"
 #include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/data/activity.h"
@@ -12,13 +14,20 @@ namespace coterie::state {
 
 namespace {
 
+// The copy has no Activity, from which a read would learn the time.
+StateData copy_at_present(Execution& x) {
+  StateData copy = unobserved_copy(x.state());
+  copy.told_us = std::max(copy.told_us, in_microseconds(current_ms(x)));
+  return copy;
+}
+
 class SlicedScript final : public LargeReply {
  public:
   SlicedScript(Execution& x, bool is_function)
       : all_(*x.context().large->long_scripts),
         record_(std::make_shared<LongScript>(
             LongScript{.is_function = is_function, .holds_up_others = false})),
-        copy_(unobserved_copy(x.state())),
+        copy_(copy_at_present(x)),
         work_([this, chance = x.chance(), command = &x.command(), db = x.db(), args = x.args(),
                user = x.context().user] {
           run_read(copy_, chance, *command, db, args, answer_, nullptr, nullptr, user);

@@ -124,6 +124,7 @@ TEST_F(Search, InTheFirstDialectFieldsAndSignsReachFurther) {
                                           {"-barks|über", "*[:1 $a ]"},
                                           {"-@t:{red} @n:[1 2]", "*[:2 $b $c ]"},
                                           {"(-@t:{red}) @n:[1 2]", "*[:1 $b ]"},
+                                          {"run* barks|cats", "*[:2 $a $b ]"},
                                           {"-barks -über", "*[:1 $a ]"}})
     EXPECT_EQ(run("ft.search i", {query, "NOCONTENT", "SORTBY", "n"}), keys) << query;
 }

@@ -133,13 +133,21 @@ class QueryParser {
     refuse_wildcard();
     if (sees_phrase()) return quoted(in_.take_quoted());
     if (in_.sees("%")) return fuzzy();
+    const bool begins_run = is_at_word_of_run();
     return series(
         all_of, [&] { return plain_word(); },
         [&] {
-          if (is_at_sign_of_number())
-            return take_adjacent('-');  // covid-19 is two words, as in a text
-          return options_.dialect == 1 && has_operand() && !is_separator(in_.rest[0]);
+          // As in a text, covid-19 is two words.
+          if (is_at_sign_of_number()) return take_adjacent('-');
+          return begins_run && has_operand() && !is_separator(in_.rest[0]) && is_at_word_of_run();
         });
+  }
+  // In dialect 1, a run of words without wildcards is one operand.
+  bool is_at_word_of_run() const {
+    if (!has_wide_prefixes()) return options_.dialect == 1;
+    std::string_view rest = in_.rest;
+    take_letters(rest);
+    return !rest.starts_with('*');
   }
   void refuse_wildcard() {
     if (in_.sees("w'") ||
