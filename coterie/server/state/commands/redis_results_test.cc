@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/executor.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
 
@@ -90,6 +92,15 @@ TEST_F(RedisResults, OneScanIsEnoughIfCountCoversAll) {
   repeat(10'100, "'sadd', 's', i");
   EXPECT_EQ(scanned({"sscan", "s", "0", "COUNT", "9223372036854775807"}), 10'100u);
   EXPECT_EQ(scanned({"sscan", "s", "0", "COUNT", "10099"}), 10'000u);
+}
+
+TEST_F(RedisResults, AWholeScanListsNoMoreKeysThanItsReplyHasRoomFor) {
+  repeat(1'000, "'set', i, ''");
+  const std::string_view args[] = {"0", "COUNT", "1000000000"};
+  ReplyBuilder reply(0, 12'000);
+  Execution scan(reading_context(log_.state.data()), *find_command("scan"), 0, args, reply);
+  run_handler(scan);
+  EXPECT_EQ(reply.view(), reply_error(reply_refused_error(12'000)).view());
 }
 
 TEST_F(RedisResults, ASmallValueIsScannedWhole) {
