@@ -37,8 +37,13 @@ CrashRecord::~CrashRecord() {
   if (file_ >= 0) ::close(file_);
 }
 
-// The handler has been reset, so the signal ends the process when this returns.
-void CrashRecord::on_fatal_signal(int signal) {
+void CrashRecord::on_fatal_signal(int signal, siginfo_t* about, void*) {
+  // A full file system with copy-on-write refuses the write to the mapped file. It goes on in memory.
+  if (signal == SIGBUS && recording != nullptr && recording->mapped_ &&
+      reinterpret_cast<uintptr_t>(about->si_addr) - reinterpret_cast<uintptr_t>(recording->page_) <
+          sizeof(Page))
+    return recording->record_only_fatal_signals();
+  std::signal(signal, SIG_DFL);  // so it ends the process when this returns
   if (recording != nullptr && !recording->mapped_) {
     [[maybe_unused]] const ssize_t written =
         ::pwrite(recording->file_, recording->page_, sizeof(Page), 0);
@@ -79,8 +84,8 @@ std::optional<CrashRecord::Death> CrashRecord::open(const std::string& data_dire
     struct sigaction action = {};
     ::sigaction(signal, nullptr, &action);
     if (action.sa_handler != SIG_DFL) continue;  // a sanitizer's
-    action.sa_handler = on_fatal_signal;
-    action.sa_flags = static_cast<int>(SA_RESETHAND);
+    action.sa_sigaction = on_fatal_signal;
+    action.sa_flags = SA_SIGINFO;
     ::sigaction(signal, &action, nullptr);
   }
   return death;

@@ -4,6 +4,7 @@
 // also covers the kernel's out-of-memory killer. Later it is written only on a fatal signal.
 #pragma once
 
+#include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -40,7 +41,7 @@ class CrashRecord {
     uint64_t last_death_index = 0;
     uint64_t deaths = 0;
   };
-  static void on_fatal_signal(int signal);
+  static void on_fatal_signal(int signal, siginfo_t* about, void*);
 
   Page* page_;
   int file_ = -1;
