@@ -170,6 +170,9 @@ TEST(Scrubbing, AnUnreadableSectorCountsEvenIfItIsUnused) {
 
 TEST(Scrubbing, ARepairNeedsNoMajority) {
   CheckedCluster cluster(3);
+  // A leader that is cut off would append entries that no snapshot can cover.
+  cluster.simulation.poke(NodeId(1),
+                          [&] { cluster.at(1)->node()->transfer_leadership(NodeId(2)); });
   cluster.make_files();
   cluster.simulation.partition({NodeId(1)});
   for (int i = 0; i < 3; ++i) cluster.write_eventually();
@@ -216,6 +219,32 @@ TEST(Scrubbing, FilesThatComeAndGoAreNotTakenForDamaged) {
       if (i == 20) cluster.restart();
     }
     EXPECT_GT(cluster.status().scrub_rounds, 3u);
+  }
+}
+
+TEST(Scrubbing, PowerCutsDuringChecksAndRepairsLoseNothing) {
+  for (uint64_t seed = 1; seed <= 12 && !HasFatalFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    CheckedCluster cluster(
+        seed % 3 == 0 ? 3 : 1,
+        [&](NodeOptions& options) {
+          if (seed % 2 == 0) with_cold_values(options);
+          options.log.reuse_secret = 77;
+        },
+        seed);
+    for (int cut = 0; cut < 12 && !HasFatalFailure(); ++cut) {
+      cluster.write(1 + static_cast<int>(random.below(5)));
+      cluster.write_eventually();
+      cluster.simulation.poke(NodeId(1), [&] { (void)cluster.at(1)->node()->save(); });
+      // A read that fails only once starts a repair, and leaves the old file good for a start.
+      const uint64_t failing = cluster.disk(1).counters().completed + random.below(40);
+      cluster.run_until([&] { return cluster.disk(1).counters().completed >= failing; },
+                        milliseconds(20));
+      if (cut % 2 == 0) cluster.disk(1).fail_next(sim::DiskOperation::read);
+      cluster.simulation.run_for(microseconds(random.between(0, 3'000)));
+      cluster.expect_start_with_all_keys();
+    }
   }
 }
 

@@ -128,6 +128,7 @@ void Backlog::add(Ticket ticket, std::string_view command, std::string_view user
 }
 
 void Backlog::flush(Instant now, bool stopping) {
+  if (COTERIE_MUTANT("disk-backlog-shares-sectors")) wide_ = false;
   if (open_ && !writing_) {
     const File& last = files_.back();
     const bool unused = last.writes.empty() && added_.empty() && (stopping || now >= close_at_);
@@ -153,7 +154,7 @@ void Backlog::write_batch() {
         File{store::BacklogName{++last_sequence_, stream_}.text(),
              store::make_backlog_header(
                  node_, stream_, COTERIE_MUTANT("eventual-in-clear") ? nullptr : keys_.get())});
-    file.header.wide = wide_ && !COTERIE_MUTANT("disk-backlog-shares-sectors");
+    file.header.wide = wide_;
     const Payload header = store::encode_backlog_header(file.header);
     store::add_new_file(disk, steps, file.name, file.header.wide ? header.size() : 0, {header});
     file.note_written(header);

@@ -73,6 +73,9 @@ bool Replica::may_meet_lost_value(const state::CommandDefinition& definition,
                                   std::span<const std::string_view> args) const {
   const ValueStore& values = core_.tiering->store();
   if (values.damaged().empty() || core_.raft.membership().members.size() > 1) return false;
+  // A view may still hold the value of a key that was deleted.
+  if (values.values()->is_beyond_repair && !lost_keys_.is_searching() && lost_keys_.names().empty())
+    return false;
   return runs_a_script(definition, args) &&
          std::ranges::any_of(values.damaged(), [&](const state::ValueName& name) {
            return values.values()->find(name)->references > 0;

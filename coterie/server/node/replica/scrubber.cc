@@ -27,7 +27,7 @@ uint64_t Scrubber::demand() {
 std::optional<Result<void>> Scrubber::verdict(uint64_t number) const {
   if (number <= passed_) return Result<void>();
   if (number > decided_) return std::nullopt;
-  return Result<void>(fail(Fault::corrupt, last_damage_ + ", and could not be replaced"));
+  return Result<void>(fail(Fault::corrupt, failure_));
 }
 
 void Scrubber::turn(bool is_saving, Instant now) {
@@ -84,6 +84,9 @@ void Scrubber::end_round(Instant now) {
 
 void Scrubber::give_up() {
   decided_ = demanded_;
+  failure_ = has_damage() ? fmt::format("the file {} is damaged, and could not be replaced",
+                                        name_of(damaged_.front()))
+                          : "the disk damages its files again and again";
   bad_rounds_ = 0;
   core_.io.want_turn();
 }
@@ -114,11 +117,9 @@ void Scrubber::take(const Result<Payload>& piece) {
     return;
   }
   if (!next) {
-    const GroupId group = core_.io.group();
-    last_damage_ = fmt::format("the file {} is damaged ({})",
-                               group == only_group ? check.file : file_of_group(group, check.file),
-                               next.error().message);
-    core_.io.log(world::LogLevel::error, last_damage_ + ", and is being replaced: check the disk");
+    core_.io.log(world::LogLevel::error,
+                 fmt::format("the file {} is damaged ({}), and is being replaced: check the disk",
+                             name_of(check), next.error().message));
     has_found_damage_ = true;
     repair_at_ = {0};
     damaged_.push_back(std::move(check));
@@ -133,6 +134,10 @@ void Scrubber::repair(Instant now) {
   if (now < repair_at_) return;
   repair_at_ = now + file_repair_interval;
   for (const store::FileCheck& check : damaged_) check.replace();
+}
+
+std::string Scrubber::name_of(const store::FileCheck& check) const {
+  return core_.io.group() == only_group ? check.file : file_of_group(core_.io.group(), check.file);
 }
 
 void Scrubber::add_to(SaveStatus& status) const {

@@ -45,6 +45,7 @@ class Scrubber {
   void take(const Result<Payload>& piece);
   void repair(Instant now);
   void give_up();
+  std::string name_of(const store::FileCheck& check) const;
 
   ReplicaCore& core_;
   std::vector<Source> sources_;
@@ -56,7 +57,7 @@ class Scrubber {
   // Numbers of demands: the last one, that which this round serves, and those with a verdict.
   uint64_t demanded_ = 0, served_ = 0, decided_ = 0, passed_ = 0;
   unsigned bad_rounds_ = 0;  // in a row
-  std::string last_damage_;
+  std::string failure_;
   uint64_t rounds_ = 0, replaced_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -25,7 +25,7 @@ constexpr uint64_t negligible_data_bytes = 4u << 20;
 constexpr Duration stalled_snapshot_patience = seconds(10);
 constexpr Duration failed_rewrite_pause = seconds(10);
 // A stop does not wait longer for its files to be read, well within what service managers allow.
-constexpr Duration last_check_patience = seconds(10);
+constexpr Duration last_check_patience = seconds(5);
 // With their padding, small batches may take so many times the room that the limits give to entries.
 constexpr uint64_t padding_factor_max = 3;
 
@@ -204,9 +204,15 @@ bool Snapshotter::make_step(size_t bytes, Instant now) {
 // None of these waits for a further entry, which needs a majority.
 bool Snapshotter::wants_rewrite(Instant now) const {
   if (now < rewrite_at_) return false;
-  if (log_is_damaged_ && core_.state.applied() > core_.raft.snapshot().index) return true;
-  return (holds_values_twice_ || (scrubber_.has_damage() && snapshots_.is_newest_damaged())) &&
-         !core_.raft.sends_snapshot();
+  const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
+  if (log_is_damaged_ && has_news) return true;
+  if (!holds_values_twice_ && !(scrubber_.has_damage() && snapshots_.is_newest_damaged()))
+    return false;
+  // A follower that has a part of the old file would ask for the rest under the same index.
+  return std::ranges::none_of(core_.raft.progress(), [&](const auto& one) {
+    const raft::Progress& peer = one.second;
+    return peer.snapshotting && peer.snapshot.point.index && (peer.recently_active || !has_news);
+  });
 }
 
 // The log before this entry takes too much of the disk for a limit of `entry_bytes`. 0: none does.
