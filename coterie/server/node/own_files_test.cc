@@ -201,6 +201,15 @@ TEST(Scrubbing, SaveFailsWhileThereIsNoRoomForTheRepair) {
   cluster.expect_start_with_all_keys();
 }
 
+TEST(Scrubbing, ALackOfDescriptorsIsNoDamage) {
+  CheckedCluster cluster;
+  cluster.make_files();
+  cluster.disk(1).fail_next(sim::DiskOperation::read, Fault::timed_out);
+  EXPECT_THAT(cluster.save(), HasSubstr("cannot be checked now"));
+  EXPECT_EQ(cluster.save(), "+OK\r\n");
+  EXPECT_EQ(cluster.status().replaced_files, 0u);
+}
+
 TEST(Scrubbing, FilesThatComeAndGoAreNotTakenForDamaged) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     CheckedCluster cluster(

@@ -74,6 +74,7 @@ class Disk {
   // Fault::invalid when the range does not lie within the file.
   virtual void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) = 0;
   // The same for who checks a file from its front on: it sees the device, not a cache.
+  // Fault::timed_out: the process lacks descriptors or memory, which says nothing about the file.
   virtual void read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
                          ReadDone done) {
     read(name, offset, size_bytes, std::move(done));

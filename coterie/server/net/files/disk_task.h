@@ -24,7 +24,7 @@ struct DiskTask {
   uint64_t size_bytes = 0;  // to create or read; of `parts`
   std::vector<Payload> parts;
   Sync sync = Sync::no;
-  bool drops_cache = false;  // read: that of the whole file, first
+  bool reads_back = false;  // as Disk::read_back()
   Disk::Done done;
   Disk::ReadDone read_done;
   std::function<void()> work;  // compute

@@ -47,8 +47,11 @@ FileStore::~FileStore() {
   if (directory_ >= 0) ::close(directory_);
 }
 
-Error FileStore::failure(int error, std::string_view what, std::string_view name) const {
-  const Fault fault = error == ENOSPC || error == EDQUOT ? Fault::no_space : Fault::io;
+Error FileStore::failure(int error, std::string_view what, std::string_view name,
+                         bool reads_back) const {
+  Fault fault = error == ENOSPC || error == EDQUOT ? Fault::no_space : Fault::io;
+  if (reads_back && (error == EMFILE || error == ENFILE || error == ENOMEM))
+    fault = Fault::timed_out;
   return {fault, fmt::format("cannot {} {}/{}: {}", what, settings_.directory, name,
                              std::strerror(error))};
 }
@@ -198,7 +201,7 @@ Result<Payload> FileStore::load_piece(const std::string& name, uint64_t offset,
   return task.buffer.take();
 }
 
-Result<FileStore::OpenFilePtr> FileStore::file(const std::string& name) {
+Result<FileStore::OpenFilePtr> FileStore::file(const std::string& name, bool reads_back) {
   COTERIE_ASSERT(name_allowed(name));
   const std::lock_guard guard(mutex_);
   const auto found = files_.find(name);
@@ -210,7 +213,7 @@ Result<FileStore::OpenFilePtr> FileStore::file(const std::string& name) {
   if (fd == -ENOENT) {
     return fail(Fault::not_found, fmt::format("there is no file {}/{}", settings_.directory, name));
   }
-  if (fd < 0) return tl::unexpected(failure(-fd, "open", name));
+  if (fd < 0) return tl::unexpected(failure(-fd, "open", name, reads_back));
   auto opened = std::make_shared<OpenFile>(calls_, fd, name);
   const int64_t size = calls_.size_of(fd);
   if (size < 0) return tl::unexpected(failure(static_cast<int>(-size), "look at", name));

@@ -76,7 +76,7 @@ class FileStore {
   int make_directory();  // 0, or the errno
   Result<void> lock();
   Result<void> remove_leftovers();
-  Result<OpenFilePtr> file(const std::string& name);
+  Result<OpenFilePtr> file(const std::string& name, bool reads_back = false);
   void forget(const std::string& name);
   Result<void> create(const DiskTask& task, const Breathe& breathe);
   Result<void> fill(OpenFile& file, const DiskTask& task, const Breathe& breathe);
@@ -90,7 +90,8 @@ class FileStore {
   Result<void> remove(const DiskTask& task, const Breathe& breathe);
   void free_blocks(OpenFile& removed, const Breathe& breathe);
   Result<void> sync_directory();
-  Error failure(int error, std::string_view what, std::string_view name) const;
+  Error failure(int error, std::string_view what, std::string_view name,
+                bool reads_back = false) const;
 
   Settings settings_;
   FileCalls& calls_;

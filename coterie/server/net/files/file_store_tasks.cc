@@ -257,11 +257,11 @@ Result<void> FileStore::sync_file(const DiskTask& task, const Breathe& breathe) 
 }
 
 Result<void> FileStore::read(DiskTask& task) {
-  const auto found = file(task.name);
+  const auto found = file(task.name, task.reads_back);
   if (!found) return tl::unexpected(found.error());
   COTERIE_ASSERT(task.buffer.size() == task.size_bytes);
   (*found)->set_direct(false);
-  if (task.drops_cache) {
+  if (task.reads_back && task.offset == 0) {
     // Its descriptor would still read it.
     if (!calls_.exists_at(directory_, task.name)) return fail(Fault::not_found, "it was removed");
     calls_.drop_cache((*found)->fd);
@@ -270,7 +270,8 @@ Result<void> FileStore::read(DiskTask& task) {
     const ssize_t got =
         calls_.read_at((*found)->fd, task.place + task.read_bytes,
                        task.size_bytes - task.read_bytes, task.offset + task.read_bytes);
-    if (got < 0) return tl::unexpected(failure(static_cast<int>(-got), "read", task.name));
+    if (got < 0)
+      return tl::unexpected(failure(static_cast<int>(-got), "read", task.name, task.reads_back));
     if (got == 0) return fail(Fault::invalid, fmt::format("read beyond the end of {}", task.name));
     task.read_bytes += static_cast<size_t>(got);
   }

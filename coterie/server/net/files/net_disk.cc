@@ -65,7 +65,7 @@ void NetDisk::read(std::string_view name, uint64_t offset, uint64_t size_bytes, 
 void NetDisk::read_back(std::string_view name, uint64_t offset, uint64_t size_bytes,
                         ReadDone done) {
   read(name, offset, size_bytes, std::move(done));
-  submitted_.back()->drops_cache = offset == 0;
+  submitted_.back()->reads_back = true;
 }
 
 void NetDisk::rename(std::string_view from, std::string_view to, Done done) {

@@ -110,6 +110,12 @@ void Scrubber::take(const Result<Payload>& piece) {
   is_reading_ = false;
   store::FileCheck& check = round_.front();
   if (!check.is_needed()) return round_.pop_front();
+  if (!piece && piece.error().fault == Fault::timed_out) {
+    read_at_ = core_.io.now().monotonic + core_.options.scrub_pause;
+    failure_ = "the files cannot be checked now (" + piece.error().message + ")";
+    decided_ = demanded_;
+    return;
+  }
   const Result<store::FileRange> next =
       piece ? check.take(check.next.offset, *piece) : tl::unexpected(piece.error());
   if (next && next->bytes > 0) {
