@@ -36,7 +36,7 @@ class WriteWatch {
 
 // Before any command. Invalidates pointers into the keys if the command writes.
 void tell_write_watcher(Execution& execution);
-// Before a transaction that begins with such a copy. Likewise.
+// Before a request that begins with such a copy. Likewise.
 void tell_write_watcher_of_copy(const Keyspace& keys);
 
 }  // namespace coterie::state

@@ -15,11 +15,11 @@ void Governor::before_write(const state::Keyspace& keys, state::UndoCopy copy) {
   using enum state::UndoCopy;
   const bool has_grown = allocator_.turnover_bytes() >= look_at_turnover_;
   if (!has_grown && copy != imminent && (!is_recovery_due_ || copy == kept)) return;
+  if (COTERIE_MUTANT("flow-writes-outrun-governor")) return;
+  if (has_grown) look_within_turn();
   // Whoever tries commands on a copy may be pointing into the real state meanwhile.
   const auto is_written = [&](Replica* one) { return &one->state().data().keyspace == &keys; };
-  if (std::ranges::none_of(replicas(), is_written) || COTERIE_MUTANT("flow-writes-outrun-governor"))
-    return;
-  if (has_grown) look_within_turn();
+  if (std::ranges::none_of(replicas(), is_written)) return;
   // Entries wait for copies, but this one has begun.
   if (has_grown && use_.taken + 2 * gauge_.notch() >= gauge_.limit()) give_up_copies();
   if (copy == imminent && !COTERIE_MUTANT("flow-script-freezes-scattered-keys"))
@@ -60,7 +60,8 @@ void Governor::look_within_turn() {
 }
 
 void Governor::give_up_copies() {
-  if (!has_copies()) return;
+  // It would not help if other processes have filled the cgroup.
+  if (!has_copies() || use_.allocated + use_.scattered < gauge_.ceiling() / 2) return;
   for (Replica* replica : replicas()) replica->give_up_copies();
   state::reclaim_all();
   look_within_turn();

@@ -301,6 +301,15 @@ bool has_room_for(const StateData& state, uint64_t bytes) {
   return state.room_check == nullptr ? fits : state.room_check->allows_growth(fits, bytes);
 }
 
+bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered) {
+  if (tiered == 0 || !state.has(Feature::eviction_at_ceiling)) return has_room_for(state, bytes);
+  const uint64_t elsewhere = state.room == nullptr ? 0 : state.room->shares.memory.elsewhere;
+  const bool only_ceiling_matters =
+      state.settings.maxmemory == 0 ||
+      (has_two_limits(state) && own_bytes(state) + elsewhere + bytes <= data_limit_bytes(state));
+  return has_room_for(state, only_ceiling_matters ? bytes_above(bytes, tiered) : bytes);
+}
+
 bool is_out_of_memory_for_names(const StateData& state) { return !has_room_for(state, 1); }
 
 std::string_view out_of_memory_error(const StateData& state) {

@@ -90,6 +90,8 @@ bool is_out_of_memory(const StateData& state);
 bool has_outgrown(const StateData& state, uint64_t counted_before);
 // Whether one command may add so much at once. It may cross the limit, by working_bytes() at most.
 bool has_room_for(const StateData& state, uint64_t bytes);
+// The same, if `tiered` of these bytes need no memory. That counts from level 18 on.
+bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered);
 // Whether ONCE and FENCE are refused whatever command they hold, since their tables would grow.
 bool is_out_of_memory_for_names(const StateData& state);
 // The error for all of these, which names the limit that was reached.

@@ -74,6 +74,16 @@ TEST_F(TieredLimits, ScriptsAndTablesKeepToTheCeiling) {
   EXPECT_EQ(limit_for_names(data()), ceiling);
 }
 
+TEST_F(TieredLimits, AStreamAboveTheCeilingIsCopiedIfMaxmemoryAllowsIt) {
+  for (int i = 0; i < 100; ++i) run({"xadd", "s", "*", "f", std::string(9'000, 'v')});
+  for (const char* maxmemory : {"0", "100mb"}) {
+    run({"#8", "maxmemory", maxmemory});
+    EXPECT_EQ(run({"copy", "s", maxmemory}), ":1\r\n");
+  }
+  run({"#8", "maxmemory", std::to_string(counted_bytes(data()) + 1'000)});
+  EXPECT_THAT(run({"copy", "s", "more"}), ::testing::StartsWith("-OOM"));
+}
+
 TEST_F(TieredLimits, AFeedIsBoundedByWhatItKeepsInMemory) {
   ASSERT_EQ(run({"feed", "create", "f", "prefix", "k", "maxbytes", "1000000000"}), "+OK\r\n");
   for (const char* maxmemory : {"0", "100mb"}) {

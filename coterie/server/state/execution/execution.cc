@@ -99,9 +99,11 @@ Edit::~Edit() {
   }
 }
 
-bool Execution::may_grow(uint64_t bytes) {
+bool Execution::may_grow(uint64_t bytes) { return may_grow(bytes, 0); }
+
+bool Execution::may_grow(uint64_t bytes, uint64_t tiered) {
   if (context_.state == nullptr) return true;
-  if (!has_room_for(state(), bytes)) {
+  if (!has_room_for(state(), bytes, tiered)) {
     reply_.error(out_of_memory_error(state()));
     return false;
   }
@@ -114,7 +116,9 @@ bool Execution::may_grow(uint64_t bytes) {
 bool Execution::may_grow(Footprint added, Footprint freed) {
   if (context_.state == nullptr) return true;
   const uint64_t bytes = charged_bytes(state(), added);
-  return may_grow(bytes - std::min(bytes, charged_bytes(state(), freed)));
+  const uint64_t tiered = tiered_bytes(state(), added);
+  return may_grow(bytes - std::min(bytes, charged_bytes(state(), freed)),
+                  tiered - std::min(tiered, tiered_bytes(state(), freed)));
 }
 
 bool Execution::may_use(uint64_t bytes) {

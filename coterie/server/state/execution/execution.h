@@ -165,6 +165,7 @@ class Execution {
   // the data may not grow by so many bytes, and OOM has been answered (memory_limits.h).
   bool may_grow(uint64_t bytes);
   bool may_grow(Footprint added, Footprint freed = {});
+  bool may_grow(uint64_t bytes, uint64_t tiered);  // as in has_room_for()
   // The same for a temporary result that is not part of the data.
   bool may_use(uint64_t bytes);
   // The same for a result of `bytes` that is drawn from values which, with tiering, may exceed memory.

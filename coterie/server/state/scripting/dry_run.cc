@@ -6,6 +6,7 @@
 
 #include "coterie/server/script/sliced_work.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/write_watch.h"
 
 namespace coterie::state {
 
@@ -36,8 +37,10 @@ struct DryRun::Impl {
   script::SlicedWork work{[this] { execute(); }};  // last, because its end uses the others
 };
 
-DryRun::DryRun(const StateData& state, SetAsideRequest request, uint64_t steps_max)
-    : impl_(std::make_unique<Impl>(state, std::move(request), steps_max)) {}
+DryRun::DryRun(const StateData& state, SetAsideRequest request, uint64_t steps_max) {
+  tell_write_watcher_of_copy(state.keyspace);
+  impl_ = std::make_unique<Impl>(state, std::move(request), steps_max);
+}
 
 DryRun::~DryRun() = default;
 
