@@ -21,6 +21,9 @@ class ScatteredHeap : public ::testing::Test, public Allocator {
     cluster.simulation.start(NodeId(1));
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
     ASSERT_TRUE(cluster.set(1, "old", "pins its page"));
+    // A snapshot takes many turns for it.
+    cluster.ask(1, "eval",
+                {"for i = 1, 3000 do redis.call('rpush', 'long', ('v'):rep(300)) end", "0"});
     keys = &cluster.replica(1)->state();
   }
 
@@ -28,7 +31,7 @@ class ScatteredHeap : public ::testing::Test, public Allocator {
   uint64_t turnover_bytes() const override { return keys == nullptr ? 0 : keys->keys() << 20; }
   // The gaps appear with the first new key, so that no pass between turns gets to them.
   HeapUse measure() override {
-    const uint64_t used = turnover_bytes(), gaps = used > (1u << 20) ? scattered : 0;
+    const uint64_t used = turnover_bytes(), gaps = used > (old_keys << 20) ? scattered : 0;
     peak = std::max(peak, used + gaps);
     return {.taken = used + gaps, .allocated = used, .scattered = gaps};
   }
@@ -50,15 +53,16 @@ class ScatteredHeap : public ::testing::Test, public Allocator {
     cluster.at(1)->node()->write(*state::find_command(command), 0, args);
   }
   void write_in_one_entry() {
-    for (int i = 0; i < new_keys; ++i) write("set", {std::to_string(i), "v"});
+    for (unsigned i = 0; i < new_keys; ++i) write("set", {std::to_string(i), "v"});
   }
   void expect_all_keys_within_the_limit() {
-    ASSERT_TRUE(cluster.run_until([&] { return keys->keys() == new_keys + 1 && scattered == 0; }));
+    ASSERT_TRUE(
+        cluster.run_until([&] { return keys->keys() == old_keys + new_keys && scattered == 0; }));
     EXPECT_LT(peak, limit);
     EXPECT_EQ(cluster.ask(1, "get", {"old"}), "$13\r\npins its page\r\n");
   }
 
-  static constexpr int new_keys = 140;
+  static constexpr unsigned old_keys = 2, new_keys = 140;
   uint64_t limit = 256u << 20, scattered = 140u << 20, peak = 0;
   size_t moving_bytes = 0;
   const state::State* keys = nullptr;
