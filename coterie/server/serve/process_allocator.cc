@@ -29,8 +29,12 @@ struct SlabUse {
 std::atomic<PageRuns*> page_runs = nullptr;
 const extent_hooks_t* usual_hooks = nullptr;
 
+// Only arena 0, that of the data, unmaps pages. The other arenas can then map theirs into its gaps, and
+// jemalloc would join them with the run behind the gap. So each of their mappings ends with a spare page.
 void* map_run(extent_hooks_t* own, void* at, size_t bytes, size_t alignment, bool* zero,
               bool* commit, unsigned arena) {
+  if (arena != 0)
+    return usual_hooks->alloc(own, at, bytes + page_bytes(), alignment, zero, commit, arena);
   PageRuns* runs = page_runs;
   if (runs == nullptr) return usual_hooks->alloc(own, at, bytes, alignment, zero, commit, arena);
   // jemalloc first asks for a stock of uncommitted addresses, and only then for just what it needs. The
@@ -48,7 +52,8 @@ void* map_run(extent_hooks_t* own, void* at, size_t bytes, size_t alignment, boo
 // True: jemalloc keeps its addresses.
 bool unmap_run(extent_hooks_t* own, void* run, size_t bytes, bool committed, unsigned arena) {
   PageRuns* runs = page_runs;
-  if (runs == nullptr || !committed) return usual_hooks->dalloc(own, run, bytes, committed, arena);
+  if (runs == nullptr || arena != 0 || !committed)
+    return usual_hooks->dalloc(own, run, bytes, committed, arena);
   return !runs->give_back(run, bytes);
 }
 

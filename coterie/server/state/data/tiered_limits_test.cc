@@ -69,9 +69,9 @@ TEST_F(TieredLimits, TheCeilingWarnsBeforeItRefuses) {
 TEST_F(TieredLimits, ScriptsAndTablesKeepToTheCeiling) {
   constexpr uint64_t higher = 10 * ceiling;  // leaves a script enough working memory
   log.apply(block_of({}, {encoded({"#12", std::to_string(higher)})}));
+  ASSERT_EQ(run({"set", std::string(higher - ceiling, 'k'), "v"}), "+OK\r\n");
   EXPECT_THAT(
-      run({"eval", "local v = ('v'):rep(200) for i = 1, 20000 do redis.call('set', i, v) end",
-           "0"}),
+      run({"eval", "local v = ('v'):rep(200) for i = 1, 4000 do redis.call('set', i, v) end", "0"}),
       ::testing::HasSubstr("memory ceiling"));
   EXPECT_LT(in_memory(), 2 * higher);
   EXPECT_EQ(limit_for_names(data()), higher);
