@@ -213,8 +213,10 @@ TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
   for (const Family& family : families()) {
     ASSERT_NO_FATAL_FAILURE(prepare(family));
     for (const CommandDefinition* command : swept_commands()) {
-      // On a full disk, a node lets nothing into the log that can add data.
-      if (GetParam().disk_is_full && command->has(flag_denyoom)) continue;
+      // On a full disk, a node lets nothing into the log that can add data. One large request may come just before.
+      if (GetParam().disk_is_full && GetParam().wrapping == Setting::alone &&
+          command->has(flag_denyoom))
+        continue;
       if (is_known_at(*command, GetParam().feature_level) &&
           works_on(command_table().outer_of(*command), family))
         has_worked[command] |= sweep(*command, family);
@@ -233,6 +235,7 @@ constexpr Setting settings[] = {
     {.name = "UnderAFeed", .wrapping = Setting::transaction, .has_feed = true},
     {.name = "OnAFullDisk", .wrapping = Setting::alone, .disk_is_full = true},
     {.name = "InATransactionOnAFullDisk", .wrapping = Setting::transaction, .disk_is_full = true},
+    {.name = "InAScriptOnAFullDisk", .wrapping = Setting::script, .disk_is_full = true},
     {.name = "InAnOlderLog",
      .wrapping = Setting::transaction,
      .has_feed = true,

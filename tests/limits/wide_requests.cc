@@ -227,7 +227,7 @@ const std::vector<Family>& families() {
        }},
       {"filters", "bloom", usual_keys,
        [](int key) {
-         Words add{"bf.insert", key_of(key), "CAPACITY", "30000", "ITEMS"};
+         Words add{"bf.insert", key_of(key), "CAPACITY", "35000", "ITEMS"};
          for (int i = 0; i < 100; ++i) add.push_back(std::to_string(key + i + 2));
          return All{add};
        }},

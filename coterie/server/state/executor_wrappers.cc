@@ -286,6 +286,8 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
       needs_memory(*command, args, state_.feature_level) &&
       !COTERIE_MUTANT("transaction-grows-without-bound"))
     return reply.error(out_of_memory_error(state_));
+  if (command->has(flag_denyoom) && rewrites_.is_outgrown(state_))
+    return reply.error(rewrite_stopped_error);
   in_transaction_ = true;
   run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
   in_transaction_ = false;

@@ -124,6 +124,8 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   if (!locks) return refuse_lock(moved);
   const bool is_free = shard.locks.is_free(lock.id, *locks, lock.shared);
   if (!is_free && (!lock.waits || lock.extends)) return refuse_lock(busy);
+  if (!executor_.rewrites().admits(state_, origin.request))
+    return reply_error(rewrite_refused_error);
   if (!lock.extends) {
     shard_for_write(state_).locks.add({.id = lock.id,
                                        .home = lock.home,

@@ -7,10 +7,12 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_handlers.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -32,14 +34,29 @@ void visit_encoded_commands(std::string_view rest, const Visit& visit) {
   }
 }
 
+constexpr CommandDefinition rewrite_definitions[] = {
+    {.number = limit_rewrites_number,
+     .name = "limit-rewrites",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::bounded_loads),
+     .group = "internal",
+     .summary = "Limits the size of the storable values that the rest of this entry may change.",
+     .arguments = "bytes"},
+};
+
+}  // namespace
+
 // What one request adds to those that are counted already.
-struct Rewrites {
+struct RewriteBudget::Rewrites {
   using Args = std::span<const std::string_view>;
 
   void add_request(const CommandView& request, int depth = 0) {
     const CommandDefinition* command = command_by_number(request.command());
     if (command == nullptr) return;
     if (command->kind == CommandClass::internal) {
+      if (command->number == number::shard_operation) return add_locked(request);
       const bool holds_commands =
           command->number == number::exec || command->number == number::staging;
       if (holds_commands && request.argc() == 2 && depth < rewrite_nesting_max)
@@ -55,7 +72,21 @@ struct Rewrites {
       add_command(*inner.command, request.db(), inner.words.subspan(inner.command->name_words));
   }
 
+  // Its commit cannot be refused, and it is not known yet which of the keys it will change.
+  void add_locked(const CommandView& request) {
+    const std::optional<Operation> operation = operation_of(request);
+    const Lock* lock = operation ? std::get_if<Lock>(&*operation) : nullptr;
+    if (lock == nullptr || lock->shared) return;
+    for (const std::string& key : lock->keys) {
+      const KeyPlace place(key);
+      const Record* record = state.keyspace.find(lock->db, place, state.now_ms);
+      if (record != nullptr && !record->value.is(ValueType::stream))
+        add(place.hash + lock->db, record->footprint().storable);
+    }
+  }
+
   void add_command(const CommandDefinition& command, uint8_t db, Args args) {
+    may_grow |= command.has(flag_denyoom);
     const bool is_script = command.reach == Reach::script && !command.has(flag_readonly);
     if (!is_script && !(command.has(flag_write) && uses_contents(command, args))) return;
     if (is_script) ++bytes;  // it may change keys that it has not declared
@@ -116,34 +147,40 @@ struct Rewrites {
   const std::set<uint64_t>& counted;
   std::set<uint64_t> added = {};
   uint64_t bytes = 0;
+  bool may_grow = false;
   std::vector<std::string_view> words = {};
 };
 
-constexpr CommandDefinition rewrite_definitions[] = {
-    {.number = limit_rewrites_number,
-     .name = "limit-rewrites",
-     .arity = 2,
-     .flags = flag_write,
-     .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::bounded_loads),
-     .group = "internal",
-     .summary = "Limits the size of the storable values that the rest of this entry may change.",
-     .arguments = "bytes"},
-};
-
-}  // namespace
-
 void RewriteBudget::limit_by(const StateData& state, const CommandView& limit_rewrites) {
   uint64_t most = 0;
-  if (state.has(Feature::bounded_loads) && limit_rewrites.argc() == 1 &&
-      parse_unsigned(limit_rewrites.arg(0), most))
-    bytes_max_ = most;
+  if (!state.has(Feature::bounded_loads) || limit_rewrites.argc() != 1 ||
+      !parse_unsigned(limit_rewrites.arg(0), most))
+    return;
+  bytes_max_ = most;
+  storable_bytes_max_ = state.keyspace.footprint().storable + most + 2 * working_bytes(state);
+}
+
+bool RewriteBudget::is_outgrown(const StateData& state) const {
+  return storable_bytes_max_ && state.keyspace.footprint().storable > *storable_bytes_max_;
+}
+
+bool RewriteBudget::admits(const StateData& state, const CommandDefinition& command, uint8_t db,
+                           std::span<const std::string_view> args) {
+  if (!bytes_max_) return true;
+  Rewrites rewrites{state, counted_};
+  rewrites.add_command(command, db, args);
+  return take(rewrites);
 }
 
 bool RewriteBudget::take(const StateData& state, const CommandView& request) {
   Rewrites rewrites{state, counted_};
   rewrites.add_request(request);
-  if (bytes_ + rewrites.bytes > *bytes_max_) return false;
+  return take(rewrites);
+}
+
+bool RewriteBudget::take(Rewrites& rewrites) {
+  if (bytes_ + rewrites.bytes > *bytes_max_ || (rewrites.may_grow && is_outgrown(rewrites.state)))
+    return false;
   bytes_ += rewrites.bytes;
   counted_.merge(rewrites.added);
   return true;

@@ -24,6 +24,10 @@ inline constexpr std::string_view rewrite_refused_error =
     "DISKFULL not executed: the disk has no room for new copies of these values: change fewer at a "
     "time, "
     "delete whole keys, or make room";
+// For a script or transaction that has begun.
+inline constexpr std::string_view rewrite_stopped_error =
+    "OOM neither the disk nor memory has room for so many changed values: change fewer at a time, "
+    "or make room on the disk";
 
 // Of one entry.
 class RewriteBudget {
@@ -36,13 +40,22 @@ class RewriteBudget {
   bool admits(const StateData& state, const CommandView& request) {
     return !bytes_max_ || take(state, request);
   }
+  // The same for a command that a script calls. REQUIRES: its arity fits
+  bool admits(const StateData& state, const CommandDefinition& command, uint8_t db,
+              std::span<const std::string_view> args);
+  // Whether short commands have made far more new values than the limit, as SETRANGE can.
+  bool is_outgrown(const StateData& state) const;
   uint64_t bytes() const { return bytes_; }
 
  private:
+  struct Rewrites;
+
   bool take(const StateData& state, const CommandView& request);
+  bool take(Rewrites& rewrites);
 
   std::optional<uint64_t> bytes_max_;
   uint64_t bytes_ = 0;
+  std::optional<uint64_t> storable_bytes_max_;
   std::set<uint64_t> counted_;  // hashes of keys and blocks
 };
 

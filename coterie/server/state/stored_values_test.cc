@@ -221,7 +221,7 @@ TEST_F(StoredState, TrimmingPassesOverTheBacklog) {
 
 TEST_F(StoredState, EarlierValuesWaitForTheirFeedOnTheDisk) {
   fill_hashes();
-  run({"feed", "create", "changes", "PREFIX", "h", "WHOLE", "100"});
+  run({"feed", "create", "changes", "PREFIX", "h", "WHOLE", "10"});
   LogDriver plain = log_;
   store_with_small_limits();
   std::string commands;

@@ -125,6 +125,9 @@ Instant Proposer::batch_closes_at() const {
     return Instant::never();
   // Keepalives alone would use it up within a day.
   if (core_.majority_room.is_last() && proposals_.requests() == 0) return Instant::never();
+  if (core_.tiering->rewrites().delays_proposals(core_.raft.last_index().value -
+                                                 core_.state.applied().value))
+    return Instant::never();
   if (waits_for_own_disk(core_)) return Instant::never();
   return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
 }

@@ -2,6 +2,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {
@@ -30,7 +31,8 @@ bool Replica::may_apply_entry() const {
 
 // While entries wait, a leader proposes no more writes. As during long work, no time limit runs.
 void Replica::pass_on_wait(Now now) {
-  core_.entries_wait = !to_apply_.empty() && !core_.apply_pace.allows_entry();
+  core_.entries_wait = !to_apply_.empty() && (!core_.apply_pace.allows_entry() ||
+                                              core_.tiering->rewrites().expects_room());
   if (!core_.entries_wait) return;
   COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");
   excuse_held_writes(now);

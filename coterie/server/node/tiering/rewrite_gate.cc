@@ -1,6 +1,7 @@
 // See rewrite_gate.h.
 #include "coterie/server/node/tiering/rewrite_gate.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,10 +17,13 @@ namespace {
 constexpr Duration room_measure_interval = milliseconds(20);
 constexpr Duration room_patience = seconds(4);  // longer than the pause between urgent snapshots
 constexpr uint64_t entries_sharing_room = 4;    // others may be proposed before this one is applied
+constexpr uint64_t plenty_of_value_files = 16;
 }  // namespace
 
-void RewriteGate::end_turn(uint64_t share_bytes, Instant now) {
+void RewriteGate::end_turn(uint64_t share_bytes, double part, Instant now) {
   share_bytes_ = share_bytes;
+  overflow_bytes_ =
+      static_cast<uint64_t>(static_cast<double>(options_.overflow_bytes) * std::max(part, 0.25));
   const bool is_first_turn = std::exchange(now_, now) == Instant{0};
   if (now - measured_at_ >= room_measure_interval) room_until_.reset();
   if (is_first_turn || !is_short_ || store_.files().appended() != appended_) progress_at_ = now;
@@ -47,7 +51,7 @@ bool RewriteGate::holds(const Entry& next, const state::State& state) {
   if (estimate_bytes_ == 0) return false;
   is_short_ = keys.unstored + estimate_bytes_ > room;
   if (!is_short_ || now_ - progress_at_ < room_patience) return is_holding_ = is_short_;
-  const uint64_t most = room + share_bytes_ + options_.overflow_bytes;
+  const uint64_t most = room + share_bytes_ + overflow_bytes_;
   // No leader has limited an older entry, and its values may shrink to nothing. So it gets its chance.
   const uint64_t coming = state.has(Feature::bounded_loads) ? estimate_bytes_ : 0;
   is_holding_ = keys.unstored + coming > most;
@@ -63,12 +67,22 @@ bool RewriteGate::holds(const Entry& next, const state::State& state) {
 }
 
 std::optional<uint64_t> RewriteGate::limit_for_entry(const state::State& state) {
+  is_scarce_ = false;
   if (!state.settings().tiering || COTERIE_MUTANT("tiering-rewrites-unlimited"))
     return std::nullopt;
   const state::Footprint keys = state.data().keyspace.footprint();
-  const uint64_t room = room_bytes() + share_bytes_ / 2 + options_.overflow_bytes;
+  const uint64_t room = room_bytes() + share_bytes_ / 2 + overflow_bytes_;
   if (keys.storable <= room) return std::nullopt;
-  return is_holding_ ? 0 : state::bytes_above(room, keys.unstored) / entries_sharing_room;
+  is_scarce_ = room_bytes() < plenty_of_value_files * options_.file_bytes;
+  return state::bytes_above(room, keys.unstored) / entries_sharing_room;
+}
+
+bool RewriteGate::expects_room() const {
+  return is_holding_ && now_ - progress_at_ < room_patience;
+}
+
+bool RewriteGate::delays_proposals(uint64_t unapplied_entries) const {
+  return is_holding_ || (is_scarce_ && unapplied_entries >= entries_sharing_room);
 }
 
 }  // namespace coterie::node

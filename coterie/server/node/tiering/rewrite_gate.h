@@ -18,13 +18,16 @@ class RewriteGate {
   RewriteGate(const TieringIo& io, const TieringOptions& options, const ValueStore& store)
       : io_(io), options_(options), store_(store) {}
 
-  // `share_bytes`: the replica's memory for changed values and the cache.
-  void end_turn(uint64_t share_bytes, Instant now);
+  // `share_bytes`: the replica's memory for changed values and the cache. `part`: its part of the node's values.
+  void end_turn(uint64_t share_bytes, double part, Instant now);
   bool holds(const Entry& next, const state::State& state);
   bool is_holding() const { return is_holding_; }  // the last answer was yes
+  bool expects_room() const;                       // it is holding, and that should end by itself
   void forget_entry() { is_holding_ = false; }
   // For an entry that this replica proposes. None: it needs no limit.
   std::optional<uint64_t> limit_for_entry(const state::State& state);
+  // While room is scarce, only as many entries may be under way as share it.
+  bool delays_proposals(uint64_t unapplied_entries) const;
 
  private:
   uint64_t room_bytes();
@@ -32,7 +35,7 @@ class RewriteGate {
   const TieringIo& io_;
   const TieringOptions& options_;
   const ValueStore& store_;
-  uint64_t share_bytes_ = 0;
+  uint64_t share_bytes_ = 0, overflow_bytes_ = options_.overflow_bytes;
   Instant now_{0};
 
   std::optional<uint64_t> room_until_;  // by ValueFiles::appended()
@@ -40,7 +43,7 @@ class RewriteGate {
   Index estimated_;
   uint64_t estimate_bytes_ = 0;
 
-  bool is_holding_ = false, is_short_ = false, has_complained_ = false;
+  bool is_holding_ = false, is_short_ = false, has_complained_ = false, is_scarce_ = false;
   uint64_t appended_ = 0;
   Instant progress_at_{0};  // when room last sufficed, or values were written
 };

@@ -62,7 +62,6 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
                        Instant now) {
   bool goes_on = false;
   share_memory(state, pressure, now);
-  rewrites_.end_turn(share_bytes_, now);
   disk_is_tight |= rewrites_.is_holding();
   if (state.keys_dropped() || !state.has(Feature::tiering)) {
     sweep_.reset();
@@ -132,6 +131,7 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
     }
   }
   share_bytes_ = std::min(share, pressed_bytes_);
+  rewrites_.end_turn(share_bytes_, part, now);
   const uint64_t cache_bytes = bytes_above(share_bytes_, keys.unstored);
   values().limits = {cache_bytes, cache_bytes + options_.burst_bytes,
                      stores_ ? std::max(share_bytes_ / 2, keys.unstored) + options_.burst_bytes
@@ -236,6 +236,7 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
   // No limit holds until end_turn() has given the state its table, and a replay applies many entries in a turn.
   if (state.settings().tiering && state.data().stored_values == nullptr)
     return holds_entries_ = false;
+  rewrites_.forget_entry();
   holds_entries_ = must_wait(state, has_peers) || rewrites_.holds(entries.front(), state);
   if (holds_entries_ || (ahead_.empty() && values().are_all_cached()) ||
       COTERIE_MUTANT("tiering-entries-not-prefetched"))

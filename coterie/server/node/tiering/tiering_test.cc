@@ -186,10 +186,11 @@ class NearlyFullDisk : public ::testing::Test {
 };
 
 TEST_F(NearlyFullDisk, TrimmingWaitsUntilOldCopiesAreFreed) {
-  fill_up_to(600'000);
+  constexpr uint64_t room_bytes = 600'000;
+  fill_up_to(room_bytes);
   for (int i = 0; i < lists; ++i) {
     ASSERT_EQ(trim(i), "+OK\r\n") << i;
-    ASSERT_LE(cluster.status(1).unstored_bytes, overflow_bytes);
+    ASSERT_LE(cluster.status(1).unstored_bytes, room_bytes);
   }
   cluster.restart(1);
   EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":1\r\n");

@@ -30,7 +30,7 @@ Value intersection(const Execution& x, std::vector<SetSource> sets, uint64_t lim
   Value result(ValueType::set);
   std::ranges::stable_sort(sets, {}, &SetSource::size);
   sieve(
-      sets, std::identity(),
+      sets, limit > 0, std::identity(),
       [](const SetSource& other, std::string_view member, double) { return other.score(member); },
       [&](std::string_view member, std::optional<double> common) {
         if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));

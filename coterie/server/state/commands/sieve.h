@@ -46,16 +46,19 @@ struct SetSource {
 // step(source, member, number) gives the next, or none to drop the member. Then finish(member, optional number)
 // is called, also for dropped members, until it returns false.
 template <class Start, class Step, class Finish>
-void sieve(std::span<const SetSource> sources, const Start& start, const Step& step,
+void sieve(std::span<const SetSource> sources, bool may_stop, const Start& start, const Step& step,
            const Finish& finish) {
-  // Each batch reads stored sources again. Otherwise a small one wastes less if `finish` stops early.
-  const uint64_t batch = std::ranges::any_of(sources, &SetSource::is_stored) ? 1u << 16 : 64;
+  // Each batch reads stored sources again, but a small one wastes less if `finish` may stop early.
+  constexpr uint64_t batch_least = 64;
+  const uint64_t batch_max =
+      std::ranges::any_of(sources, &SetSource::is_stored) ? 1u << 16 : batch_least;
   const SetSource& own = sources.front();
   if (own.value == nullptr) return;
   const ValuePin pin(*own.value);
   std::vector<std::optional<double>> numbers;
   bool goes_on = true;
-  for (uint64_t first = 0; goes_on && first < own.size(); first += batch) {
+  for (uint64_t first = 0; goes_on && first < own.size(); first += numbers.size()) {
+    const uint64_t batch = may_stop ? std::clamp(8 * first, batch_least, batch_max) : batch_max;
     numbers.resize(std::min(batch, own.size() - first));
     const auto for_batch = [&](const auto& visit) {
       auto number = numbers.begin();
@@ -81,7 +84,7 @@ void sieve(std::span<const SetSource> sources, const Start& start, const Step& s
 template <class Add>
 void visit_difference(std::span<const SetSource> sources, const Add& add) {
   sieve(
-      sources, std::identity(),
+      sources, false, std::identity(),
       [](const SetSource& other, std::string_view member, double score) {
         return other.score(member) ? std::nullopt : std::optional(score);
       },

@@ -146,7 +146,8 @@ bool unite(Execution& x, const Query& query, SortedSetValue& result) {
 void intersect(Query& query, SortedSetValue& result) {
   const Aggregate how = query.aggregate;
   sieve(
-      query.sources, [&](double score) { return weighted(query.sources[0], score, how); },
+      query.sources, query.limit > 0,
+      [&](double score) { return weighted(query.sources[0], score, how); },
       [&](const SetSource& other, std::string_view member, double so_far) -> std::optional<double> {
         const auto score = other.score(member);
         if (!score) return std::nullopt;

@@ -116,6 +116,10 @@ class StateHost final : public script::Host {
       return stop_with(out_of_memory_error(state_));
     } else if (const std::string over = refusal_by_quota(*command, words); !over.empty()) {
       return stop_with(over);
+    } else if (executor_ != nullptr &&
+               !executor_->rewrites().admits(state_, *command, db_,
+                                             words.subspan(command->name_words))) {
+      return stop_with(rewrite_stopped_error);
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left) steps += execute(*command, words, reply);
