@@ -109,6 +109,15 @@ constexpr CommandDefinition shard_definitions[] = {
      .arguments = "request"},
 };
 
+void shorten_wait(Waiters& waiters, SessionId session, uint64_t number, int64_t deadline_ms) {
+  const uint64_t id = *waiters.of_request(session, number);
+  waiters.set_deadline(id, std::min(deadline_ms, waiters.find(id)->deadline_ms));
+}
+
+bool can_be_routed(const CommandDefinition& command) {
+  return command.number < number::routed || command.number == number::keys_in_slot;
+}
+
 // Serving a waiter changes whom the following commands are attributed to.
 class SavedOrigin {
  public:
@@ -136,6 +145,12 @@ class SavedOrigin {
 
 // Nearly all requests have the same header, and need as much room for their words as the one before.
 struct RoutedScratch {
+  void decode_header(std::string_view bytes) {
+    if (header && encoded.view() == bytes) return;
+    encoded = Payload::copy_of(bytes);
+    header = decode_request<RoutedHeader>(encoded);
+  }
+
   Payload encoded;
   std::optional<RoutedHeader> header;
   Scope scope;
@@ -204,10 +219,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   if (routed_.use_count() != 1) routed_ = std::make_shared<RoutedScratch>();
   const std::shared_ptr<RoutedScratch> scratch = routed_;
   auto& [encoded, header, scope, args] = *scratch;
-  if (!header || encoded.view() != origin.request.arg(0)) {
-    encoded = Payload::copy_of(origin.request.arg(0));
-    header = decode_request<RoutedHeader>(encoded);
-  }
+  scratch->decode_header(origin.request.arg(0));
   if (!header) return reply_error(malformed_routed);
   if (state_.shard == nullptr || (state_.shard->catalog_version < header->catalog &&
                                   !COTERIE_MUTANT("shard-catalog-version-unchecked")))
@@ -222,9 +234,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
        !rest.empty() && bytes < routed_replies_bytes_max;) {
     const auto inner = CommandView::check(rest);
     const CommandDefinition* command = inner ? executor_.known(inner->command()) : nullptr;
-    if (command == nullptr ||
-        (command->number >= number::routed && command->number != number::keys_in_slot))
-      return reply_error(malformed_routed);
+    if (command == nullptr || !can_be_routed(*command)) return reply_error(malformed_routed);
     rest.remove_prefix(inner->size_bytes());
     inner->args(args);
     const bool first = outcome.replies.empty(), alone = first && rest.empty();
@@ -262,11 +272,8 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
       outcome.refusal = Refusal::spans;
       break;
     }
-    if (reply.empty() && header->deadline_ms) {
-      const uint64_t id = *state_.waiters.of_request(origin.session, origin.number);
-      state_.waiters.set_deadline(
-          id, std::min(*header->deadline_ms, state_.waiters.find(id)->deadline_ms));
-    }
+    if (reply.empty() && header->deadline_ms)
+      shorten_wait(state_.waiters, origin.session, origin.number, *header->deadline_ms);
     if (state_.told_us != told_before_us) outcome.told = told_time(state_);
     // The errors of a command that does not block must not look like those of the session.
     if (alone && outcome.told.us == 0 && (blocks || !is_error(reply))) return std::move(reply);
