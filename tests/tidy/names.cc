@@ -32,6 +32,7 @@ constexpr std::string_view thread_memory =
     "coterie/client/redis_link cli/ tests/ bench/ "
     "coterie/base/payload.cc coterie/server/state/containers/reclaim.cc "
     "coterie/server/script/interpreter.cc coterie/server/script/run.h "
+    "coterie/server/script/fiber.cc "
     "coterie/server/state/containers/tree_digest.h coterie/server/state/values/record.cc "
     "coterie/server/state/write_watch.cc";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/";

@@ -9,6 +9,7 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/execution/request_keys.h"
 
 namespace coterie::state {
 
