@@ -278,6 +278,26 @@ TEST(OverdueKeys, AreRefusedWhileTheWitnessIsFull) {
   EXPECT_EQ(cluster.run(1, {"get", "login"}), "_\r\n");
 }
 
+TEST(OverdueKeys, AreHiddenFromStaleReadsOfANodeThatIsCutOff) {
+  for (const uint32_t groups : {0, 2}) {
+    LinkedNodes cluster;
+    if (groups > 0) cluster.shard(groups);
+    const auto stale_get = [&](std::string_view key) {
+      return cluster.await(cluster.ask(3, [&](Node& one) {
+        return one.router().read({1}, *state::find_command("get"), 0, {&key, 1}, true, {});
+      }));
+    };
+    cluster.run(1, {"set", "a", "valid", "ex", "3"});
+    cluster.run(1, {"set", "b", "valid", "ex", "300"});
+    cluster.simulation.run_for(seconds(1));
+    cluster.simulation.partition({NodeId(3)});
+    EXPECT_THAT(stale_get("a"), HasSubstr("valid"));
+    cluster.simulation.run_for(seconds(3));
+    EXPECT_EQ(stale_get("a"), "_\r\n");
+    EXPECT_THAT(stale_get("b"), HasSubstr("valid"));
+  }
+}
+
 TEST(OverdueKeys, AreWaitedForWhileTheirEntryIsHeldUp) {
   for (const uint32_t groups : {0, 2}) {
     LinkedNodes cluster;

@@ -1,5 +1,5 @@
 // Only an entry makes a key expire, or two nodes could disagree about it. While that entry is held up by
-// a slow link, an election or a full log, the key is *overdue*: no read may return it, and one that
+// a slow link, an election or a full log, the key is *overdue*: no read may return it, and a linearizable one that
 // names it may not say that it is gone.
 #pragma once
 
@@ -16,7 +16,7 @@ enum class OverdueUse : uint8_t { none, names, contents };
 OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
                                int64_t time_ms);
 
-// A copy for reads that only list or count keys. They must work while the log is full, so that a user
+// A copy for stale reads, and for those that list or count keys. These must work while the log is full, so that a user
 // can find something to delete.
 state::State without_overdue_keys(const state::State& state, int64_t time_ms);
 

@@ -18,8 +18,7 @@ constexpr size_t fetching_reads_max = 256;
 }
 
 OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) const {
-  if (time_ms == 0 || !read.wanted || (read.stale && overdue_.refusal.empty()))
-    return OverdueUse::none;
+  if (time_ms == 0 || !read.wanted) return OverdueUse::none;
   return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()), time_ms);
 }
 
@@ -66,10 +65,11 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
       values.fetch();
     }
     const OverdueUse use = overdue_use(read, state, std::min(overdue_ms, overdue_.time_ms));
-    const bool awaits = use != OverdueUse::none && overdue_.refusal.empty();
+    // A stale read must not depend on the log. As on a replica of Redis, it just misses such keys.
+    const bool awaits = use != OverdueUse::none && !read.stale && overdue_.refusal.empty();
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
-    } else if (use == OverdueUse::contents && !awaits) {
+    } else if (use == OverdueUse::contents && !read.stale && !awaits) {
       refuse(read, overdue_.refusal);
     } else if (!awaits && values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
       reply_bytes += use == OverdueUse::none

@@ -54,8 +54,10 @@ void Replica::watch_for_overdue_keys(Now now) {
       COTERIE_MUTANT("deadline-waits-for-a-write"))
     return;
   const DiskRoom& room = core_.majority_room;
+  // Out of touch, it serves only stale reads, and has only its own clock.
+  const int64_t own_ms = core_.raft.leader() && reads_.complete_at() ? 0 : now.wall.ms;
   const int64_t time_ms =
-      proposer_.leader_time_ms(now).value_or(0) - (room.is_last() ? 0 : expiry_grace_ms);
+      proposer_.leader_time_ms(now).value_or(own_ms) - (room.is_last() ? 0 : expiry_grace_ms);
   if (time_ms <= core_.state.now_ms() || time_ms < core_.state.next_deadline_ms())
     return reads_.set_overdue({});
   reads_.set_overdue(
