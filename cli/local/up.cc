@@ -72,6 +72,11 @@ Result<void> settle_flags(const ClusterFolder& folder, UpOptions& options) {
   COTERIE_TRY(added, add_earlier_flags(options, wanted));
   for (const KeptFlag& kept : flags_to_keep(options))
     std::erase_if(dropped, [&](const KeptFlag& flag) { return flag.name == kept.name; });
+  if (std::error_code error; folder.read() && !std::filesystem::exists(folder.kept_flags(), error))
+    fmt::print(
+        stderr,
+        "coterie up: warning: an older version has started this cluster, and has not recorded "
+        "all flags. If it had others, such as --requirepass, restart it with them\n");
   if (!added.empty())
     fmt::print(stderr, "coterie up: keeping from the last start: {}\n", flags_text(added));
   if (!dropped.empty())

@@ -107,7 +107,7 @@ class KeptFlags(InAFolder):
     def test_the_cluster_of_a_released_version_stays_protected(self):
         self.up("--tls --audit -- --requirepass-file password")
         (self.folder / "coterie-data/up.flags").unlink(missing_ok=True)
-        self.up()
+        self.assertIn("has not recorded all flags", self.up())
         self.assertTrue(self.assert_protected().ping())
 
     def test_a_node_names_the_safeguards_that_it_has_lost(self):

@@ -116,6 +116,12 @@ class Memory(ClusterTest):
         wait_until(lambda: client.info("memory")["memory_limit_of_node"] == 300 * MIB, "the node to notice the new limit", step_s=0.5)
         wait_until(lambda: 0 < client.info("memory")["memory_ceiling"] < before["memory_ceiling_of_node"], "the ceiling to fall", step_s=0.5)
 
+    def test_a_limit_that_only_meminfo_shows_is_found(self):
+        """As under LXC, where the cgroup with the limit is hidden."""
+        pathlib.Path("/run/meminfo").write_text(f"MemTotal: {400 << 10} kB\n")
+        client = self.limited([None], lines=["BindReadOnlyPaths=/run/meminfo:/proc/meminfo"])[1].client()
+        self.assertEqual(client.info("memory")["memory_limit_of_node"], 400 * MIB)
+
 
 class Drill(test_drill.Drill):
     def setUp(self):
