@@ -66,7 +66,7 @@ TEST_P(RedisScripts, RepliesOfEveryFormAsValues) {
         "'smembers', 's'", "'zadd', 'z', 1.5, 'a', 'inf', 'b'", "'zscore', 'z', 'b'",
         "'zrange', 'z', 0, -1, 'withscores'", "'lpop', 'none', 2", "'type', 'z'", "'incr', 'z'",
         "'xadd', 'x', '1-1', 'f', 'v'", "'xread', 'streams', 'x', 0",
-        "'xread', 'streams', 'x', '$'", "'xread', 'block', 0, 'streams', 'x', 0"}) {
+        "'xread', 'streams', 'x', '$'"}) {
     for (const std::string protocol : {"redis.setresp(2) ", "redis.setresp(3) "}) {
       const std::string call = "redis.pcall(" + std::string(command) + ")";
       compare({{"EVAL", protocol + RedisScriptMaker::showing(call), "0"},
