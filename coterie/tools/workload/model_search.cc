@@ -57,15 +57,17 @@ bool meets_condition(const Item& item, std::istream& query, const std::string& t
 }
 
 Reply sums_by_tag(const std::vector<IndexedHash>& found) {
-  std::map<std::pair<bool, std::string>, double> sums;  // those without a tag come last
+  std::map<std::pair<bool, std::string>, std::optional<double>>
+      sums;  // those without a tag come last
   for (const auto& [key, item] : found) {
     const std::string* tag = hash_field(*item, "t");
-    sums[{tag == nullptr, tag != nullptr ? *tag : ""}] += number_field(*item).value_or(0);
+    std::optional<double>& sum = sums[{tag == nullptr, tag != nullptr ? *tag : ""}];
+    if (const auto number = number_field(*item)) sum = sum.value_or(0) + *number;
   }
   Replies rows{integer(sums.size())};
   for (const auto& [tag, sum] : sums)
-    rows.push_back(
-        array({text("t"), tag.first ? null() : text(tag.second), text("sum"), real(sum)}));
+    rows.push_back(array({text("t"), tag.first ? null() : text(tag.second), text("sum"),
+                          sum ? real(*sum) : text("nan")}));
   return array(rows);
 }
 

@@ -74,6 +74,8 @@ TEST_F(Search, EachFormOfQuery) {
                                                                       {"\"barks dog\"", ""},
                                                                       {"runn*", "a"},
                                                                       {"*ats", "c"},
+                                                                      {"d*", ""},
+                                                                      {"-@t:{r*}", "abc"},
                                                                       {"%barkz%", "b"},
                                                                       {"the", ""},
                                                                       {"@w:(cat | bark)", "bc"},
@@ -125,6 +127,7 @@ TEST_F(Search, InTheFirstDialectFieldsAndSignsReachFurther) {
                                           {"-@t:{red} @n:[1 2]", "*[:2 $b $c ]"},
                                           {"(-@t:{red}) @n:[1 2]", "*[:1 $b ]"},
                                           {"run* barks|cats", "*[:2 $a $b ]"},
+                                          {"@w:the cats", "*[:2 $a $c ]"},
                                           {"-barks -über", "*[:1 $a ]"}})
     EXPECT_EQ(run("ft.search i", {query, "NOCONTENT", "SORTBY", "n"}), keys) << query;
 }
@@ -155,6 +158,7 @@ TEST_F(Search, ExpressionsHaveTheRulesOfRedis) {
   }
   EXPECT_EQ(run("ft.aggregate i cats GROUPBY 0 REDUCE MIN 1 @n AS x REDUCE AVG 1 @n AS y"),
             "*[:1 *[$x $inf $y $nan ] ]");
+  EXPECT_EQ(run("ft.aggregate i cats GROUPBY 0 REDUCE SUM 1 @n AS x"), "*[:1 *[$x $nan ] ]");
 }
 
 TEST_F(Search, VectorFiltersHaveTheRulesOfRedis) {

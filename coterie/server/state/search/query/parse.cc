@@ -133,21 +133,23 @@ class QueryParser {
     refuse_wildcard();
     if (sees_phrase()) return quoted(in_.take_quoted());
     if (in_.sees("%")) return fuzzy();
-    const bool begins_run = is_at_word_of_run();
+    const bool begins_run = is_at_word_of_run(0);
+    size_t position = 0;
     return series(
         all_of, [&] { return plain_word(); },
         [&] {
           // As in a text, covid-19 is two words.
           if (is_at_sign_of_number()) return take_adjacent('-');
-          return begins_run && has_operand() && !is_separator(in_.rest[0]) && is_at_word_of_run();
+          return begins_run && has_operand() && !is_separator(in_.rest[0]) &&
+                 is_at_word_of_run(++position);
         });
   }
-  // In dialect 1, a run of words without wildcards is one operand.
-  bool is_at_word_of_run() const {
+  // In dialect 1, a run of words without wildcards is one operand. Its first two are no stop words.
+  bool is_at_word_of_run(size_t position) const {
     if (!has_wide_prefixes()) return options_.dialect == 1;
     std::string_view rest = in_.rest;
-    take_letters(rest);
-    return !rest.starts_with('*');
+    const bool is_stop_word = schema_.is_stop_word(lower_case(take_letters(rest)));
+    return !rest.starts_with('*') && (position > 1 || !is_stop_word);
   }
   void refuse_wildcard() {
     if (in_.sees("w'") ||
@@ -207,6 +209,10 @@ class QueryParser {
       in_.refuse(
           fmt::format("a wildcard or fuzzy term has at most {} bytes", limits::pattern_bytes));
     count_part();
+    // As in Redis, one letter with a wildcard matches nothing.
+    if (options_.is_strict && pattern.form != Form::exact && pattern.form != Form::fuzzy &&
+        pattern.text.size() == 1)
+      return {any_of};
     const Pattern& added = query_.patterns.emplace_back(std::move(pattern));
     return {added.space == Space::tag ? tag : word,
             {},

@@ -111,14 +111,13 @@ Row RowPipeline::row_of(const PipelineStep& step, Ordered::node_type node) {
   for (size_t i = 0; i < step.reducers.size(); ++i) {
     const Reducer& reducer = step.reducers[i];
     const Tally& tally = node.mapped().tallies[i];
-    row.set(reducer.name, reducer.kind == list
-                              ? Datum{.kind = Datum::Kind::list,
-                                      .list = {tally.distinct.begin(), tally.distinct.end()}}
-                          : tally.count == 0 && reducer.kind != sum
-                              ? reducer.of_nothing
-                              : Datum::of(reducer.kind == average
-                                              ? tally.number / static_cast<double>(tally.count)
-                                              : tally.number));
+    row.set(reducer.name,
+            reducer.kind == list ? Datum{.kind = Datum::Kind::list,
+                                         .list = {tally.distinct.begin(), tally.distinct.end()}}
+            : tally.count == 0   ? reducer.of_nothing
+                                 : Datum::of(reducer.kind == average
+                                                 ? tally.number / static_cast<double>(tally.count)
+                                                 : tally.number));
   }
   return row;
 }

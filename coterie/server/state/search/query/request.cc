@@ -176,6 +176,7 @@ class RequestParser {
         return in_.refuse("ERR COUNT takes no field, and the other reducers take one");
       Reducer& reducer = step.reducers.emplace_back(
           Reducer{static_cast<Reducer::Kind>(kind), name(kind == 0 ? "" : inputs[0])});
+      if (reducer.kind == Reducer::Kind::sum) reducer.of_nothing = Datum::of(0.0);
       if (options_.is_strict)
         reducer.of_nothing = Datum::of(reducer.kind == Reducer::Kind::min   ? HUGE_VAL
                                        : reducer.kind == Reducer::Kind::max ? -HUGE_VAL

@@ -29,7 +29,7 @@ struct Reducer {
 
   Kind kind = Kind::count;
   std::string input = {}, name = {};
-  Datum of_nothing = {};  // of MIN, MAX and AVG, for a group without numbers
+  Datum of_nothing = {};  // the result for a group without numbers
 };
 
 struct PipelineStep {
