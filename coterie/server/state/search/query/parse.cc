@@ -209,10 +209,6 @@ class QueryParser {
       in_.refuse(
           fmt::format("a wildcard or fuzzy term has at most {} bytes", limits::pattern_bytes));
     count_part();
-    // As in Redis, one letter with a wildcard matches nothing.
-    if (options_.is_strict && pattern.form != Form::exact && pattern.form != Form::fuzzy &&
-        pattern.text.size() == 1)
-      return {any_of};
     const Pattern& added = query_.patterns.emplace_back(std::move(pattern));
     return {added.space == Space::tag ? tag : word,
             {},
