@@ -92,6 +92,20 @@ class OwnFiles(ClusterTest):
         self.assertLess(node.client().info("tiering")["tiering_written_bytes"], 100_000)
         self.assertEqual(node.client().strlen("key:119"), 100_000)
 
+    def test_the_key_of_a_lost_value_is_named_in_a_sharded_cluster(self):
+        cluster = self.cluster(1, ["--tiering", "yes", "--tiering-cache", "0"], shards=2)
+        node, backup = cluster[1], cluster.directory / "backup"
+        client = self.fill(node, 10, 1000)
+        client.set("invoice,year=7", "precious" * 100)
+        client.save()
+        node.terminate()
+        path, = (path for path in node.data.glob("*.values") if b"precious" in path.read_bytes())
+        overwrite(path, path.read_bytes().index(b"precious"))
+        cluster.wait_ready([node.start()]).wait_settled()
+        self.assertIn('"invoice,year=7" in database 0', coterie("backup", "--url", node.url(), "--to", backup).stderr)
+        node.client().delete("invoice,year=7")
+        self.assertEqual(coterie("backup", "--url", node.url(), "--to", backup).returncode, 0)
+
     @unittest.skipUnless(shutil.which("mkfs.btrfs"), "needs btrfs-progs")
     def test_keys_can_be_deleted_on_a_btrfs_that_another_program_has_filled(self):
         cluster = self.cluster(1, start=False)

@@ -85,6 +85,12 @@ void ClusterBackups::on_message(NodeId from, const Payload& bytes) {
     if (reader.ticket == 0 || reader.group != message->group) return;
     if (message->kind == lost) {
       if (message->number == 1) return refuse(reader, node::no_memory_for_backup_error);
+      if (!message->piece.data.empty()) {
+        return refuse(reader,
+                      fmt::format("TRYAGAIN values are damaged on node {}, and no peer has "
+                                  "supplied them. Start its peers, or overwrite or delete {}",
+                                  from, message->piece.data.view()));
+      }
       return refuse(reader, fmt::format("TRYAGAIN node {} has lost its frozen copy of group {}: "
                                         "begin the backup again",
                                         from, reader.group));

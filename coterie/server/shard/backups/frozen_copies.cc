@@ -52,9 +52,17 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
                       {frozen, request.cut, request.group, copy.keys, {}, copy.position});
   if (request.kind != read) return;
   // The value files go with the replica.
-  if ((copy.values != nullptr && copy.values->storage() == nullptr) ||
-      (copy.source && copy.source->is_damaged()) || copy.rdb_values.is_damaged())
-    return send_copy_message(groups_, from, {lost, request.cut, request.group});
+  CopyMessage loss{lost, request.cut, request.group};
+  if (copy.values != nullptr && copy.values->storage() == nullptr)
+    return send_copy_message(groups_, from, loss);
+  if ((copy.source && copy.source->is_damaged()) || copy.rdb_values.is_damaged()) {
+    // The pieces are empty until the keys are found.
+    const state::State* state = groups_.local_state(request.group);
+    if (state != nullptr) copy.lost_keys.step(*state, 1, copy.asked_at);
+    loss.piece.data = Payload::copy_of(copy.lost_keys.names());
+    if (state == nullptr || !copy.lost_keys.is_searching())
+      return send_copy_message(groups_, from, loss);
+  }
   if (!copy.source && !copy.rdb)
     return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
   if (request.number == copy.pieces + 1) make_piece(copy);

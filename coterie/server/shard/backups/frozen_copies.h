@@ -10,6 +10,7 @@
 
 #include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/node/messages/backup_piece.h"
+#include "coterie/server/node/tiering/lost_keys.h"
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/state/rdb_export.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -32,7 +33,7 @@ struct CopyMessage {
   GroupId group = {};
   // Of the piece, from 1 on. For `frozen` the count of keys, and for `lost` 1 if memory was short.
   uint64_t number = 0;
-  node::GroupPiece piece = {};
+  node::GroupPiece piece = {};      // for `lost`, its data name the keys whose values are damaged
   node::LogPosition position = {};  // for `frozen`
   // For `freeze`. The copy is then read twice: first its pieces are empty, and the last of these has the
   // version of RDB as its digest. The further ones hold the keys.
@@ -68,6 +69,7 @@ class FrozenCopies {
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;
     Instant asked_at;
+    node::LostKeys lost_keys;
   };
 
   void make_piece(Copy& copy) const;
