@@ -14,6 +14,7 @@ foreach(path ${e2e_tests})
 endforeach()
 coterie_move_to_tier(soak TESTS e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop)
 coterie_move_to_tier(pairs TESTS e2e.test_sharded_long_work)
+coterie_move_to_tier(soak TESTS e2e.test_bounded_loads)
 coterie_move_to_tier(course TESTS e2e.test_labs_for_real)
 # These keep a core busy.
 set_tests_properties(e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop e2e.test_sharded_long_work PROPERTIES PROCESSORS 2)

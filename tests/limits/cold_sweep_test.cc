@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/rewrite_budget.h"
@@ -106,12 +107,17 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
     storage_.is_full = GetParam().disk_is_full;
   }
 
+  void set_ceiling(uint64_t bytes) {
+    for (LogDriver* log : {&plain_, &cold_})
+      log->apply(block_of({}, {encoded({"#12", std::to_string(bytes)})}));
+  }
+
   static std::vector<std::string> wrap(const std::vector<Words>& requests) {
     std::vector<std::string> each;
-    Words script{
-        "eval",
-        "local n = ARGV[1] for i = 2, #ARGV, n do redis.pcall(unpack(ARGV, i, i + n - 1)) end", "0",
-        std::to_string(requests[0].size())};
+    Words script{"eval",
+                 "local n = ARGV[1] for i = 2, #ARGV, n do redis.pcall(unpack(ARGV, i, i + n - 1)) "
+                 "end return 1",
+                 "0", std::to_string(requests[0].size())};
     for (const Words& request : requests) {
       each.push_back(encoded(request));
       script.insert(script.end(), request.begin(), request.end());
@@ -152,6 +158,10 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
                          {commands[i]}));
       for (const SessionReply& one : log.effects.replies) digest.add(one.reply.view());
     }
+    if (GetParam().wrapping == Setting::script) {
+      ++scripts_;
+      if (log.reply_of(session_, log.last(session_)) != ":1\r\n") ++stopped_scripts_;
+    }
     digest.add(log.state.digest());
     return digest.value();
   }
@@ -181,6 +191,12 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
     for (const Words& form : forms_of(command)) {
       SCOPED_TRACE(fmt::format("{} on {}", fmt::join(form, " "), family.name));
       std::vector<Words> requests = requests_of(form, family);
+      const StateData& data = plain_.state.data();
+      std::ranges::replace(requests[0], std::string("@position"),
+                           feed_position(data, data.feeds->all[0]));
+      // The heap of scripts is apart from the allocator's, and the usual ceiling would end them early.
+      const bool is_loop = GetParam().wrapping == Setting::script && requests.size() > 1;
+      set_ceiling(is_loop || command.reach == Reach::script ? 0 : ceiling_bytes);
       LogDriver probe = plain_;
       if (command.has(trait_of_views)) {
         const Words open{"view", "open"};
@@ -206,6 +222,7 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
   std::shared_ptr<StoredValues> values_ = std::make_shared<StoredValues>(&storage_);
   LogDriver plain_, cold_;
   SessionId session_;
+  int scripts_ = 0, stopped_scripts_ = 0;
 };
 
 TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
@@ -213,8 +230,8 @@ TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
   for (const Family& family : families()) {
     ASSERT_NO_FATAL_FAILURE(prepare(family));
     for (const CommandDefinition* command : swept_commands()) {
-      // On a full disk, a node lets nothing into the log that can add data. One large request may come just before.
-      if (GetParam().disk_is_full && GetParam().wrapping == Setting::alone &&
+      // On a full disk, a node lets nothing into the log that can add data. A transaction may come just before.
+      if (GetParam().disk_is_full && GetParam().wrapping != Setting::transaction &&
           command->has(flag_denyoom))
         continue;
       if (is_known_at(*command, GetParam().feature_level) &&
@@ -222,6 +239,7 @@ TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
         has_worked[command] |= sweep(*command, family);
     }
   }
+  EXPECT_LE(stopped_scripts_, scripts_ / (GetParam().disk_is_full ? 3 : 10));
   EXPECT_GT(has_worked.size(), 150u);
   for (const auto& [command, worked] : has_worked)
     EXPECT_TRUE(worked || always_fails(*command))

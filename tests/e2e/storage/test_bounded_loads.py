@@ -1,0 +1,74 @@
+"""Single requests that touch more cold data than a ulimit allows, and the replay of each after a kill."""
+
+import random
+import unittest
+
+import redis
+
+from harness import ClusterTest, wait_until
+
+COUNT, SIZE = 3_000, 60_000
+KEYS = [f"doc:{number}" for number in range(COUNT)]
+
+
+def body(number):
+    return random.Random(number).randbytes(SIZE)
+
+
+class BoundedLoads(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.nodes = self.cluster(1, ["--tiering", "yes"], start=False)
+        self.nodes[1].started_by = ["prlimit", "--core=0", f"--data={160 << 20}"]
+        self.nodes.start()
+        wait_until(lambda: self.client().info("tiering")["tiering_in_force"], "tiering to be in force")
+
+    def client(self):
+        return self.nodes[1].client(decode_responses=False, socket_timeout=120)
+
+    def send(self, commands, transaction=False):
+        pipeline, replies = self.client().pipeline(transaction=transaction), []
+        for command in commands:
+            pipeline.execute_command(*command)
+            if len(pipeline) == 20 and not transaction:
+                replies += pipeline.execute()
+        return replies + pipeline.execute()
+
+    def fill_hashes(self):
+        self.send(("HSET", key, "version", 1, "body", body(number)) for number, key in enumerate(KEYS))
+
+    def replay(self):
+        self.nodes[1].kill()
+        self.nodes.start()
+
+    def test_a_group_reads_and_claims_a_whole_stream(self):
+        self.send(("XADD", "events", "*", "body", body(number)) for number in range(COUNT))
+        client = self.client()
+        client.xgroup_create("events", "workers", 0)
+        with self.assertRaisesRegex(redis.ResponseError, "too large"):
+            client.xreadgroup("workers", "one", {"events": ">"})
+        while client.xreadgroup("workers", "one", {"events": ">"}, count=20):
+            pass
+        client.xautoclaim("events", "workers", "two", 0, count=COUNT, justid=True)
+        self.replay()
+        self.assertEqual(self.client().xpending("events", "workers")["consumers"], [{"name": b"two", "pending": COUNT}])
+
+    def test_a_transaction_changes_all_hashes_under_a_feed(self):
+        self.fill_hashes()
+        self.send([("FEED", "CREATE", "changes", "PREFIX", "doc:", "WHOLE", 100)])
+        commands = [command for key in KEYS for command in [("HINCRBY", key, "version", 1), ("EXPIRE", key, 86_400)]]
+        self.assertEqual(self.send(commands, transaction=True), [2, True] * COUNT)
+        self.replay()
+        self.assertEqual(self.client().xlen("changes"), COUNT)
+
+    def test_all_hashes_get_a_deadline(self):
+        self.fill_hashes()
+        self.assertEqual(self.send(("HEXPIRE", key, 86_400, "FIELDS", 1, "version") for key in KEYS), [[1]] * COUNT)
+        self.replay()
+        self.assertTrue(self.client().set("more", "data"))
+        self.assertGreater(self.client().execute_command("HTTL", KEYS[7], "FIELDS", 1, "version")[0], 80_000)
+        self.assertEqual(self.client().hget(KEYS[7], "body"), body(7))
+
+
+if __name__ == "__main__":
+    unittest.main()
