@@ -43,6 +43,18 @@ bool may_block(const Words& words) {
   return class_of_request(command, std::span(views).subspan(1)) == state::CommandClass::blocking;
 }
 
+// An attempt that is undone uses up a microsecond too, so TIME is compared to the millisecond.
+std::string without_microseconds(std::string reply) {
+  const std::string before =
+      "*2\r\n" + state::bulk(std::to_string(MemoryCluster::start_ms / 1'000)) + "$";
+  for (size_t at = 0; (at = reply.find(before, at)) != reply.npos;) {
+    at += before.size();
+    const size_t digits = std::stoul(reply.substr(at));
+    if (digits <= 3) reply.erase(at, std::string_view("1\r\n").size() + digits);
+  }
+  return reply;
+}
+
 class Comparison {
  public:
   // One in three is at the level of a cluster that has not been upgraded yet.
@@ -51,6 +63,7 @@ class Comparison {
         plain_(seed),
         cluster_(seed, 4, 2, nullptr, seed % 3 == 0 ? 12 : feature_level_known) {
     one_.now_ms = MemoryCluster::start_ms;
+    one_.feature_level = cluster_.log(state::control_group).feature_level;
     cluster_.node(2).has_replicas = seed % 2 == 0;
     one_.acknowledge_all = true;
     session_ = one_.open(1);
@@ -149,7 +162,9 @@ class Comparison {
       const std::string expected = one_.run_encoded(session_, requests[i]);
       for (const state::Published& one : one_.effects.published)
         events.push_back(one.channel.text() + " " + one.message.text());
-      ASSERT_EQ(cluster_.await(tickets[i]).substr(0, 20'000), expected.substr(0, 20'000)) << shown;
+      ASSERT_EQ(without_microseconds(cluster_.await(tickets[i])).substr(0, 20'000),
+                without_microseconds(expected).substr(0, 20'000))
+          << shown;
     }
     // Which entry removes a key that is born expired depends on the locks.
     cluster_.pass({});
