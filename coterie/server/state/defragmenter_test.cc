@@ -145,7 +145,10 @@ TEST_P(ThinnedState, MovesWholeUnlessItIsFrozen) {
   State frozen = state;
   EXPECT_EQ(pass_in_short_steps(state), 0u);
   frozen = State();
-  const double moved = static_cast<double>(pass_in_short_steps(state));
+  LogDriver one_key;  // for the directory and the page of slots, which the estimate leaves out
+  one_key.run(one_key.open(1), {"set", "k", "v"});
+  const uint64_t fixed = data.keyspace.records() > 0 ? pass_in_short_steps(one_key.state) : 0;
+  const double moved = static_cast<double>(pass_in_short_steps(state) - fixed);
   EXPECT_NEAR(moved / static_cast<double>(estimate), 1, 0.25);
   EXPECT_EQ(hash_of_snapshot(state), content);
   EXPECT_EQ(state.digest(), digest);

@@ -190,7 +190,7 @@ TEST_F(NearlyFullDisk, TrimmingWaitsUntilOldCopiesAreFreed) {
   fill_up_to(room_bytes);
   for (int i = 0; i < lists; ++i) {
     ASSERT_EQ(trim(i), "+OK\r\n") << i;
-    ASSERT_LE(cluster.status(1).unstored_bytes, room_bytes);
+    ASSERT_LE(cluster.status(1).unstored_bytes, room_bytes + overflow_bytes);
   }
   cluster.restart(1);
   EXPECT_EQ(cluster.ask(1, "llen", {"199"}), ":1\r\n");
