@@ -94,11 +94,11 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
     session_ = plain_.open(1);
     for (const Words& request : requests_to_fill(family))
       ASSERT_NE(plain_.run(session_, request)[0], '-') << request[0];
+    plain_.run(session_,
+               {"feed", "create", "changes", "PREFIX", GetParam().has_feed ? "{k}" : "none"});
     plain_.apply(
         block_of({}, {encoded({"#12", std::to_string(ceiling_bytes)}), encoded({"#1900", "1"})}));
     if (GetParam().has_feed) plain_.run(session_, {"#8", "maxmemory", "1000000000"});
-    plain_.run(session_,
-               {"feed", "create", "changes", "PREFIX", GetParam().has_feed ? "{k}" : "none"});
     cold_ = plain_;
     storage_.is_full = false;
     ValueSweep(*values_, ValueSweep::Goal::store)

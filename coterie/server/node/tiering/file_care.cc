@@ -82,6 +82,11 @@ ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
         file.live_bytes * records_bytes(*emptiest) < emptiest->live_bytes * records_bytes(file))
       emptiest = &file;
   }
+  // On a large disk, the tolerated part alone can exceed all room that is left.
+  if (is_tight && emptiest != nullptr &&
+      records_bytes(*emptiest) - emptiest->live_bytes >
+          std::max<uint64_t>(emptiest->live_bytes / 16, cared_range_bytes))
+    return emptiest;
   const uint64_t live = store_.counters.stored_bytes;
   const uint64_t tolerated = is_tight ? live / 32 : live / 3 * 2 + options_.file_bytes / 4;
   return unused > tolerated && !COTERIE_MUTANT("tiering-space-never-returns") ? emptiest : nullptr;

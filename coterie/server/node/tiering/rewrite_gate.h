@@ -30,12 +30,14 @@ class RewriteGate {
   bool delays_proposals(uint64_t unapplied_entries) const;
 
  private:
-  uint64_t room_bytes();
+  uint64_t part_of(uint64_t bytes) const;
+  uint64_t room_bytes();  // this replica's part of what the disk has left
 
   const TieringIo& io_;
   const TieringOptions& options_;
   const ValueStore& store_;
-  uint64_t share_bytes_ = 0, overflow_bytes_ = options_.overflow_bytes;
+  uint64_t share_bytes_ = 0;
+  double part_ = 1;
   Instant now_{0};
 
   std::optional<uint64_t> room_until_;  // by ValueFiles::appended()
