@@ -53,6 +53,7 @@ bool may_come_from_node(std::string_view error) {
                                          "UNBLOCKED",
                                          "DISKFULL",
                                          "LOADING",
+                                         "NOTBUSY",
                                          "TRYAGAIN",
                                          "EXECABORT",
                                          "ERR 'once' cannot hold '",
