@@ -259,8 +259,6 @@ int back_up(Arguments arguments) {
   if (!urls)
     return report_failure(backup_command, urls.error(), json_errors,
                           exit_code_for_login(urls.error()));
-  if (const Result<void> one = check_one_cluster(*urls); !one)
-    return report_failure(backup_command, one.error(), json_errors);
   const auto keys = key_flags.read();
   if (!keys) return report_failure(backup_command, keys.error(), json_errors);
   options->keys = *keys;

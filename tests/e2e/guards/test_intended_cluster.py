@@ -64,8 +64,7 @@ class Targets(InAFolder):
 
     def test_urls_of_two_clusters_are_refused(self):
         both = f"--url 127.0.0.1:{self.port},{self.cluster(1)[1].url()}"
-        for line in CHANGES[0], "backup --to backup":
-            self.assertIn("different clusters", self.coterie(f"{line} {both}", 1))
+        self.assertIn("different clusters", self.coterie(f"{CHANGES[0]} {both}", 1))
         self.assertEqual(self.client().dbsize(), 1)
 
 
