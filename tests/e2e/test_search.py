@@ -132,7 +132,8 @@ class Search(ImportTest):
             self.assertRaisesRegex(redis.ResponseError, "quota 'items'", fill, client)
             self.assertEqual(count(client), client.dbsize())
             client.execute_command("FT.DROPINDEX", "items")
-            wait_until(lambda client=client: 0 < client.info("limits")["quota_items"]["used"] < 220_000, "the index to give its memory back")
+            # A key takes about 780 bytes, and 1,470 with the index. How many keys the groups admit varies.
+            wait_until(lambda client=client: 0 < client.info("limits")["quota_items"]["used"] < 1000 * client.dbsize(), "the index to give its memory back")
 
     def test_an_rdb_file_takes_vector_sets_and_filters_to_another_cluster(self):
         source, target = self.filled()[1], self.cluster(1)[1]
