@@ -1,6 +1,7 @@
 """Single requests that touch more cold data than a ulimit allows, and the replay of each after a kill."""
 
 import random
+import subprocess
 import unittest
 
 import redis
@@ -68,6 +69,35 @@ class BoundedLoads(ClusterTest):
         self.assertTrue(self.client().set("more", "data"))
         self.assertGreater(self.client().execute_command("HTTL", KEYS[7], "FIELDS", 1, "version")[0], 80_000)
         self.assertEqual(self.client().hget(KEYS[7], "body"), body(7))
+
+
+class FullDisk(ClusterTest):
+    def test_trimming_in_several_groups_leaves_room_to_delete(self):
+        cluster = self.cluster(1, ["--tiering", "yes", "--memory-limit", "200mb"], start=False, shards=3)
+        node = cluster[1]
+        node.data.mkdir(parents=True)
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300m", "tmpfs", str(node.data)], capture_output=True).returncode != 0:
+            self.skipTest("this machine allows no mounts")
+        self.addCleanup(subprocess.run, ["umount", "-l", str(node.data)], check=False)
+        cluster.start()
+        client, keys = node.client(socket_timeout=120), []
+        with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
+            for number in range(2 * COUNT):
+                client.rpush(number, "oldest", "older", body(number))
+                keys.append(number)
+        transaction, pipeline = client.pipeline(), client.pipeline(transaction=False)
+        for key in keys:
+            transaction.ltrim(key, 1, -1)
+            pipeline.ltrim(key, 1, -1)
+        with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
+            transaction.execute()
+        outcomes = {str(reply).split()[0] for reply in pipeline.execute(raise_on_error=False)}
+        self.assertEqual(outcomes - {"DISKFULL"}, {"True"})
+        node.kill()
+        node.start()
+        wait_until(lambda: node.client().delete(*keys[::2]) is not None, "keys to be deleted")
+        wait_until(lambda: node.client().set("more", "data"), "writes to be taken again")
+        self.assertEqual(node.client(decode_responses=False).lindex(1, -1), body(1))
 
 
 if __name__ == "__main__":

@@ -327,7 +327,7 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
 
 DiskRoom Snapshotter::measure_room() {
   const store::LogSpace space = core_.log.space();
-  disk_budget_.observe_values(core_.tiering->store().counters.stored_bytes,
+  disk_budget_.observe_values(core_.tiering->disk_bytes_of_node(),
                               core_.tiering->disk_bytes_to_spare());
   disk_budget_.observe(space, core_.tiering->checkpoint_bytes(core_.state),
                        core_.io.now().monotonic);

@@ -49,7 +49,8 @@ void FileCare::look(bool is_tight, Instant now) {
         COTERIE_MUTANT("tiering-file-removed-before-copies"))
       files.remove(file);
   }
-  if (is_moving()) return;
+  // Room is kept for moving one file. Groups that shared it would all be stuck half way.
+  if (is_moving() || (is_tight && options_.memory->compactions > 0)) return;
   if (ValueFile* emptied = file_to_empty(is_tight, now)) {
     if (files.is_open(*emptied)) files.close_file();
     if (files.is_open(*emptied)) return;

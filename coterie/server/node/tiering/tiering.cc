@@ -43,6 +43,7 @@ Tiering::Tiering(TieringIo io, TieringOptions options, uint64_t ceiling, uint64_
 }
 
 Tiering::~Tiering() {
+  if (care_.is_moving()) --options_.memory->compactions;
   options_.memory->fixed_bytes -= own_.fixed_bytes;
   options_.memory->storable_bytes -= own_.storable_bytes;
 }
@@ -77,7 +78,10 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
   }
   values().trim();
   goes_on |= values().free_retired(retired_values_a_turn);
+  uint32_t& compactions = options_.memory->compactions;
+  if (care_.is_moving()) --compactions;
   care_.turn(disk_is_tight, now);
+  if (care_.is_moving()) ++compactions;
   store_.end_turn(sweep_ || care_.is_moving());
   consider_checkpoint(disk_is_tight, now);
   return goes_on;
@@ -220,6 +224,10 @@ uint64_t Tiering::changed_bytes(const state::State& state) const {
 
 uint64_t Tiering::disk_bytes_to_spare() const {
   return std::min(store_.counters.stored_bytes, uint64_t{2} * options_.file_bytes);
+}
+
+uint64_t Tiering::disk_bytes_of_node() const {
+  return store_.counters.stored_bytes + options_.memory->storable_bytes - own_.storable_bytes;
 }
 
 bool Tiering::must_wait(const state::State& state, bool has_peers) const {

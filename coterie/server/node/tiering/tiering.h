@@ -53,6 +53,7 @@ class Tiering {
   uint64_t checkpoint_bytes(const state::State& state) const;
   uint64_t changed_bytes(const state::State& state) const;
   uint64_t disk_bytes_to_spare() const;
+  uint64_t disk_bytes_of_node() const;  // of the values of all its groups; an estimate
 
   // No peer has had a damaged value for a long time, and a state needs it.
   bool has_lost_values(Instant now) const;

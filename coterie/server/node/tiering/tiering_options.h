@@ -21,6 +21,7 @@ struct TieredMemory {
   uint64_t fixed_bytes = 0;  // that cannot leave memory
   uint64_t storable_bytes = 0;
   bool is_in_force = false;  // in the control group, which the data groups follow
+  uint32_t compactions = 0;  // of value files, under way
 };
 
 struct TieringOptions {
