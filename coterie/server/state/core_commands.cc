@@ -6,10 +6,10 @@
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/text/errors.h"
-#include "coterie/server/state/execution/request_keys.h"
 
 namespace coterie::state {
 
