@@ -80,8 +80,16 @@ class MarkComparison {
 
   void add_all_keys() {
     changed_ |= state_.revision != since_.revision;
-    for (uint8_t db = 0; db < databases; ++db)
+    for (uint8_t db = 0; db < databases; ++db) {
       add_unrevised(state_.keyspace.size(db, state_.now_ms));
+      if (COTERIE_MUTANT("shard-search-at-several-times")) continue;
+      for (const DeadlineIndex* deadlines : state_.keyspace.due_indexes(db)) {
+        if (const auto next = deadlines->first_from(state_.now_ms + 1, {}))
+          next_deadline_ms_ = std::min(next_deadline_ms_, next->deadline_ms);
+      }
+    }
+    // A field that expires changes no count.
+    add_unrevised(static_cast<uint64_t>(next_deadline_ms_));
   }
 
   PartAnswer answer() const {

@@ -207,6 +207,30 @@ TEST_F(UnlockedReads, KeysWithOneDeadlineExpireTogether) {
   EXPECT_EQ(read({"exists", "a", "b"}), ":0\r\n");
 }
 
+TEST_F(UnlockedReads, ASearchSeesAllGroupsAtOneTime) {
+  cluster_.run({"del", "a", "b"});
+  cluster_.run({"ft.create", "index", "schema", "n", "numeric"});
+  for (const bool only_field : {false, true}) {
+    const int64_t deadline_ms = MemoryCluster::start_ms + (only_field ? 18'000 : 9'000);
+    for (const char* key : {"a", "b"}) {
+      cluster_.run({"hset", key, "n", "1", "other", "1"});
+      if (only_field) {
+        cluster_.run({"hpexpireat", key, std::to_string(deadline_ms), "fields", "1", "n"});
+      } else {
+        cluster_.run({"pexpireat", key, std::to_string(deadline_ms)});
+      }
+    }
+    const auto count = [&] { return read({"ft.search", "index", "@n:[1 1]", "limit", "0", "0"}); };
+    const std::string both = count();
+    cluster_.log(GroupId(2)).now_ms = deadline_ms;
+    cluster_.pass(milliseconds(1));
+    const std::string at_deadline = count();
+    cluster_.run({"del", "a", "b"});
+    EXPECT_NE(at_deadline, both);
+    EXPECT_EQ(at_deadline, count());
+  }
+}
+
 TEST_F(UnlockedReads, AScriptFollowsAChainOfKeysAndSeesOneMoment) {
   for (int i = 0; i < 100; ++i)
     cluster_.run({"set", "k" + std::to_string(i), "k" + std::to_string(i + 1)});
