@@ -222,6 +222,8 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
   const Position now = (shared_.position_ += 2) - 1;
   const auto noted = unanswered_.extract(request);
   if (noted.empty()) return;
+  for (auto& [id, transaction] : shared_.undecided_)
+    transaction.note_indexes(shared_.oracles_[0]->state().data());
   const auto& [names, operation, staging, keys] = noted.mapped();
   std::vector<Payload> replies{Payload::copy_of(reply)};
   if (staging) {

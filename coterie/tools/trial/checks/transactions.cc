@@ -8,7 +8,6 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -137,6 +136,8 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.scripts = control.scripts;
   without_keys.libraries = control.libraries;
   without_keys.keyspace.set_indexes(control.keyspace.empty_indexes());
+  later_indexes.clear();
+  catalog = control.shard->catalog_version;
   without_keys.feeds = control.feeds;
   without_keys.now_ms = granted.time_ms;
   for (size_t i = 0; i < lock.questions.size(); ++i)
@@ -145,6 +146,12 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   if (lock.names.empty() || group.shard->keeps_names) return;
   without_keys.once = control.once;
   without_keys.fences = control.fences;
+}
+
+void LoggedTransaction::note_indexes(const state::StateData& control) {
+  if (!holds_all || catalog == control.shard->catalog_version) return;
+  catalog = control.shard->catalog_version;
+  later_indexes.push_back(control.keyspace.empty_indexes());
 }
 
 bool LoggedTransaction::holds(const state::Scope& scope) const {
@@ -202,6 +209,10 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
     if (!transaction->holds(scope)) continue;
     replays.push_back({transaction, transaction->as_one_server()});
     replays.back().state.now_ms = transaction->time_ms;
+    for (const auto& indexes : transaction->later_indexes) {
+      replays.push_back(replays.back());
+      replays.back().state.keyspace.set_indexes(indexes);
+    }
   }
   other_reply_.clear();
   const bool runs_script = !scope.sources.empty() ||

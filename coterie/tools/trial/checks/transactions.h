@@ -15,6 +15,7 @@
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/scope.h"
 
@@ -29,6 +30,9 @@ struct LoggedTransaction {
   // `group` has just granted the lock. `control` is the state of the control group.
   void add(const state::Lock& lock, const state::Locked& granted, const state::StateData& group,
            const state::StateData& control);
+  // Locks on keys do not keep an index from being created or dropped. Due whenever `control` has changed
+  // before the commit.
+  void note_indexes(const state::StateData& control);
   bool holds(const state::Scope& scope) const;
   // Its keys as they were before it, with the scripts, settings and tables of the control group.
   state::StateData as_one_server() const;
@@ -41,7 +45,10 @@ struct LoggedTransaction {
   bool has_limit = false, has_ceiling = false, is_at_limit = false;
   uint64_t ceiling = 0;  // the lowest of its groups, which decides its working memory; 0: none
   state::StateData without_keys;
-  int64_t time_ms = 0;  // at which it sees all keys: that of its commit, but not before any grant
+  // Those of each catalog since its last lock. It may have searched under any of them.
+  std::vector<std::vector<state::search::Index>> later_indexes;
+  uint64_t catalog = 0;  // the version that was noted last
+  int64_t time_ms = 0;   // at which it sees all keys: that of its commit, but not before any grant
   // Once it is committed.
   uint64_t position = 0;           // as in oracle.h
   std::vector<state::Step> steps;  // of all groups
