@@ -12,7 +12,7 @@ option(COTERIE_LINK_COURSE "with COTERIE_LABS: coterie-tools has the subcommands
 option(COTERIE_LABS_WASM "also build the labs as WebAssembly, for their pages (clang 22)" OFF)
 option(COTERIE_PRECOMPILE "precompile common headers: a build from nothing takes a third less" OFF)
 option(COTERIE_UNITY "compile several sources of a module as one unit, which is faster in a build from nothing" OFF)
-option(COTERIE_QUICK "optimize code that is off the request path less, which is faster to compile" OFF)
+option(COTERIE_QUICK "with COTERIE_UNITY: optimize only the sources that a profile of common loads names" OFF)
 option(COTERIE_FUZZ "build the fuzzers (clang only)" OFF)
 option(COTERIE_SIM_DIGEST "without the tests: build sim_digest all the same" OFF)
 option(COTERIE_MUTANTS "build with the planted bugs, chosen at run time by name" OFF)

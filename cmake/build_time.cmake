@@ -1,28 +1,4 @@
-# What makes a build from nothing fast (docs/decisions/0070-build-time.md).
-
-# What most sources include, compiled once for all: a build from nothing takes a third less. It hides includes that are missing: the
-# preset `lint`, and packages, build without. Targets that name a SET share further HEADERS, and the compiler's OPTIONS.
-function(coterie_precompile target)
-  cmake_parse_arguments(WITH "" "SET" "HEADERS;OPTIONS" ${ARGN})
-  target_compile_options(${target} PRIVATE ${WITH_OPTIONS})
-  if(NOT COTERIE_PRECOMPILE)
-    return()
-  endif()
-  string(JOIN _ shared coterie_precompiled ${WITH_SET})
-  if(NOT TARGET ${shared})
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "")
-    add_library(${shared} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
-    target_link_libraries(${shared} PRIVATE PkgConfig::FMT)
-    target_compile_options(${shared} PRIVATE ${WITH_OPTIONS})
-    target_precompile_headers(${shared} PRIVATE <algorithm> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional>
-                              <map> <memory> <mutex> <optional> <ranges> <set> <span> <string> <thread> <variant> <vector>
-                              <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h> <tl/expected.hpp> ${WITH_HEADERS})
-  endif()
-  target_precompile_headers(${target} REUSE_FROM ${shared})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
-  endif()
-endfunction()
+# What makes a build from nothing fast: large units, of which only the hot ones are optimized (docs/decisions/0070-build-time.md).
 
 # coterie_unit_size(variable count most)   how many of `count` sources go into each unit, so that all units are about equal.
 function(coterie_unit_size variable count most)
@@ -31,34 +7,42 @@ function(coterie_unit_size variable count most)
   set(${variable} ${size} PARENT_SCOPE)
 endfunction()
 
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/cold_sources.txt)
-file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/cold_sources.txt COTERIE_COLD_SOURCES REGEX "^[^#]")
+set(COTERIE_HOT_LIST ${CMAKE_CURRENT_LIST_DIR}/hot_sources.txt CACHE FILEPATH "the sources of the server that COTERIE_QUICK optimizes")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${COTERIE_HOT_LIST})
+file(STRINGS ${COTERIE_HOT_LIST} COTERIE_HOT_SOURCES REGEX "^[^#]")
+# The profile covers only these folders. The others move bulk data, generate load or run experiments, and are always optimized.
+set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|trial|workload)))/")
 
-# Passes of g++'s -O2 that take a fifth of its time. They pay in numeric loops, whereas the server mostly waits for memory and the kernel.
-if(COTERIE_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(COTERIE_FEWER_PASSES -fno-schedule-insns2 -fno-ipa-icf -fno-gcse -fno-tree-pre -fno-code-hoisting -fno-expensive-optimizations
-      -fno-thread-jumps -fno-rerun-cse-after-loop -fno-tree-vrp -fno-optimize-strlen -fno-crossjumping -fno-ipa-sra -fno-tree-slp-vectorize)
-endif()
+# What compiles fastest. At -O0, g++ takes longer, because it emits every small function of a template.
+set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 
-# Only sources of one kind share a unit: `cold`, `commands` or `main`. All presets have the same units, so that local names which clash in
-# one of them clash in the everyday build too.
+# Only sources of one kind share a unit: `hot` or `cold`. All presets have the same units, so that local names which clash in one of them clash in
+# the everyday build too.
 function(coterie_kind_of_source variable source)
   file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
   string(REGEX REPLACE "^.*/planted_bugs/" "" name ${name})
-  set(${variable} main PARENT_SCOPE)
-  if(name MATCHES "^coterie/server/state/.*commands")
-    set(${variable} commands PARENT_SCOPE)
+  if(name MATCHES "${COTERIE_PROFILED_FOLDERS}" AND NOT name IN_LIST COTERIE_HOT_SOURCES)
+    set(${variable} cold PARENT_SCOPE)
+  else()
+    set(${variable} hot PARENT_SCOPE)
   endif()
-  foreach(pattern ${COTERIE_COLD_SOURCES})
-    if(name MATCHES "^${pattern}")
-      set(${variable} cold PARENT_SCOPE)
-    endif()
-  endforeach()
 endfunction()
 
-# With COTERIE_UNITY, compiles the sources of a target up to 48 at a time. Each unit parses the module's headers and instantiates their
+function(coterie_optimize_if_hot source kind)
+  if(COTERIE_QUICK AND kind STREQUAL cold)
+    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS ${COTERIE_UNOPTIMIZED})
+  endif()
+endfunction()
+
+# The linker keeps the first copy of an inline function or of a template's instance. So each program begins with the optimized objects of its
+# libraries, and they never call a copy from a cold source or from a test.
+function(coterie_link_hot_first target)
+  set(is_program "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>")
+  target_sources(${target} INTERFACE "$<BUILD_INTERFACE:$<${is_program}:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/unity_hot_>>>")
+endfunction()
+
+# With COTERIE_UNITY, compiles the sources of a library up to 48 at a time. Each unit parses the module's headers and instantiates their
 # templates once, which takes as long as compiling several sources. A name in an anonymous namespace must then be unique within its library.
-# Commands change most often, so their units are smaller.
 function(coterie_unite target)
   if(NOT COTERIE_UNITY)
     return()
@@ -68,36 +52,27 @@ function(coterie_unite target)
   list(FILTER sources INCLUDE REGEX "^/.*\\.cc$")
   foreach(source ${sources})
     coterie_kind_of_source(kind ${source})
-    list(APPEND of_${kind} ${source})
+    get_source_file_property(alone ${source} SKIP_UNITY_BUILD_INCLUSION)
+    if(alone)
+      coterie_optimize_if_hot(${source} ${kind})
+    else()
+      list(APPEND of_${kind} ${source})
+    endif()
   endforeach()
-  set(kinds main commands cold)
-  set(limits 48 16 48)
-  foreach(kind limit IN ZIP_LISTS kinds limits)
+  foreach(kind hot cold)
     list(LENGTH of_${kind} count)
     set(position 0)
     foreach(source ${of_${kind}})
-      coterie_unit_size(size ${count} ${limit})
+      coterie_unit_size(size ${count} 48)
       math(EXPR unit "${position} / ${size}")
       math(EXPR position "${position} + 1")
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${kind}_${unit})
       # Options go on the unit: a source with options of its own would be left out of it.
-      set(united ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${kind}_${unit}_cxx.cxx)
-      if(COTERIE_QUICK AND kind STREQUAL cold)
-        set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS -Og)
-      elseif(source MATCHES "/coterie/(server|client)/" AND NOT source MATCHES "/server/script/")  # there, g++ would warn about longjmp
-        set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS "${COTERIE_FEWER_PASSES}")
-      endif()
+      coterie_optimize_if_hot(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${kind}_${unit}_cxx.cxx ${kind})
     endforeach()
   endforeach()
-endfunction()
-
-# The linker keeps the first copy of an inline function or a template's instance. This puts the optimized objects of these modules first, so
-# that a request never runs a copy from a cold source.
-function(coterie_link_optimized_first program)
-  if(COTERIE_QUICK)
-    foreach(module ${ARGN})
-      target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:coterie_${module}>,EXCLUDE,/unity_cold_|/serve.cc>")
-    endforeach()
+  if(COTERIE_QUICK AND of_hot)
+    coterie_link_hot_first(${target})
   endif()
 endfunction()
 

@@ -5,10 +5,12 @@
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
 #   With SUBFOLDERS_AS name they form a second one, so that other libraries can stand between the two.
 #   With UNITY it is compiled as a unity build (coterie_unite). An INTERNAL library is installed without its headers, because a public
-#   one links it.
-# coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
-#   `slow` keeps it out of ./dev test --quick.
+#   one links it. HEADERS names a set of precompiled headers (precompile.cmake). With NO_CATCH, the quick build leaves out the code that
+#   would clean up after an exception: the module catches none, and one that passes through it ends the program.
+# coterie_test(name SOURCES ... USES ... [HEADERS set] [LABELS slow] [TIMEOUT seconds] [WITH_BUGS])  a test program that spans modules. The label
+#   `slow` keeps it out of ./dev test --quick. With WITH_BUGS it runs only in a build that has the planted bugs.
 include(${CMAKE_CURRENT_LIST_DIR}/build_time.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
 find_package(PkgConfig REQUIRED)
 if(COTERIE_TESTS)
   find_package(GTest REQUIRED)
@@ -16,13 +18,16 @@ if(COTERIE_TESTS)
 endif()
 
 function(coterie_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;USES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "WITH_BUGS" "TIMEOUT;HEADERS" "SOURCES;USES;LABELS" ${ARGN})
   coterie_join_tests(${name} TEST_SOURCES)
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_USES} coterie_test_main GTest::gmock)
   # Optimising the tests' own code fully costs more time than it saves, and so does UBSan's check of each pointer in it.
-  coterie_precompile(${name} SET tests HEADERS <gmock/gmock.h>
-                     OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og> "$<$<CONFIG:Asan>:-fno-sanitize=null,alignment,pointer-overflow>")
+  coterie_precompile(${name} SETS tests ${TEST_HEADERS} OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:${COTERIE_UNOPTIMIZED}>
+                     "$<$<CONFIG:Asan>:-fno-sanitize=null,alignment,pointer-overflow>")
+  if(TEST_WITH_BUGS AND NOT COTERIE_MUTANTS)
+    return()
+  endif()
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
@@ -32,6 +37,12 @@ function(coterie_test name)
   # Property tests draw the same cases in every run; RC_PARAMS in the environment of the program itself chooses others.
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES TEST_FILTER -RarePaths.* PROPERTIES TIMEOUT ${TEST_TIMEOUT}
                        FIXTURES_SETUP ${name} ENVIRONMENT "RC_PARAMS=seed=1985" LABELS "${name};${TEST_LABELS}")
+endfunction()
+
+# coterie_test_helper(target [set])   a program or library for tests whose own code need not be fast.
+function(coterie_test_helper target)
+  coterie_precompile(${target} SETS ${ARGN})
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:${COTERIE_UNOPTIMIZED}>)
 endfunction()
 
 # coterie_fuzzer(source library...)   a fuzzer in the preset `fuzz`. Elsewhere it is a test of the inputs that once made it fail, if there are any.
@@ -45,15 +56,14 @@ function(coterie_fuzzer source)
   elseif(COTERIE_TESTS AND found)
     add_executable(${name} ${source})
     target_link_libraries(${name} PRIVATE ${ARGN} fuzz_replay)
-    coterie_precompile(${name})
-    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS -Og)
+    coterie_test_helper(${name})
     add_test(NAME ${name}.found COMMAND ${name} ${found})
     set_tests_properties(${name}.found PROPERTIES TIMEOUT 60)
   endif()
 endfunction()
 
-# coterie_plant_bugs(variable source...)   the sources as tests that must notice planted bugs compile them: a bug that is no condition of
-# one line is a patch in tests/mutants/patches.
+# coterie_plant_bugs(variable source...)   the sources with their planted bugs. A bug that is more than a condition is a patch in
+# tests/mutants/patches.
 function(coterie_plant_bugs variable)
   set(result)
   foreach(source ${ARGN})
@@ -64,7 +74,7 @@ function(coterie_plant_bugs variable)
       get_filename_component(folder ${patched} DIRECTORY)
       file(MAKE_DIRECTORY ${folder})
       add_custom_command(OUTPUT ${patched} DEPENDS ${source} ${patch} VERBATIM
-                         COMMAND patch --quiet --reject-file=- --output=${patched} ${source} ${patch})
+                         COMMAND cmake/plant_bugs ${name} ${patched} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
       set(source ${patched})
     endif()
     list(APPEND result ${source})
@@ -84,7 +94,10 @@ function(coterie_module_library name)
     foreach(use ${MODULE_USES})
       target_link_libraries(coterie_${name} PUBLIC ${use})
     endforeach()
-    coterie_precompile(coterie_${name})
+    coterie_precompile(coterie_${name} SETS ${MODULE_HEADERS})
+    if(MODULE_NO_CATCH AND COTERIE_QUICK)
+      target_compile_options(coterie_${name} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fignore-exceptions>)
+    endif()
     if(MODULE_UNITY)
       coterie_unite(coterie_${name})
     endif()
@@ -95,7 +108,7 @@ function(coterie_module_library name)
 endfunction()
 
 function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL" "DIR;PUBLIC_AS;SUBFOLDERS_AS" "USES;TEST_USES" ${ARGN})
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL;NO_CATCH" "DIR;HEADERS;PUBLIC_AS;SUBFOLDERS_AS" "USES;TEST_USES" ${ARGN})
   set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
   set(glob GLOB)
   if(MODULE_WITH_SUBFOLDERS)
@@ -129,7 +142,7 @@ function(coterie_module name)
     if(MODULE_RARE_PATHS)
       list(APPEND tests ${PROJECT_SOURCE_DIR}/tests/rare_paths/every_rare_path.cc)
     endif()
-    coterie_test(${name}_test SOURCES ${tests} USES coterie_${name} ${MODULE_TEST_USES})
+    coterie_test(${name}_test SOURCES ${tests} USES coterie_${name} ${MODULE_TEST_USES} HEADERS ${MODULE_HEADERS})
     if(MODULE_RARE_PATHS)
       target_compile_definitions(${name}_test PRIVATE COTERIE_MODULE_FOLDER="coterie/${MODULE_DIR}"
                                  COTERIE_WITH_SUBFOLDERS=$<BOOL:${MODULE_WITH_SUBFOLDERS}>)

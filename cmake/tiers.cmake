@@ -1,6 +1,6 @@
 # The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/internals/testing/duration.md). The target tier_NAME builds
 # what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
-set(COTERIE_TIERS server bugs soak recipes data course browser frameworks packages engines pairs machines)
+set(COTERIE_TIERS server bugs long soak recipes data course browser frameworks packages engines pairs machines)
 
 # Puts the targets and tests of this folder, and of those below it, into a tier.
 function(coterie_tier name)
@@ -44,10 +44,11 @@ function(coterie_define_tiers)
     add_dependencies(tier_${tier} coterie coterie-transfer)
   endforeach()
   coterie_add_folder_to_tiers(${PROJECT_SOURCE_DIR})
-  foreach(tier soak recipes course browser packages machines)
+  foreach(tier long soak recipes course browser packages machines)
     add_dependencies(tier_${tier} coterie-tools)
   endforeach()
   add_dependencies(tier_soak clock_shim)
+  add_dependencies(tier_long clock_shim replay)
   add_dependencies(tier_engines state_test connection_test object_store_test disk_shim)
   if(TARGET labs_wasm)
     add_dependencies(tier_browser labs_wasm)

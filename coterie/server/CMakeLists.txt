@@ -1,6 +1,6 @@
 # The server, from its lowest modules to its highest.
 coterie_module(world DIR server/world UNITY PUBLIC_AS world USES coterie_base)
-coterie_module(raft DIR server/raft UNITY RARE_PATHS PUBLIC_AS raft USES coterie_base TEST_USES coterie_raft_cluster)
+coterie_module(raft DIR server/raft UNITY NO_CATCH RARE_PATHS PUBLIC_AS raft USES coterie_base TEST_USES coterie_raft_cluster)
 coterie_module(log_time DIR server/log_time PUBLIC_AS log_time USES coterie_base)
 coterie_module(resp DIR server/resp UNITY PUBLIC_AS resp USES coterie_base TEST_USES rapidcheck)
 coterie_module(tls DIR server/tls UNITY PUBLIC_AS tls USES coterie_base OpenSSL::SSL OpenSSL::Crypto)
@@ -16,26 +16,23 @@ coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_os coterie_
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET GLOBAL liburing>=2.2)
 target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
 set_source_files_properties(net/sockets/socket_batch.cc net/files/read_batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # liburing.h has macros with common names
-coterie_module(log DIR server/log UNITY RARE_PATHS USES coterie_world TEST_USES coterie_sim)
+coterie_module(log DIR server/log UNITY NO_CATCH RARE_PATHS USES coterie_world TEST_USES coterie_sim)
 coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
 pkg_check_modules(RE2 REQUIRED re2)
 set_source_files_properties(state/search/dot_product.cc PROPERTIES COMPILE_OPTIONS -O3 SKIP_PRECOMPILE_HEADERS ON)  # for vectorization
-coterie_module(state DIR server/state UNITY WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script coterie_hashing)
+coterie_module(state DIR server/state UNITY NO_CATCH HEADERS state WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script coterie_hashing)
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
-coterie_module(node DIR server/node UNITY WITH_SUBFOLDERS SUBFOLDERS_AS group RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_sim)
-coterie_module(shard DIR server/shard UNITY WITH_SUBFOLDERS USES coterie_group coterie_state TEST_USES coterie_node coterie_sim)
+coterie_module(node DIR server/node UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS SUBFOLDERS_AS group RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_sim)
+coterie_module(shard DIR server/shard UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS USES coterie_group coterie_state TEST_USES coterie_node coterie_sim)
 target_link_libraries(coterie_node PUBLIC coterie_shard)
-coterie_module(connection DIR server/connection UNITY WITH_SUBFOLDERS RARE_PATHS USES coterie_group coterie_state coterie_resp Boost::json)
-coterie_module(turn DIR server/turn USES coterie_connection coterie_node TEST_USES coterie_sim)
+coterie_module(connection DIR server/connection UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_group coterie_state coterie_resp Boost::json)
+coterie_module(turn DIR server/turn UNITY NO_CATCH HEADERS node USES coterie_connection coterie_node TEST_USES coterie_sim)
 coterie_module(http DIR server/http UNITY RARE_PATHS USES coterie_net)
 add_subdirectory(monitor)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
 coterie_module(token DIR server/token UNITY USES coterie_base coterie_tls PkgConfig::CJOSE OpenSSL::Crypto)
 coterie_module(audit DIR server/audit UNITY USES coterie_net OpenSSL::Crypto)
 set_source_files_properties(serve/serve.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # cli_test replaces this object
-if(COTERIE_QUICK)
-  set_source_files_properties(serve/serve.cc PROPERTIES COMPILE_OPTIONS -Og)  # it only connects the parts
-endif()
-coterie_module(serve DIR server/serve UNITY RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES coterie_sim)
+coterie_module(serve DIR server/serve UNITY NO_CATCH HEADERS node RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES coterie_sim)

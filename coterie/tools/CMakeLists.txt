@@ -12,6 +12,6 @@ coterie_module(load DIR tools/load UNITY USES coterie_os coterie_net coterie_res
 add_subdirectory(picture/plot plot)
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)
-coterie_module(workload DIR tools/workload UNITY RARE_PATHS USES coterie_resp coterie_checker)
+coterie_module(workload DIR tools/workload UNITY NO_CATCH RARE_PATHS USES coterie_resp coterie_checker)
 add_subdirectory(trial)
 add_subdirectory(torture)

@@ -1,10 +1,4 @@
-# The planted bugs of sharding that a unit test finds. The tests of those modules are linked once more, with the bugs. Each line
-# below names a bug, and a test that must fail with it.
-add_executable(shard_tests_with_bugs bug_from_environment.cc
-  $<TARGET_OBJECTS:shard_test> $<TARGET_OBJECTS:state_test> $<TARGET_OBJECTS:backup_test> $<TARGET_OBJECTS:node_test> $<TARGET_OBJECTS:log_test>)
-target_link_libraries(shard_tests_with_bugs PRIVATE ${all_bugs} backup_with_bugs
-  $<TARGET_PROPERTY:state_test,LINK_LIBRARIES> $<TARGET_PROPERTY:backup_test,LINK_LIBRARIES>)
-
+# The planted bugs of sharding that a unit test finds. Each line below names a bug, and a test that must fail with it.
 function(shard_bug name test)
   add_test(NAME shard_bug.${name} COMMAND shard_tests_with_bugs --gtest_filter=${test})
   set_tests_properties(shard_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=shard-${name}

@@ -2,6 +2,7 @@
 # replays it.
 add_executable(sim_digest sim_digest.cc)
 target_link_libraries(sim_digest PRIVATE coterie_trial)
+coterie_test_helper(sim_digest node)
 if(COTERIE_LABS)
   add_executable(lab_digest lab_digest.cc)
   target_link_libraries(lab_digest PRIVATE coterie_labs)
@@ -30,6 +31,7 @@ endif()
 # A few hundred seeds, chosen by what they come to; seeds.txt says how to choose them anew.
 add_executable(chosen_seeds chosen_seeds.cc)
 target_link_libraries(chosen_seeds PRIVATE coterie_trial)
+coterie_test_helper(chosen_seeds node)
 add_test(NAME sim.chosen_seeds COMMAND chosen_seeds)
 set_tests_properties(sim.chosen_seeds PROPERTIES LABELS slow TIMEOUT 1800 PROCESSORS 2)
 add_test(NAME sim.five_nodes COMMAND coterie sim --seeds 1..100 --duration 5 --nodes 5)

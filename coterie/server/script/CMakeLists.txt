@@ -14,5 +14,5 @@ add_custom_command(OUTPUT ${lua_object} DEPENDS ${COTERIE_LUA_ARCHIVE} ${link_lu
                    COMMAND ${CMAKE_COMMAND} -DLINKER=${COTERIE_GNU_LINKER} -DNM=${COTERIE_GNU_NM} -DARCHIVE=${COTERIE_LUA_ARCHIVE}
                            -DOBJECT=${lua_object} -P ${link_lua})
 
-coterie_module(script DIR server/script UNITY USES coterie_base PkgConfig::NETTLE)
+coterie_module(script DIR server/script UNITY NO_CATCH USES coterie_base PkgConfig::NETTLE)
 target_sources(coterie_script PRIVATE ${lua_object})
