@@ -10,6 +10,7 @@
 #include "coterie/server/node/group/bootstrap.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::node {
 
@@ -45,6 +46,21 @@ Result<void> check_address_is_free(const Roster& roster, const MemberChange& cha
     if (seat.node == change.node || seat.address != change.address) continue;
     return fail(Fault::invalid,
                 fmt::format("{} is the peer address of node {}", seat.address, seat.node));
+  }
+  return {};
+}
+
+// A removed node never serves its replicas again. The node that was asked has them moved first, but only as
+// far as it knows the map and sees that node up. 0: each data group keeps a majority of its members.
+GroupId group_that_needs(NodeId node, const Roster& roster, const state::ShardMap* map) {
+  if (map == nullptr || COTERIE_MUTANT("shard-removal-takes-majority")) return {};
+  const auto stays = [&](NodeId member) {
+    return member != node && roster.find(member) != nullptr;
+  };
+  for (const state::GroupRecord& group : map->groups) {
+    if (std::ranges::count(group.members, node) > 0 &&
+        2 * std::ranges::count_if(group.members, stays) <= std::ssize(group.members))
+      return group.id;
   }
   return {};
 }
@@ -204,6 +220,15 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
                  fmt::format("node {0} has writes of EVENTUAL that are not applied yet, and would "
                              "be lost: run `coterie drain {0}` first",
                              request.change.node));
+  }
+  if (request.change.kind == MemberChange::Kind::remove) {
+    const state::ShardMap* map = state::shard_map(replica_.state().data());
+    if (const GroupId group = group_that_needs(request.change.node, next_roster(), map)) {
+      return reply(MemberOutcome::wait,
+                   fmt::format("group {} would have no majority without node {}: its replica must "
+                               "move first, see `coterie shard list`",
+                               group, request.change.node));
+    }
   }
   verdict = raft.check_change(**planned, io_.now());
   if (!request.change.dry_run) {

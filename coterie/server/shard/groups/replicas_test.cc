@@ -73,6 +73,22 @@ TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
             feature_level_known);
 }
 
+TEST(Replicas, RemovalsOfNodesLeaveEachGroupAMajority) {
+  GroupsCluster cluster(5);
+  cluster.add_group({3, 4, 5});
+  ASSERT_TRUE(cluster.settles_on({3, 4, 5}));
+  ASSERT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
+  // As asked by a node that takes them for down, and so does not have their replicas moved.
+  for (const uint64_t id : {5, 4}) {
+    cluster.simulation.poke(NodeId(1), [&] {
+      cluster.at(1)->control->change_members({node::MemberChange::Kind::remove, NodeId(id)});
+    });
+    cluster.simulation.run_for(seconds(3));
+  }
+  EXPECT_EQ(cluster.at(1)->control->status().members.size(), 4u);
+  EXPECT_EQ(cluster.ask(1, "incr", {"counter"}), ":2\r\n");
+}
+
 TEST(Replicas, AllMoveAwayUnderWritesAndComeBack) {
   GroupsCluster cluster(6);
   cluster.add_group({1, 2, 3});
