@@ -102,17 +102,27 @@ bool is_joined_scan(MomentSpan moments, const state::CommandView& request,
          std::ranges::none_of(times, [&](const auto& one) { return one.second == moments.size(); });
 }
 
+// A change of the indexes takes effect between its entry in the control group and its arrival in the data
+// groups, for which its reply waits.
+std::vector<const state::StateData*> holders_of_indexes(const Moment& moment) {
+  const state::StateData& control = *moment.groups[0];
+  const state::StateData* owner = owner_at(moment, "any key");
+  if (owner == nullptr || owner->shard->catalog_version == control.shard->catalog_version)
+    return {&control};
+  return {&control, owner};
+}
+
 // None: one of the keys is not current.
-std::optional<state::StateData> server_with(MomentSpan from, const std::set<std::string>& keys) {
+std::optional<state::StateData> server_with(MomentSpan from, const state::StateData& indexed,
+                                            const std::set<std::string>& keys) {
   const state::StateData& control = *from.back()->groups[0];
   state::StateData data;
   data.feature_level = control.feature_level;
   data.settings = control.settings;
   data.scripts = control.scripts;
   data.libraries = control.libraries;
-  // Those of its own moment, since one may be dropped while the reply is on its way. They are empty, so
-  // a search examines every key.
-  data.keyspace.set_indexes(from[0]->groups[0]->keyspace.empty_indexes());
+  // They are empty, so a search examines every key.
+  data.keyspace.set_indexes(indexed.keyspace.empty_indexes());
   data.feeds = control.feeds;
   for (const std::string& key : keys) {
     if (!is_current(from, key)) return std::nullopt;
@@ -128,10 +138,11 @@ std::optional<state::StateData> server_with(MomentSpan from, const std::set<std:
 }
 
 // It is executed again for as long as it comes upon further keys.
-std::optional<resp::Value> reply_at(MomentSpan from, const state::CommandView& request,
-                                    std::set<std::string> keys, resp::Protocol protocol) {
+std::optional<resp::Value> reply_at(MomentSpan from, const state::StateData& indexed,
+                                    const state::CommandView& request, std::set<std::string> keys,
+                                    resp::Protocol protocol) {
   for (;;) {
-    std::optional<state::StateData> data = server_with(from, keys);
+    std::optional<state::StateData> data = server_with(from, indexed, keys);
     if (!data) return std::nullopt;
     state::Activity activity;
     activity.lists_accesses = true;
@@ -166,8 +177,11 @@ std::optional<uint64_t> explain_read(const Moments& moments, const Payload& requ
     std::set<std::string> keys(scope.keys.begin(), scope.keys.end());
     for (uint8_t db = 0; with_all && db < state::databases; ++db)
       keys.merge(keys_at(*from[0], db, "*"));
-    const std::optional<resp::Value> expected = reply_at(from, view, std::move(keys), protocol);
-    return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
+    const auto agrees = [&](const state::StateData* indexed) {
+      const std::optional<resp::Value> expected = reply_at(from, *indexed, view, keys, protocol);
+      return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
+    };
+    return std::ranges::any_of(holders_of_indexes(*from[0]), agrees);
   };
   const bool has_scripts = command.reach == state::Reach::script || !scope.sources.empty();
   for (; !from.empty() && !scope.cursor_slot; from = from.subspan(1)) {

@@ -136,8 +136,10 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.scripts = control.scripts;
   without_keys.libraries = control.libraries;
   without_keys.keyspace.set_indexes(control.keyspace.empty_indexes());
-  later_indexes.clear();
   catalog = control.shard->catalog_version;
+  other_indexes.clear();
+  if (holds_all && granted.catalog < catalog)
+    other_indexes.push_back(group.keyspace.empty_indexes());
   without_keys.feeds = control.feeds;
   without_keys.now_ms = granted.time_ms;
   for (size_t i = 0; i < lock.questions.size(); ++i)
@@ -151,7 +153,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
 void LoggedTransaction::note_indexes(const state::StateData& control) {
   if (!holds_all || catalog == control.shard->catalog_version) return;
   catalog = control.shard->catalog_version;
-  later_indexes.push_back(control.keyspace.empty_indexes());
+  other_indexes.push_back(control.keyspace.empty_indexes());
 }
 
 bool LoggedTransaction::holds(const state::Scope& scope) const {
@@ -209,7 +211,7 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
     if (!transaction->holds(scope)) continue;
     replays.push_back({transaction, transaction->as_one_server()});
     replays.back().state.now_ms = transaction->time_ms;
-    for (const auto& indexes : transaction->later_indexes) {
+    for (const auto& indexes : transaction->other_indexes) {
       replays.push_back(replays.back());
       replays.back().state.keyspace.set_indexes(indexes);
     }

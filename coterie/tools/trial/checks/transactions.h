@@ -45,8 +45,8 @@ struct LoggedTransaction {
   bool has_limit = false, has_ceiling = false, is_at_limit = false;
   uint64_t ceiling = 0;  // the lowest of its groups, which decides its working memory; 0: none
   state::StateData without_keys;
-  // Those of each catalog since its last lock. It may have searched under any of them.
-  std::vector<std::vector<state::search::Index>> later_indexes;
+  // It may also have searched under the catalog of the group that it locked last, or under any since.
+  std::vector<std::vector<state::search::Index>> other_indexes;
   uint64_t catalog = 0;  // the version that was noted last
   int64_t time_ms = 0;   // at which it sees all keys: that of its commit, but not before any grant
   // Once it is committed.
