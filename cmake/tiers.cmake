@@ -1,6 +1,6 @@
 # The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/internals/testing/duration.md). The target tier_NAME builds
 # what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
-set(COTERIE_TIERS server bugs long soak recipes data course browser frameworks packages engines pairs machines)
+set(COTERIE_TIERS server bugs long soak recipes data course browser frameworks packages engines pairs machines redis-suite)
 
 # Puts the targets and tests of this folder, and of those below it, into a tier.
 function(coterie_tier name)

@@ -174,6 +174,7 @@ shard_bug(broadcast-begins-late WholeNodes.HearOfTheFirstChangeAfterTheyHaveAwai
 shard_bug(fetch-is-no-use UnlockedReads.CountAsUses)
 shard_bug(old-writes-dropped-singly LaneOrder.AClosedConnectionLeavesNoGap)
 shard_bug(read-at-several-times UnlockedReads.KeysWithOneDeadlineExpireTogether)
+shard_bug(removal-takes-majority Replicas.RemovalsOfNodesLeaveEachGroupAMajority)
 shard_bug(search-at-several-times UnlockedReads.ASearchSeesAllGroupsAtOneTime)
 shard_bug(read-mark-under-lock UnlockedReads.DoNotTrustAMarkFromWhileTheirKeyWasLocked)
 shard_bug(read-misses-deletion UnlockedReads.AGroupNoticesEveryKindOfChange)
