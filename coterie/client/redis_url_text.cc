@@ -159,6 +159,8 @@ class UrlReader {
   }
 
   Result<void> read_address(std::string_view place) {
+    // The resolver would take a lone 7379 for the address 0.0.28.211.
+    if (number_in_url<uint16_t>(place).value_or(0) != 0) return wrong("the host is missing");
     std::string_view host = place, port;
     if (place.starts_with('[')) {
       const size_t close = place.find(']');

@@ -148,6 +148,8 @@ ReplyParser::Step ReplyParser::step(Value& leaf) {
         return broken("an aggregate without a count");
       return open(type, number, leaf);
     default:
+      if (type == 'H' && line.starts_with("TTP/"))
+        return broken("this port speaks HTTP: use the port for Redis clients, such as 7379");
       return broken(
           fmt::format("a reply of unknown type, byte {}", static_cast<unsigned char>(type)));
   }

@@ -50,6 +50,9 @@ class RedisCodec final : public Codec {
   std::string& output() override { return output_; }
 
   Result<void> receive(std::string_view bytes) override {
+    if (!greeted_ && bytes.starts_with("HTTP/"))
+      return fail(Fault::corrupt,
+                  "this port speaks HTTP: use the port for Redis clients, such as 7379");
     while (!bytes.empty()) {
       const ReplyScanner::Found found = scanner_.scan(bytes);
       if (found == ReplyScanner::Found::incomplete) break;

@@ -23,6 +23,8 @@ Result<HostPort> parse_host_port(std::string_view text) {
   if (text.empty()) return wrong("it is empty");
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos)
     return wrong(fmt::format("it begins with {}", text.substr(0, scheme + 3)));
+  if (text.find_first_not_of("0123456789") == std::string_view::npos)
+    return wrong("the host is missing");
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return wrong("the port is missing");
   std::string_view host = text.substr(0, colon);

@@ -280,6 +280,20 @@ tl::unexpected<Error> reply_to(const Refusal& refusal) {
               fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", rule, refusal.complaint));
 }
 
+// The rule may be a password that lacks its >, so it is named by its place. Only a key pattern such as
+// shop:* is quoted.
+std::string about_syntax_error(const std::vector<std::string>& rules, const std::string& rule) {
+  const auto place = std::ranges::find(rules, rule) - rules.begin() + 1;
+  if (rule.ends_with(":*") &&
+      rule.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789:._-") == rule.size() - 1)
+    return fmt::format("{} in rule {}: write a key pattern as ~{}", syntax_error, place,
+                       quotable(rule));
+  return fmt::format(
+      "{} in rule {}: a password begins with >, a key pattern with ~, a channel with &, and a "
+      "command or @category with + or -",
+      syntax_error, place);
+}
+
 // The error is what follows "FILE:LINE: ".
 Result<NamedUser> parse_line(Rules words, const Preparation& preparation) {
   if (words[0] != "user" || words.size() < 2)
@@ -291,6 +305,8 @@ Result<NamedUser> parse_line(Rules words, const Preparation& preparation) {
   const auto refusal =
       rules ? apply_joined(named.user, *rules, {&preparation}, true) : std::optional(rules.error());
   if (!refusal) return named;
+  if (refusal->complaint == syntax_error)
+    return fail(Fault::invalid, about_syntax_error(*rules, *refusal->rule));
   // Any other wrong rule may be a password, and a selector may hold one.
   if (refusal->complaint != unknown_name || refusal->rule->starts_with('('))
     return fail(Fault::invalid, std::string(refusal->complaint));

@@ -60,7 +60,8 @@ struct NamedUser {
 
 // The users of an ACL file, in its order. Each line is "user NAME RULE ...", empty, or a comment that
 // begins with #. A byte order mark and CRLF are accepted. The error has no "ERR "; it names the first
-// wrong lines as `file_name`:NUMBER, and quotes nothing that could be a password.
+// wrong lines as `file_name`:NUMBER, and quotes no rule but commands and patterns such as shop:*,
+// because any other could be a password.
 Result<std::vector<NamedUser>> parse_acl_file(std::string_view text, std::string_view file_name,
                                               const Preparation& preparation);
 
