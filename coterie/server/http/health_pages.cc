@@ -9,7 +9,9 @@ HttpReply health_page(const HealthSources& sources, const HttpRequest& request) 
   const std::string_view method = request.method, path = request.path;
   const auto refusal = [&] { return sources.refusal ? sources.refusal(request) : std::nullopt; };
   const bool known = path == "/healthz" || path == "/readyz" || path == "/status.json";
-  if (!known) return {.status = 404, .body = "not found: try /healthz, /readyz or /status.json\n"};
+  if (!known)
+    return {.status = 404,
+            .body = "not found: try /console, /metrics, /healthz, /readyz or /status.json\n"};
   if (method != "GET" && method != "HEAD") return {.status = 405, .body = "only GET and HEAD\n"};
   if (path == "/status.json") {
     if (std::optional<HttpReply> refused = refusal()) return *std::move(refused);

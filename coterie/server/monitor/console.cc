@@ -164,6 +164,10 @@ std::optional<http::HttpReply> console_file(std::string_view path) {
   const auto file = [](std::string_view text, const char* type) {
     return http::HttpReply{200, std::string(text), type, console_headers};
   };
+  // The address is relative, so that it also holds behind a proxy that adds a prefix.
+  if (path == "/")
+    return http::HttpReply{
+        .status = 303, .body = "see /console\n", .headers = "Location: console\r\n"};
   if (path == "/console") return file(console_html, "text/html; charset=utf-8");
   if (path == "/console.css") return file(console_css, "text/css; charset=utf-8");
   if (path == "/console.js") return file(console_script, "text/javascript; charset=utf-8");

@@ -15,7 +15,7 @@
 
 namespace coterie::monitor {
 
-// The page itself is /console. None: there is no such file.
+// The page itself is /console, and / redirects to it. None: there is no such file.
 std::optional<http::HttpReply> console_file(std::string_view path);
 
 struct ConsoleSources {
