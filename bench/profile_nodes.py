@@ -19,7 +19,7 @@ from applications import ROWS
 from harness import BINARY
 from loads import Figures, Load, fill, measure, output_of
 from profile_layers import LAYERS, Frame, innermost_function, layer_of, parse_frame
-from record import append, command_line
+from record import append, build_of, command_line
 from tables import print_table, program
 
 # A timer, since virtual machines often lack counters. With :uk perf fails where it may not see the kernel, instead of leaving it out.
@@ -114,7 +114,7 @@ def main() -> None:
             columns = {role + suffix: roles[role] for role in ("leader", "follower") for suffix, roles in profiles.items()}
             print_profiles(title, columns, arguments.functions)
             results[title] = {name: one.figures() for name, one in columns.items()}
-    append("profile", command_line("profile"), microseconds=results)
+    append("profile", command_line("profile"), microseconds=results, before_build=arguments.before and build_of(arguments.before))
 
 
 if __name__ == "__main__":

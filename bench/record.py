@@ -1,5 +1,7 @@
 """One line a run: what was measured, on what, when."""
 
+import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -8,6 +10,10 @@ import re
 import subprocess
 import sys
 import time
+
+import redis
+
+from harness import BINARY, Cluster
 
 HERE = pathlib.Path(__file__).parent
 RESULTS = pathlib.Path(os.environ.get("COTERIE_BENCH_RESULTS", HERE / "results.jsonl"))
@@ -23,9 +29,17 @@ def processor_model() -> str:
     return re.sub(r"\((R|TM)\)| Processor", "", named[1]).replace(" @", ",") if named else platform.machine()
 
 
+@functools.cache
 def build_of(binary: str) -> str:
-    """The name of the program's folder, such as "release" or "optimized"."""
-    return pathlib.Path(binary).resolve().parent.name
+    """What a node of this program reports, such as "quick" or "full", or else the name of the program's folder. It is printed once."""
+    build = pathlib.Path(binary).resolve().parent.name
+    # Older versions report nothing, and a node that does not start must not cost the figures of a run.
+    with contextlib.closing(Cluster(1)) as cluster, contextlib.suppress(OSError, AssertionError, redis.RedisError):
+        cluster.binary = binary
+        build = cluster.start()[1].client().info("server").get("coterie_build", build)
+    advice = "; `./dev up --full` builds the fully optimized one" if build == "quick" else ""
+    print(f"{binary} is the {build} build{advice}.", file=sys.stderr)
+    return build
 
 
 def command_line(bench: str) -> str:
@@ -35,7 +49,7 @@ def command_line(bench: str) -> str:
 
 def append(bench: str, command: str, **figures: object) -> str:
     line = {"bench": bench, "when": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), "commit": commit(),
-            "build": build_of(os.environ.get("COTERIE_BINARY", "build/release/coterie")), "processor_model": processor_model(),
+            "build": build_of(BINARY), "processor_model": processor_model(),
             "cores": os.cpu_count(), "kernel": platform.release(), "command": command, **figures}
     with open(RESULTS, "a") as results:
         results.write(json.dumps(line) + "\n")

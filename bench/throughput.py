@@ -16,7 +16,7 @@ from typing import NamedTuple
 import servers
 from harness import BINARY
 from loads import Figures, Load, fill, measure
-from record import append, command_line
+from record import append, build_of, command_line
 from tables import print_table, program
 
 
@@ -147,7 +147,8 @@ def main() -> None:
         results = {row: summarize(rounds) for row, rounds in take_turns(columns, arguments).items()}
     print_results(results, list(columns))
     print(f"generator: {arguments.generator}, one thread. Where its time a request is near 1 / rate, it is the limit and not the server.")
-    append("throughput", command_line("throughput"), generator=arguments.generator, rounds=arguments.rounds, seconds=arguments.seconds, rows=results)
+    append("throughput", command_line("throughput"), generator=arguments.generator, rounds=arguments.rounds, seconds=arguments.seconds, rows=results,
+           before_build=arguments.before and build_of(arguments.before))
 
 
 if __name__ == "__main__":

@@ -23,4 +23,12 @@ std::string version_text() {
       world::peer_protocol_version, node::wire_version);
 }
 
+std::string_view build_name() { return COTERIE_BUILD; }
+
+std::string build_sentence(std::string_view build) {
+  return fmt::format(
+      "The server is the {} build{}.", build,
+      build == quick_build ? "; `./dev up --full` builds the fully optimized one" : "");
+}
+
 }  // namespace coterie::cli

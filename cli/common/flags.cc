@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/flag_hints.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
@@ -20,11 +21,14 @@ struct Flags::Impl {
   Impl(std::string command_name, const std::string& summary)
       : app(summary, command_name), command(command_name) {}
 
+  std::string hint_for(const std::string& word) const;
   std::string unexpected() const;
   std::string about_name(std::string message) const;
+  void print_help(Arguments arguments) const;
 
   CLI::App app;
   std::string command;
+  std::function<std::string(const std::string&)> advice{};
 };
 
 namespace {
@@ -37,6 +41,15 @@ std::string with_plain_dashes(std::string argument, const CLI::App& app) {
   if (!is_long) return argument;
   const std::string flag = "--" + argument.substr(dash_bytes);
   return app.get_option_no_throw(flag.substr(0, flag.find('='))) != nullptr ? flag : argument;
+}
+
+// CLI11 says "--tiering: 1 required yes|no missing".
+std::string about_missing_value(std::string message) {
+  constexpr std::string_view middle = ": 1 required ", end = " missing";
+  const size_t at = message.find(middle);
+  if (at == std::string::npos || !message.ends_with(end)) return message;
+  message.resize(message.size() - end.size());
+  return message.replace(at, middle.size(), " needs a value: ");
 }
 
 }  // namespace
@@ -111,22 +124,61 @@ void Flags::argument(std::string name, std::string& variable, std::string help, 
       ->required(required);
 }
 
+void Flags::heading(const std::string& title) { impl_->app.option_defaults()->group(title); }
+
+void Flags::on_unexpected(std::function<std::string(const std::string&)> advice) {
+  impl_->advice = std::move(advice);
+}
+
 void Flags::epilogue(std::string text) { impl_->app.footer(std::move(text)); }
+
+// What may have been meant by a word that was not expected. Empty: nothing is likely.
+std::string Flags::Impl::hint_for(const std::string& word) const {
+  std::vector<std::string> names;
+  for (const CLI::Option* option : app.get_options())
+    names.insert(names.end(), option->get_lnames().begin(), option->get_lnames().end());
+  const auto has = [&](std::string_view flag) {
+    return std::find(names.begin(), names.end(), flag) != names.end();
+  };
+  // Dashes would count as letters, and make --port look like --cert.
+  const std::string name = word.substr(std::min(word.find_first_not_of('-'), word.size()));
+  if (!has(name)) {
+    if (has("url") && (word.starts_with("redis://") || word.starts_with("rediss://")))
+      return "write --url before it";
+    if (std::string own = advice ? advice(word) : ""; !own.empty()) return own;
+    const std::string_view other = counterpart_of(name, names);
+    if (word.starts_with('-') && !other.empty()) return std::string(other);
+  }
+  const std::string closest = closest_name(name, names);
+  return closest.empty() ? "" : fmt::format("did you mean '--{}'?", closest);
+}
 
 // What the parser has left over, and what may have been meant.
 std::string Flags::Impl::unexpected() const {
   const std::vector<std::string> left = app.remaining();
-  std::vector<std::string> names;
-  for (const CLI::Option* option : app.get_options()) {
-    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-  }
   const std::string word = left.empty()                    ? ""
                            : left.front().starts_with('-') ? left.front()
                                                            : client::without_password(left.front());
   const std::string first = word.substr(0, word.find('='));
-  const bool dashed = first.starts_with('-');
-  return fmt::format("{} was not expected{}", first,
-                     did_you_mean(dashed ? first : "--" + first, names));
+  const std::string hint = hint_for(first);
+  return fmt::format("{} was not expected{}{}", first, hint.empty() ? "" : "; ", hint);
+}
+
+void Flags::Impl::print_help(Arguments arguments) const {
+  std::string text = app.help();
+  // Some versions of CLI11 put two empty lines before a heading.
+  for (size_t at = text.find("\n\n\n"); at != std::string::npos; at = text.find("\n\n\n", at))
+    text.erase(at, 1);
+  std::fputs(text.c_str(), stdout);
+  const auto names_host = [](const std::string& flag, const std::string& value) {
+    return flag == "-h" && !value.starts_with('-');  // as for redis-cli
+  };
+  if (app.get_option_no_throw("--url") == nullptr ||
+      std::adjacent_find(arguments.begin(), arguments.end(), names_host) == arguments.end())
+    return;
+  std::fflush(stdout);
+  fmt::print(stderr, "{}: -h prints this help; to name a host, use --url redis://HOST:PORT\n",
+             command);
 }
 
 // Improves the message of a subcommand whose NAME can also be written as --name.
@@ -151,10 +203,12 @@ std::optional<int> Flags::parse(Arguments arguments) {
     impl_->app.parse(reversed);
     return std::nullopt;
   } catch (const CLI::CallForHelp&) {
-    std::fputs(impl_->app.help().c_str(), stdout);
+    impl_->print_help(arguments);
     return exit_done;
   } catch (const CLI::ExtrasError&) {
     message = impl_->unexpected();
+  } catch (const CLI::ArgumentMismatch& error) {
+    message = about_missing_value(error.what());
   } catch (const CLI::ParseError& error) {
     message = error.what();
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -38,6 +39,11 @@ class Flags {
   void on(std::string name, bool& variable, std::string help);
   // An argument without a flag, by its place.
   void argument(std::string name, std::string& variable, std::string help, bool required);
+  // The help lists the flags that are declared from now on below this heading.
+  void heading(const std::string& title);
+  // `advice` gets the first word that parse() does not expect, with its dashes and without a value
+  // behind "=". It returns what to type instead. Empty: the general hints apply.
+  void on_unexpected(std::function<std::string(const std::string& word)> advice);
   // Text behind the list of flags in the help.
   void epilogue(std::string text);
 

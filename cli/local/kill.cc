@@ -1,4 +1,5 @@
 // coterie kill: sends a signal to a node, to see what happens.
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 
@@ -6,9 +7,9 @@
 
 #include "cli/common/cluster_folder.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/leader.h"
 #include "cli/common/login_flags.h"
 #include "cli/subcommands.h"
-#include "coterie/client/node_view.h"
 
 namespace coterie::cli {
 
@@ -28,11 +29,10 @@ Result<std::string> resolve(const std::string& target, const ClusterRecord& reco
     if (!password.empty() && login.password_file.empty()) node.password = password;
   }
   COTERIE_TRY(entries, login.apply(nodes));
-  COTERIE_TRY(view, client::ask_cluster(entries, seconds(1)));
-  if (!view.leader)
-    return fail(Fault::not_found,
-                "a majority of the nodes does not agree on a leader at the moment: try again");
-  return std::to_string(*view.leader);
+  const bool any_runs = std::ranges::any_of(
+      record.nodes, [](const NodeRecord& node) { return os::is_alive(node.process); });
+  COTERIE_TRY(leader, find_running_leader(entries, any_runs ? leader_search_time : Duration{}));
+  return std::to_string(leader.id);
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "cli/common/login_flags.h"
 #include "cli/common/terminal.h"
 #include "cli/local/up_security.h"
+#include "cli/version.h"
 #include "coterie/operate/certs/layout.h"
 #include "coterie/os/loopback.h"
 #include "coterie/server/serve/serve.h"
@@ -353,6 +354,9 @@ void Supervisor::print_table() const {
                      address_of(0, cluster_port_offset)));
   }
   if (access_.tls) note("Connect with: " + redis_cli_command(port_of(0, 0), access_));
+  note(fmt::format("The console is at {}://{}/console", access_.tls ? "https" : "http",
+                   address_of(0, http_port_offset)));
+  if (build_name() == quick_build) note(build_sentence(quick_build));
 }
 
 ClusterRecord Supervisor::current_record(bool running) const {

@@ -12,7 +12,9 @@
 #include "cli/local/kept_flags.h"
 #include "cli/local/supervisor.h"
 #include "cli/local/up_security.h"
+#include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
+#include "coterie/base/written_number.h"
 #include "coterie/server/node/messages/shards.h"
 #include "coterie/server/serve/system_memory.h"
 
@@ -162,7 +164,23 @@ int supervise_detached(const ClusterFolder& folder, const UpOptions& options) {
   return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : exit_software;
 }
 
+std::string advice_for_up(const std::string& word) {
+  if (word == "--node" || word == "--cluster" || read_whole_number(word))
+    return "use --nodes N for the number of nodes, and --port PORT for the first port";
+  if (word == "--listen" || word == "--http" || word == "--bind" || word == "--host")
+    return "these nodes listen on 127.0.0.1, at --port. For other addresses, use `coterie serve`";
+  if (!word.starts_with("--")) return "";
+  std::string name = word.substr(2);
+  if (name == "password" || name == "password-file") name = "requirepass-file";
+  const auto is_it = [&](const ServeSetting& setting) { return name == setting.name; };
+  if (name != "config" && std::ranges::none_of(serve_settings, is_it) &&
+      state::find_cluster_setting(name) == nullptr)
+    return "";
+  return fmt::format("put the flags for the nodes after --, as in coterie up -- --{} ...", name);
+}
+
 void declare_up_flags(Flags& flags, UpOptions& options) {
+  flags.on_unexpected(advice_for_up);
   flags.number("--nodes", "N", options.nodes,
                fmt::format("how many nodes, 1 to {}", supervised_nodes_max));
   flags.number("--shards", "N", options.shards,

@@ -1,4 +1,5 @@
 // coterie bench: the flags of the load generator, coterie/tools/load.
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
@@ -13,6 +14,7 @@
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
+#include "coterie/client/redis_link.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/tools/load/run.h"
 
@@ -138,6 +140,20 @@ Result<void> add_login(load::Target& target, const LoginFlags& login, bool url_g
   return {};
 }
 
+// Empty: the server does not say, as Redis, an older node, or one that denies INFO to this user.
+std::string build_of_server(const load::Plan& plan) {
+  if (plan.target.protocol == load::Target::Protocol::etcd) return "";
+  const Duration patience = std::min(plan.patience, seconds(5));
+  auto link = client::RedisLink::connect(plan.target.url, {.connect = patience, .reply = patience});
+  if (!link) return "";
+  const Result<resp::Value> info = link->command({"INFO", "server"});
+  constexpr std::string_view field = "\ncoterie_build:";
+  const size_t at = info ? info->text.find(field) : std::string::npos;
+  if (at == std::string::npos) return "";
+  const std::string_view rest = std::string_view(info->text).substr(at + field.size());
+  return readable(rest.substr(0, rest.find('\r')));
+}
+
 std::string advice(const Error& error) {
   return error.fault == Fault::refused
              ? login_advice(error)
@@ -177,7 +193,10 @@ int bench(Arguments arguments) {
                tally.error().message, advice(tally.error()));
     return exit_unavailable;
   }
-  std::fputs((options.as_json ? bench_json(plan, *tally) : bench_report(plan, *tally)).c_str(),
+  // Only now, so that this connection takes no client's place, and no wrong password is sent twice.
+  const std::string build = build_of_server(plan);
+  std::fputs((options.as_json ? bench_json(plan, *tally, build) : bench_report(plan, *tally, build))
+                 .c_str(),
              stdout);
   return tally->succeeded > 0 && tally->succeeded == tally->requests() ? exit_done : exit_no;
 }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/version.h"
 #include "coterie/base/readable.h"
 
 namespace coterie::cli {
@@ -148,17 +149,18 @@ std::string bench_progress(const Plan& plan, Duration since_start, const Tally& 
   return text + "\n";
 }
 
-std::string bench_report(const Plan& plan, const Tally& tally) {
+std::string bench_report(const Plan& plan, const Tally& tally, std::string_view build) {
   std::string text = fmt::format("{}: clients {}, pipeline {}, threads {}", url_of(plan.target),
                                  plan.clients, plan.pipeline, plan.threads);
   if (plan.is_open_loop()) text += fmt::format(", rate {}", plan.rate);
   text +=
       fmt::format("\n{:.0f} requests a second: {} of {} succeeded in {:.2f} s\n\n",
                   per_second(tally), tally.succeeded, tally.requests(), tally.elapsed.seconds());
-  return text + latency_table(plan, tally) + "\n" + failures(tally) + remarks(plan, tally);
+  text += latency_table(plan, tally) + "\n" + failures(tally) + remarks(plan, tally);
+  return build.empty() ? text : text + build_sentence(build) + "\n";
 }
 
-std::string bench_json(const Plan& plan, const Tally& tally) {
+std::string bench_json(const Plan& plan, const Tally& tally, std::string_view build) {
   std::string text = "{\"url\":" + json_quoted(url_of(plan.target));
   const auto field = [&](std::string_view name, const auto& value) {
     text += fmt::format(R"(,"{}":{})", name, value);
@@ -182,6 +184,7 @@ std::string bench_json(const Plan& plan, const Tally& tally) {
   field("latency_ms", latency_json(tally.latency()));
   field("commands", commands_json(plan, tally));
   field("generator_us", fmt::format("{:.3f}", processor_us_a_request(tally)));
+  if (!build.empty()) field("server_build", json_quoted(build));
   return text + "}\n";
 }
 

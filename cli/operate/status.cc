@@ -7,11 +7,13 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/leader.h"
 #include "cli/common/login_flags.h"
 #include "cli/common/terminal.h"
 #include "cli/operate/shard_facts.h"
 #include "cli/operate/view_print.h"
 #include "cli/subcommands.h"
+#include "coterie/base/readable.h"
 #include "coterie/client/warning.h"
 
 namespace coterie::cli {
@@ -60,11 +62,30 @@ std::string shard_lines(const ShardFacts& shards, const Style& style) {
   return text;
 }
 
+int report_no_answer(const Error& error) {
+  fmt::print(stderr, "coterie status: no node answers: {}{}\n", error.message,
+             error.fault == Fault::refused
+                 ? login_advice(error)
+                 : " (`coterie up` starts a cluster, --url names another node)");
+  return exit_unavailable;
+}
+
+int print_leader_url(const std::vector<client::RedisUrl>& entries) {
+  const Result<client::NodeView> leader = find_running_leader(entries);
+  if (leader) {
+    fmt::print("{}://{}\n", entries.front().use_tls ? "rediss" : "redis", readable(leader->resp));
+    return exit_done;
+  }
+  if (leader.error().fault != Fault::not_found) return report_no_answer(leader.error());
+  fmt::print(stderr, "coterie status: {}\n", leader.error().message);
+  return exit_no;
+}
+
 }  // namespace
 
 int status(Arguments arguments) {
   std::string address = "redis://127.0.0.1:7379";
-  bool as_json = false, only_ready = false;
+  bool as_json = false, only_ready = false, only_leader = false;
   Flags flags(
       "coterie status",
       "Asks every node for its own view of the cluster. Exit code 1: the cluster is degraded.");
@@ -76,7 +97,15 @@ int status(Arguments arguments) {
   flags.on("--json", as_json, "print the status as JSON");
   flags.on("--ready", only_ready,
            "ask only the node at --url; exit code 1: it is not ready, as /readyz would say");
+  flags.on("--leader", only_leader,
+           fmt::format("print only the leader's URL; exit code 1: none was elected within {:.0f} s",
+                       leader_search_time.seconds()));
   if (const auto code = flags.parse(arguments)) return *code;
+  if (only_leader && (as_json || only_ready)) {
+    fmt::print(stderr,
+               "coterie status: --leader prints only a URL: leave out --json and --ready\n");
+    return exit_usage;
+  }
   Result<std::vector<client::RedisUrl>> urls = client::parse_redis_urls(address, login.context());
   if (!urls) {
     fmt::print(stderr, "coterie status: --url: {}\n", urls.error().message);
@@ -96,17 +125,12 @@ int status(Arguments arguments) {
   }
   if (only_ready && urls->size() > 1)
     client::warn("--ready asks the first URL, and the others have no effect");
+  const std::vector<client::RedisUrl> entries =
+      urls->size() > 1 ? *urls : with_neighbours(urls->front());
+  if (only_leader) return print_leader_url(entries);
   const Result<client::ClusterView> view =
-      only_ready ? view_of_one(urls->front())
-                 : client::ask_cluster(urls->size() > 1 ? *urls : with_neighbours(urls->front()),
-                                       status_patience);
-  if (!view) {
-    fmt::print(stderr, "coterie status: no node answers: {}{}\n", view.error().message,
-               view.error().fault == Fault::refused
-                   ? login_advice(view.error())
-                   : " (`coterie up` starts a cluster, --url names another node)");
-    return exit_unavailable;
-  }
+      only_ready ? view_of_one(urls->front()) : client::ask_cluster(entries, status_patience);
+  if (!view) return report_no_answer(view.error());
   const std::optional<ShardFacts> shards = only_ready ? std::nullopt : shards_in(*view);
   std::string text = as_json ? view_json(*view) + "\n" : view_table(*view, is_terminal(stdout));
   if (shards && as_json) text.insert(text.rfind('}'), ",\"shards\":" + shards->json);

@@ -120,7 +120,7 @@ int meet_at_barrier(Arguments arguments) {
       "wait until all have succeeded. A command that fails breaks the barrier, which stops the "
       "others.\nExit codes: the command's own; 69 no node answers; 75 gave up waiting; 77 refused; "
       "80 the barrier is broken; 81 the others may or may not have passed.");
-  const std::vector<std::string> command = take_child_command(arguments);
+  const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if (show && !command.empty()) return report_usage(who, "--show runs no command");

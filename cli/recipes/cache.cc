@@ -134,7 +134,7 @@ int cache_output(Arguments arguments) {
   flags.epilogue(
       "The output of a command that fails is not cached.\nExit codes: 0, or the command's own; 65 "
       "its output exceeds 16 MiB; 69 no node answers; 75 gave up waiting; 77 refused.");
-  const std::vector<std::string> command = take_child_command(arguments);
+  const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if ((show ? 1 : 0) + (invalidate ? 1 : 0) + (command.empty() ? 0 : 1) != 1)

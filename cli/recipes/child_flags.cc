@@ -18,6 +18,15 @@ std::vector<std::string> take_child_command(Arguments& arguments) {
   return command;
 }
 
+std::vector<std::string> take_child_command(Arguments& arguments, Flags& flags) {
+  std::vector<std::string> command = take_child_command(arguments);
+  if (!command.empty()) return command;
+  flags.on_unexpected([](const std::string& word) {
+    return word.starts_with('-') ? "" : "put the command after --";
+  });
+  return command;
+}
+
 Result<Duration> read_duration_flag(std::string_view flag, const std::string& text) {
   const Result<Duration> time = read_duration(read_number(text) ? text + "s" : text);
   if (!time) return fail(Fault::invalid, fmt::format("{}: {}", flag, time.error().message));

@@ -21,6 +21,9 @@ inline constexpr const char* name_argument = "NAME,--name";
 // Removes the first `--` and all that follows from `arguments`, and returns what follows. Call it
 // before Flags::parse.
 std::vector<std::string> take_child_command(Arguments& arguments);
+// The same for a subcommand that runs those words. If there are none, `flags` takes a word that it does
+// not expect for a command whose -- was forgotten, and says so.
+std::vector<std::string> take_child_command(Arguments& arguments, Flags& flags);
 
 // The value of a flag such as --wait: "1.5s", "2m", or a number of seconds, as `flock` and `timeout`
 // take it. Fault::invalid, with the flag's name in the message.

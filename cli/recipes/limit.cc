@@ -106,7 +106,7 @@ int limit_rate(Arguments arguments) {
   flags.epilogue(
       "Exit codes: 0, or the command's own; 69 no node answers; 75 the rate is used up; 77 "
       "refused; 81 the turn may have been used up, and the command was not run.");
-  const std::vector<std::string> command = take_child_command(arguments);
+  const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if (show && !command.empty()) return report_usage(who, "--show runs no command");

@@ -37,7 +37,7 @@ struct HoldFlags {
 
   // As Flags::parse. `watches`: a flag other than --show that stands in for the command.
   std::optional<int> parse(Arguments arguments, const bool& watches) {
-    command = take_child_command(arguments);
+    command = take_child_command(arguments, flags);
     if (const std::optional<int> code = flags.parse(arguments)) return code;
     if (name.empty()) return report_usage(who, "NAME must not be empty");
     if ((show ? 1 : 0) + (watches ? 1 : 0) + (command.empty() ? 0 : 1) != 1)

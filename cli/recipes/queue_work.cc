@@ -177,7 +177,7 @@ int work_on_queue(Arguments arguments) {
       "when its commands have ended. A second signal stops them, and gives their jobs back.\nExit "
       "codes: 69 no node answers at the start; 77 the login is refused; 126 or 127 the command "
       "cannot be run.");
-  std::vector<std::string> command = take_child_command(arguments);
+  std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = verb.parse(arguments)) return *code;
   if (command.empty()) return report_usage(verb.who(), "a command must follow --");
   if (concurrency < 1 || concurrency > recipes::job_batch_max)

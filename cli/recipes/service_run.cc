@@ -166,11 +166,11 @@ Result<ChildEnd> run_while_registered(ChildOptions child, const ServiceRunOrder&
 }  // namespace
 
 int run_service_instance(Arguments arguments) {
-  const std::vector<std::string> command = take_child_command(arguments);
   ServiceRunFlags given;
   Flags flags(service_run_name, "Runs a server, and offers it to clients while it is healthy.");
   given.add_to(flags);
   const ClusterFlags cluster(flags);
+  const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const auto code = flags.parse(arguments)) return *code;
   Result<ServiceRunOrder> order = service_run_order(given);
   if (!order) return report_usage(service_run_name, order.error().message);

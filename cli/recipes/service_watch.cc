@@ -217,7 +217,6 @@ Result<void> check_watch_output(const ServiceWatchOrder& order, const std::strin
 
 int watch_service(Arguments arguments) {
   ServiceWatchOrder order;
-  order.reload = take_child_command(arguments);
   std::string template_file;
   std::string settle = "200ms";
   std::string reload_timeout = "1m";
@@ -231,6 +230,7 @@ int watch_service(Arguments arguments) {
   const ClusterFlags cluster(flags);
   flags.epilogue(
       "A command after -- is run whenever --output has changed, and again until it succeeds.");
+  order.reload = take_child_command(arguments, flags);
   if (const auto code = flags.parse(arguments)) return *code;
   order.json = cluster.json();
   const auto failure = [&](const Error& error, int code) {

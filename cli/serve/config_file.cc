@@ -12,6 +12,7 @@
 #include <toml++/toml.h>
 
 #include "cli/common/files.h"
+#include "cli/common/flag_hints.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"
@@ -44,11 +45,37 @@ std::string place_of(const std::string& path, const toml::source_position& at) {
   return fmt::format("{}:{}:{}", path, at.line, at.column);
 }
 
-// What most mistakes in TOML come from: a value without quotes, or with those of a word processor.
-std::string_view hint_for(std::string_view content, const toml::source_position& at) {
+std::vector<std::string> setting_names() {
+  std::vector<std::string> names;
+  for (const ServeSetting& setting : serve_settings) names.emplace_back(setting.name);
+  for (const server::Parameter& parameter : server::parameters()) {
+    if (parameter.fixed()) continue;
+    names.emplace_back(parameter.name);
+    if (!parameter.alias.empty()) names.emplace_back(parameter.alias);
+  }
+  return names;
+}
+
+// For a line such as "port 6379". Its value is not repeated, because it may be a password.
+std::string hint_for_redis_conf(std::string_view line) {
+  const size_t end = line.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-");
+  if (end == 0 || end == std::string_view::npos || (line[end] != ' ' && line[end] != '\t') ||
+      without_blanks(line.substr(end)).starts_with('='))
+    return "";
+  const std::string_view name = line.substr(0, end), other = counterpart_of(name, setting_names());
+  return fmt::format(
+      " (the file must be TOML, not a redis.conf: write lines such as maxmemory = \"2gb\", with "
+      "the names of the flags of coterie serve{})",
+      other.empty() ? "" : fmt::format(". There is no '{}'; {}", name, other));
+}
+
+// What most mistakes in TOML come from: a line of a redis.conf, or a value without quotes or with
+// those of a word processor.
+std::string hint_for(std::string_view content, const toml::source_position& at) {
   for (size_t line_number = at.line; line_number > 1 && !content.empty(); --line_number)
     content.remove_prefix(std::min(content.find('\n') + 1, content.size()));
   const std::string_view line = content.substr(0, content.find('\n'));
+  if (std::string hint = hint_for_redis_conf(without_blanks(line)); !hint.empty()) return hint;
   const size_t equals = line.find('=');
   if (equals == std::string_view::npos || at.column <= equals) return "";
   const std::string_view value = without_blanks(line.substr(equals + 1));
@@ -57,19 +84,14 @@ std::string_view hint_for(std::string_view content, const toml::source_position&
 }
 
 Result<void> check_name(std::string_view name, const std::string& place) {
-  std::vector<std::string> names;
-  for (const ServeSetting& setting : serve_settings) names.emplace_back(setting.name);
-  for (const server::Parameter& parameter : server::parameters()) {
-    if (parameter.fixed()) continue;
-    names.emplace_back(parameter.name);
-    if (!parameter.alias.empty()) names.emplace_back(parameter.alias);
-  }
+  const std::vector<std::string> names = setting_names();
   if (std::find(names.begin(), names.end(), name) != names.end()) return {};
+  const std::string_view other = counterpart_of(name, names);
   return fail(
       Fault::invalid,
       fmt::format(
           "{}: there is no setting '{}'{} (settings have the names of the flags of coterie serve)",
-          place, name, did_you_mean(name, names)));
+          place, name, other.empty() ? did_you_mean(name, names) : fmt::format("; {}", other)));
 }
 
 Result<std::string> as_cluster(const toml::table& table, const std::string& path) {

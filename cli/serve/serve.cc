@@ -12,7 +12,9 @@
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
+#include "cli/version.h"
 #include "coterie/base/written_text.h"
+#include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/encryption/key_source.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
@@ -47,6 +49,7 @@ using Switches = std::map<std::string, bool>;
 
 void declare(Flags& flags, ServeSettings& settings, Switches& switches) {
   for (const ServeSetting& setting : serve_settings) {
+    if (setting.heading != nullptr) flags.heading(setting.heading);
     const std::string name = fmt::format("--{}", setting.name);
     if (*setting.value == '\0') {
       flags.on(name, switches[setting.name], setting.help);
@@ -54,6 +57,7 @@ void declare(Flags& flags, ServeSettings& settings, Switches& switches) {
       flags.text(name, setting.value, settings.*setting.member, setting.help);
     }
   }
+  flags.heading("Other parameters");
   for (const state::ClusterSetting& parameter : state::cluster_setting_table()) {
     const auto is_its_row = [&](const ServeSetting& row) { return parameter.name == row.name; };
     if (std::ranges::any_of(serve_settings, is_its_row)) continue;
@@ -61,6 +65,16 @@ void declare(Flags& flags, ServeSettings& settings, Switches& switches) {
                settings.parameters[std::string(parameter.name)],
                "as with CONFIG SET; applies to the whole cluster");
   }
+}
+
+std::string advice_for_serve(const std::string& word) {
+  if (word.ends_with(".conf") || word.ends_with(".toml"))
+    return "use --config FILE, with a file in TOML";
+  if (word == "--nodes" || word == "--shards") return "that is a flag of `coterie up`";
+  const server::Parameter* parameter =
+      word.starts_with("--") ? server::find_parameter(word.substr(2)) : nullptr;
+  if (parameter == nullptr || !parameter->set) return "";
+  return "set this parameter in the file of --config, or with CONFIG SET";
 }
 
 // What flags have set is taken out of `from_file`.
@@ -111,10 +125,11 @@ int serve(Arguments arguments) {
   Flags flags(
       "coterie serve",
       "Runs one node: alone, or as a member of the cluster that --cluster or --join names.");
-  declare(flags, given, switches);
   flags.text("--config", "FILE", config_path,
              "a TOML file of settings with the same names as these flags; flags override it");
   flags.on("--check-config", check_only, "check the configuration and exit");
+  declare(flags, given, switches);
+  flags.on_unexpected(advice_for_serve);
   if (const auto code = flags.parse(arguments)) return *code;
   for (const ServeSetting& setting : serve_settings) {
     if (switches[setting.name]) given.*setting.member = "true";
@@ -145,6 +160,7 @@ int serve(Arguments arguments) {
   if (const Result<void> own = check_node_replaces_nothing(options->data); !own)
     return refuse_to_serve(own.error(), exit_data);
   if (check_only) return finish_check(*options);
+  options->node_parameters.build = build_name();
   if (!config_path.empty()) {
     options->node_parameters.config_file = config_path;
     options->node_parameters.rewrite_file = [config_path](const auto& values) {

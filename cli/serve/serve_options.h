@@ -111,6 +111,7 @@ struct ServeSetting {
   std::string ServeSettings::*member;
   const char* value;
   const char* help;
+  const char* heading = nullptr;  // of the section of the help that begins with this setting
 };
 extern const std::span<const ServeSetting> serve_settings;
 

@@ -37,9 +37,9 @@ def subcommands():
 
 
 def entries(text, title):
-    """The list below `title` in a help text, as (syntax, default, description)."""
-    found = re.search(rf"^{title}:\n((?:  .*\n)+)", text, re.M)
-    for line, more in re.findall(r"^(  \S.*)\n((?:   .*\n)*)", found[1] if found else "", re.M):
+    """The lists below the headings that match `title` in a help text, as (syntax, default, description)."""
+    found = re.findall(rf"^{title}:\n((?:  .*\n)+)", text, re.M)
+    for line, more in re.findall(r"^(  \S.*)\n((?:   .*\n)*)", "".join(found), re.M):
         split = len(line) if more and "  " not in line.strip() else HELP_COLUMN
         syntax, description = line[:split].strip(), " ".join((line[split:] + more).split())
         default = ""
@@ -89,8 +89,8 @@ def flag_table(flags):
 def describe(words, text, connection):
     """The paragraphs for one subcommand or verb."""
     flags = [*entries(text, "Positionals"), *entries(text, "Options")]
-    if words == ["serve"]:
-        flags = [flag for flag in flags if flag[0].split()[0] in ("--config", "--check-config")]
+    if words == ["serve"]:  # the settings, which follow below their own headings, have another page
+        text = text[:text.index("\n\n", text.index("Options:")) + 1]
     yield f"{'#' * (len(words) + 1)} {' '.join(words)}"
     for block in re.findall(r"^\S.*\n(?: .*\n)*", text, re.M):
         if block.startswith("Options:"):
@@ -137,7 +137,7 @@ class Reference(ClusterTest):
         meanings = dict(re.findall(r"^\| `([\w-]+)` \| .*? \| (.*) \|$", page, re.M))
         running = self.cluster(1)[1].client(decode_responses=True).config_get("*")
         rows = []
-        for syntax, default, description in entries(help_of("serve"), "Options"):
+        for syntax, default, description in entries(help_of("serve"), r"\w.*"):
             name = syntax.split()[0].removeprefix("--")
             if name in ("config", "check-config"):
                 continue

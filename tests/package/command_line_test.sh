@@ -32,7 +32,7 @@ completed() {
   _coterie
   echo "${COMPREPLY[*]}"
 }
-[[ $(completed coterie s) == "status service sim shard serve" ]] || fail "subcommands: $(completed coterie s)"
+[[ $(completed coterie s) == "serve status shard service sim" ]] || fail "subcommands: $(completed coterie s)"
 [[ $(completed coterie serve --fs) == --fsync ]] || fail "flags: $(completed coterie serve --fs)"
 [[ $(completed coterie serve --fsync "") == "always interval never" ]] || fail "values: $(completed coterie serve --fsync "")"
 [[ $(completed coterie lab run lo) == *locks* ]] || fail "labs: $(completed coterie lab run lo)"
@@ -49,6 +49,8 @@ completed() {
 for subcommand in $("$work/coterie" --help | sed -n 's/^  \([a-z]*\)  .*/\1/p'); do
   grep -q '^\.SH SYNOPSIS' "$work/man/coterie-$subcommand.1" || fail "coterie-$subcommand.1 has no synopsis"
 done
+grep -qx '.SH START AND STOP' "$work/man/coterie.1" || fail "coterie.1 lacks the headings of the help"
+grep -qF '.B \-\-tls\-dir' "$work/man/coterie-serve.1" || fail "coterie-serve.1 lacks the flags below a later heading"
 grep -qF '.B \-\-fsync always|interval|never=always' "$work/man/coterie-serve.1" || fail "coterie-serve.1 lacks --fsync"
 grep -qF '.B \-\-cluster' "$work/man/coterie-certs-create.1" || fail "coterie-certs-create.1 lacks --cluster"
 grep -qF '.B \-\-from' "$work/man/coterie-backup-verify.1" || fail "coterie-backup-verify.1 lacks --from"

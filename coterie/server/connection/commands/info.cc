@@ -81,6 +81,7 @@ std::string server_section(const Facts& facts) {
   out.add("redis_git_dirty", 0);
   out.add("redis_mode", facts.asked_as_sentinel ? "sentinel" : mode_name(services, *facts.asker));
   out.add("coterie_version", services.settings().version);
+  if (!services.settings().build.empty()) out.add("coterie_build", services.settings().build);
   out.add("os", facts.process.system);
   out.add("arch_bits", sizeof(void*) * 8);
   out.add("process_id", facts.status.process_id);
