@@ -10,10 +10,13 @@ import sys
 import tempfile
 import unittest
 
-from harness import BINARY, PATIENCE_S, free_ports_for_up
+import redis
+
+from harness import BINARY, PATIENCE_S, free_ports_for_up, wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHOWN_PORT, SHOWN_FOLDER = 7379, "/tmp/tutorial"
+QUICK_BUILD = "The server is the quick build; `./dev up --full` builds the fully optimized one.\n"  # other builds do not print it
 VARYING = re.compile(r"""
     \d{8}T\d{9}Z-\w{8} | [\d-]{10}T[\d:.]{12}Z | \b[0-9a-f]{32}\b    # a chain, a time, a cluster
   | \d\ \(pid\ \d+\) | \d+(?=\ /)                                    # the killed node, a pid before its folder
@@ -32,6 +35,7 @@ def steps(page):
 
 
 def comparable(output):
+    output = output.replace(QUICK_BUILD, "")
     return VARYING.sub("*", re.sub(" +", " ", output))
 
 
@@ -64,13 +68,11 @@ class Pages(unittest.TestCase):
         return done.stdout.replace(str(self.folder), SHOWN_FOLDER)
 
     def follow(self, page, *expected_commands):
-        survivor, commands = "-p 7380", ""
+        commands = ""
         for command, shown in steps(page):
-            output = self.shell(command.replace("-p 7380", survivor))
+            output = self.shell(command)
             pattern = "".join(r"(?:.*\n)+" if line == "..." else re.escape(line) + "\n" for line in comparable(self.localized(shown)).splitlines())
             self.assertTrue(re.fullmatch(pattern, comparable(output)), f"$ {command}\n{output}but {page} shows:\n{shown}")
-            if output.startswith("sent KILL to node 2"):  # on a busy machine, node 1 may have lost the lead
-                survivor = "-p 7379"
             commands += command + "\n"
         for expected in expected_commands:
             self.assertIn(expected, commands)
@@ -78,9 +80,20 @@ class Pages(unittest.TestCase):
     def test_the_tutorial(self):
         self.follow("docs/start.md", "coterie kill leader", "coterie lock", "coterie backup", "coterie restore", "import coterie")
 
-    def test_the_readme(self):
-        self.shell("coterie up --detach")
-        self.follow("README.md", "coterie kill leader")
+    def leads(self, number):
+        url = self.shell("coterie status --leader").strip()
+        if url.endswith(f":{self.port + number - 1}"):
+            return True
+        with redis.from_url(url) as leader:
+            leader.execute_command("COTERIE", "TRANSFER", number)
+        return False
+
+    def test_the_readme_with_each_leader_and_on_existing_data(self):
+        for number in 1, 2, 3:
+            self.shell("coterie up --detach --no-restart")  # a quick restart would hide that the page asks the killed node
+            wait_until(lambda: self.leads(number), f"node {number} to lead", step_s=0.1)
+            self.follow("README.md", "coterie kill leader")
+            self.shell("coterie down")
 
     def test_the_choices_of_consistency(self):
         self.shell("coterie up --detach")
