@@ -127,6 +127,7 @@ enum class Feature : uint16_t {
   scripts_of_valkey = 18,
   strict_queries = 18,
   lasting_tiering = 18,
+  lost_values = 18,
   whole_scans = 18,
   wide_sectors = 18,
   detours = 18,

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {
 namespace {
@@ -273,6 +274,67 @@ TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
   EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
   cluster.simulation.run_for(milliseconds(100));
   EXPECT_EQ(cluster.ask(1, "eval", script), ":1\r\n");
+}
+
+TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.make_files();
+  cluster.damage(".values", "<7>");
+  const auto append = [&](std::string_view key) {
+    const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
+    return cluster.ask(1, "eval", {script, "0", key}).value_or("");
+  };
+  ASSERT_THAT(cluster.ask(1, "get", {"7"}).value_or(""), HasSubstr("damaged"));
+  EXPECT_EQ(append("8"), ":504\r\n");
+  EXPECT_THAT(append("7"), HasSubstr("damaged"));
+  EXPECT_EQ(cluster.ask(1, "eval", {"redis.call('rename', KEYS[1], 'moved') return 1", "1", "7"}),
+            ":1\r\n");
+  EXPECT_THAT(append("moved"), HasSubstr("damaged"));
+  for (const bool is_whole_again : {false, true}) {
+    if (is_whole_again) cluster.damage(".values", "=7>");  // the same bit
+    cluster.restart();
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    EXPECT_EQ(cluster.ask(1, "get", {"runs"}), "$1\r\n1\r\n");
+  }
+  EXPECT_EQ(append("moved"), ":504\r\n");
+}
+
+TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
+  for (const bool writes : {true, false}) {
+    CheckedCluster cluster(1, with_cold_values);
+    cluster.make_files();
+    cluster.damage(".values", "<7>");
+    const auto reply = writes
+                           ? cluster.ask(1, "eval", {"redis.call('append', KEYS[1], 1)", "1", "7"})
+                           : cluster.ask(1, "eval_ro", {"return redis.call('get', 7)", "0"});
+    EXPECT_THAT(reply.value_or(""), HasSubstr("damaged"));
+    EXPECT_EQ(cluster.ask(1, "eval_ro", {"return #redis.call('get', 8)", "0"}), ":503\r\n");
+    EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
+  }
+}
+
+TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
+  CheckedCluster cluster(1, with_cold_values);
+  for (const int key : {1, 2}) {
+    const std::string name = std::to_string(key);
+    cluster.ask(1, "hset", {name, "brief", "1", "body", CheckedCluster::value(key)});
+    ASSERT_EQ(cluster.ask(1, "hexpire", {name, "5", "FIELDS", "1", "brief"}), "*1\r\n:1\r\n");
+  }
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.damage(".values", "<1>");
+  const Index before = cluster.replica(1)->state().applied();
+  cluster.simulation.run_for(seconds(7));
+  EXPECT_LT(cluster.replica(1)->state().applied().value - before.value, 60u);
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_TRUE(cluster.set(1, "other", "1"));
+    const state::Keyspace& keys = cluster.replica(1)->state().data().keyspace;
+    EXPECT_FALSE(keys.find(0, state::KeyPlace("2"), 0)->has_field_deadlines());
+    EXPECT_THAT(cluster.ask(1, "hget", {"1", "body"}).value_or(""), HasSubstr("damaged"));
+    cluster.restart();
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  }
+  EXPECT_EQ(cluster.ask(1, "expire", {"1", "1000"}), ":1\r\n");
+  EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
 }
 
 TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {

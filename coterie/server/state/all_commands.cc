@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/search/search_commands.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/group_probe.h"
@@ -59,6 +60,7 @@ const CommandTable& command_table() {
                                         view_commands(),
                                         shard_commands(),
                                         rewrite_commands(),
+                                        lost_value_commands(),
                                         key_commands(),
                                         expiry_commands(),
                                         sort_commands(),

@@ -28,6 +28,8 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/lost_values.h"
+#include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/name_operations.h"
@@ -46,13 +48,16 @@ constexpr uint64_t changes_counted_max = 32'768;  // of one entry, for keep_up_w
 class Application {
  public:
   Application(const State& whole, StateData& state, ApplyEffects& effects,
-              const State::BeforeRequest& before, int64_t stamp_ms)
+              const State::BeforeRequest& before, const Entry& entry)
       : whole_(whole),
         state_(state),
         effects_(effects),
         before_(before),
-        stamp_ms_(stamp_ms),
+        stamp_ms_(entry.stamp_ms),
+        listed_hashes_(ExpiringHashList::of(state, entry)),
         executor_(state, effects) {}
+
+  ScriptCalls& script_calls() { return executor_.script_calls(); }
 
   void time_moved() {
     const bool keeps_names = state_.shard != nullptr && state_.shard->keeps_names;
@@ -130,6 +135,16 @@ class Application {
     const auto before_loss = [this](uint8_t db, std::string_view key) {
       if (ChangeJournal* journal = executor_.journal()) journal->before_change(db, KeyPlace(key));
     };
+    if (listed_hashes_) {
+      return listed_hashes_->visit_due(state_, until_ms, [&](uint8_t db, const Record& hash) {
+        // The leader has not read a hash that ends by now.
+        if (fields_max == 0 || hash.expired(until_ms) != hash.expired(state_.now_ms)) return;
+        const Bytes key(hash.key());
+        before_loss(db, key.view());
+        on_loss(db, key.view(),
+                state_.keyspace.remove_due(db, key.view(), until_ms, fields_max, state_.revision));
+      });
+    }
     state_.keyspace.remove_expired_fields(until_ms, fields_max, state_.revision, on_loss,
                                           before_loss);
     if (until_ms < state_.now_ms) sweep_expired(state_, keys_max, on_loss, before_loss);
@@ -236,6 +251,10 @@ class Application {
         return;
       case limit_rewrites_number:
         return executor_.rewrites().limit_by(state_, command);
+      case stop_calls_number:
+        return script_calls().stop_by(state_, command);
+      case expire_hashes_number:  // it has had its effect when time moved
+        return;
       case skip_revisions_number:
         return skip_revisions(command);
       case control_recovered_number:
@@ -305,6 +324,7 @@ class Application {
   ApplyEffects& effects_;
   const State::BeforeRequest& before_;
   const int64_t stamp_ms_;
+  const std::optional<ExpiringHashList> listed_hashes_;
   Executor executor_;
   GroupExecutor group_{state_, executor_};
   SessionId session_id_;
@@ -326,6 +346,13 @@ void raise_level(StateData& state, uint16_t level) {
   if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);
 }
 
+void advance_to(StateData& state, const Entry& entry) {
+  state.applied = entry.index;
+  state.applied_term = entry.term;
+  state.now_ms = std::max(state.now_ms, entry.stamp_ms);
+  raise_level(state, entry.feature_level);
+}
+
 }  // namespace
 
 void State::apply(const Entry& entry, ApplyEffects& out) { apply(entry, out, {}); }
@@ -333,20 +360,17 @@ void State::apply(const Entry& entry, ApplyEffects& out) { apply(entry, out, {})
 void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before_request) {
   COTERIE_ASSERT(!impl_->keys_dropped);
   COTERIE_ASSERT(entry.index == impl_->applied.next() || !impl_->applied);
-  impl_->applied = entry.index;
-  impl_->applied_term = entry.term;
   const int64_t before_ms = impl_->now_ms;
   const Revision revision_before = impl_->revision;
-  impl_->now_ms = std::max(impl_->now_ms, entry.stamp_ms);
+  advance_to(*impl_, entry);
   if (impl_->activity != nullptr) {
     impl_->activity->now_ms = impl_->now_ms;
     impl_->activity->origin = {};
   }
-  raise_level(*impl_, entry.feature_level);
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
   const size_t published_before = out.published.size();
-  Application application(*this, *impl_, out, before_request, entry.stamp_ms);
+  Application application(*this, *impl_, out, before_request, entry);
   application.time_moved();
   reclaim_some();
   if (entry.kind == EntryKind::commands) {
@@ -361,6 +385,18 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
   if (trials_ != nullptr) trials_->drop_ended(*impl_);
+}
+
+std::vector<uint64_t> State::calls_meeting_lost_values(const Entry& entry) const {
+  StateData copy = unobserved_copy(*impl_);
+  advance_to(copy, entry);
+  ApplyEffects effects;
+  const BeforeRequest nothing;
+  Application application(*this, copy, effects, nothing, entry);
+  application.script_calls().probe();
+  application.time_moved();
+  (void)each_block(entry.body().view(), [&](const BlockView& block) { application.block(block); });
+  return application.script_calls().stopped();
 }
 
 }  // namespace coterie::state

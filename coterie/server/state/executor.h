@@ -18,6 +18,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/rewrite_budget.h"
 #include "coterie/server/state/scripting/script_host.h"
 #include "coterie/server/state/scripting/script_verdict.h"
@@ -96,6 +97,7 @@ class Executor {
   bool is_importing() const { return in_import_; }
   FeedWriter& feeds() { return feeds_; }
   RewriteBudget& rewrites() { return rewrites_; }
+  ScriptCalls& script_calls() { return script_calls_; }
 
  private:
   void fill_context(Execution::Context& context, const CommandDefinition& command);
@@ -173,6 +175,7 @@ class Executor {
   uint64_t chances_ = 0;  // given out
   ScriptBudget script_budget_;
   ScriptTerms script_terms_;
+  ScriptCalls script_calls_;
   bool in_transaction_ = false;  // a command of EXEC is being executed
   bool in_import_ = false;       // likewise a command of an import
   uint32_t user_ = 0;            // of the request that is being executed

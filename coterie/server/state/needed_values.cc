@@ -12,6 +12,7 @@
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/staging.h"
@@ -206,9 +207,14 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
   });
 }
 
-void visit_expiring_hashes(const StateData& state, int64_t stamp_ms,
+void visit_expiring_hashes(const StateData& state, const Entry& entry,
                            const std::function<void(const Value&)>& visit) {
-  const int64_t now_ms = std::max(state.now_ms, stamp_ms);
+  const int64_t now_ms = std::max(state.now_ms, entry.stamp_ms);
+  if (const auto listed = ExpiringHashList::of(state, entry)) {
+    return listed->visit_due(state, now_ms, [&](uint8_t, const Record& hash) {
+      if (!hash.expired(now_ms)) visit(hash.value);
+    });
+  }
   uint64_t left = Limits::expired_fields_removed_per_entry_max;
   for (uint8_t db = 0; db < databases; ++db) {
     const DeadlineIndex& hashes = *state.keyspace.due_indexes(db).back();
@@ -221,9 +227,8 @@ void visit_expiring_hashes(const StateData& state, int64_t stamp_ms,
   }
 }
 
-void want_for_any_entry(const StateData& state, int64_t stamp_ms, WantedValues& wanted) {
-  visit_expiring_hashes(state, stamp_ms,
-                        [&](const Value& hash) { want_content(hash, 0, 0, wanted); });
+void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted) {
+  visit_expiring_hashes(state, entry, [&](const Value& hash) { want_content(hash, 0, 0, wanted); });
   if (is_indexing(state))
     state.keyspace.visit_next_to_index(
         [&](const Record& record) { want_content(record.value, 0, 0, wanted); });

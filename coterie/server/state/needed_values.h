@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/base/entry.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/values/stored_values.h"
@@ -22,10 +23,10 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
                  std::vector<std::string_view>& args);
 void want_values(const StateData& state, const CommandDefinition& command, uint8_t db,
                  std::span<const std::string_view> args, WantedValues& wanted);
-// The ends of feeds, the keys that will be indexed next, and the hashes that lose fields by that time.
-void want_for_any_entry(const StateData& state, int64_t stamp_ms, WantedValues& wanted);
+// The ends of feeds, the keys that will be indexed next, and the hashes that lose fields with it.
+void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted);
 // Those hashes, as many as one entry usually deals with.
-void visit_expiring_hashes(const StateData& state, int64_t stamp_ms,
+void visit_expiring_hashes(const StateData& state, const Entry& entry,
                            const std::function<void(const Value&)>& visit);
 
 // False: it only looks at keys, or replaces their values. REQUIRES: the arity fits

@@ -188,7 +188,7 @@ bool RewriteBudget::take(Rewrites& rewrites) {
 
 uint64_t rewritten_bytes(const StateData& state, const Entry& entry) {
   uint64_t expiring = 0;
-  visit_expiring_hashes(state, entry.stamp_ms, [&](const Value& hash) {
+  visit_expiring_hashes(state, entry, [&](const Value& hash) {
     if (hash.is_stored()) expiring += hash.footprint().storable;
   });
   if (entry.kind != EntryKind::commands) return expiring;

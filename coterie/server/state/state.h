@@ -73,6 +73,8 @@ class State {
   // its session. It may read this state, which then has all effects of the earlier requests.
   using BeforeRequest = std::function<void(uint64_t number)>;
   void apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before);
+  // Tries the next entry on a copy. Returns the calls at which its scripts must stop (lost_values.h).
+  std::vector<uint64_t> calls_meeting_lost_values(const Entry& entry) const;
 
   // Serves a command of class read from this state. `args` without the name. `chance`: any number,
   // for a command that picks at random. `user`: the account that a script acts for. The command

@@ -3,9 +3,12 @@
 import contextlib
 import os
 import random
+import re
 import shutil
 import subprocess
 import unittest
+
+import redis
 
 from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 
@@ -105,6 +108,33 @@ class OwnFiles(ClusterTest):
         self.assertIn('"invoice,year=7" in database 0', coterie("backup", "--url", node.url(), "--to", backup).stderr)
         node.client().delete("invoice,year=7")
         self.assertEqual(coterie("backup", "--url", node.url(), "--to", backup).returncode, 0)
+
+    def test_scripts_and_expiry_go_on_beside_a_lost_hash(self):
+        for shards in (0, 2):
+            cluster = self.cluster(1, ["--tiering", "yes", "--tiering-cache", "0"], shards=shards)
+            node, client = cluster[1], cluster[1].client()
+            client.config_set("script-steps-at-once", 100_000)
+            client.execute_command("FEED", "CREATE", "changes", "PREFIX", "{a}runs")
+            client.hset("{a}lost", mapping={"brief": 1, "body": "precious" * 100})
+            client.execute_command("HEXPIRE", "{a}lost", 3, "FIELDS", 1, "brief")
+            client.set("{a}later", 1, ex=3)
+            client.save()
+            for path in node.data.glob("*.values"):
+                for found in re.finditer(b"precious" * 100, path.read_bytes()):
+                    overwrite(path, found.start())
+            wait_until(lambda: not client.exists("{a}later"), "the deadline to pass")
+            with self.assertRaisesRegex(redis.ResponseError, "damaged"):
+                client.hget("{a}lost", "body")
+            script = "for i = 1, ARGV[2] do end redis.call('incr', KEYS[1]) return redis.call('hincrby', ARGV[1], 'n', 1)"
+            for runs, (transaction, loops) in enumerate([(False, 1), (True, 1), (False, 300_000)], 1):
+                pipeline = client.pipeline(transaction=transaction)
+                for key in ("{a}lost", "{a}whole"):
+                    pipeline.eval(script, 1, "{a}runs", key, loops)
+                stopped, answer = pipeline.execute(raise_on_error=False)
+                self.assertIn("damaged", str(stopped))
+                self.assertEqual(answer, runs)
+            self.assertEqual(client.get("{a}runs"), "3")
+            self.assertEqual(client.delete("{a}lost"), 1)
 
     @unittest.skipUnless(shutil.which("mkfs.btrfs"), "needs btrfs-progs")
     def test_keys_can_be_deleted_on_a_btrfs_that_another_program_has_filled(self):

@@ -17,9 +17,6 @@ constexpr Duration shut_down_interval = milliseconds(20);  // between looks at w
 constexpr Duration hand_over_interval = seconds(1);        // between attempts of a diverged leader
 constexpr std::string_view refusal_of_removed =
     "CLUSTERDOWN not executed: this node was removed from the cluster";
-constexpr std::string_view refusal_of_script =
-    "CLUSTERDOWN not executed: a script could need a value that is damaged on this node's disk. "
-    "Overwrite or delete the keys that the node's log names";
 }  // namespace
 
 Group::Group(GroupIo io, NodeOptions options, ClientSink& sink)
@@ -165,7 +162,6 @@ Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
   if (const Ticket refused = refuse_unless_serving()) return refused;
   if (replica_ && replica_->needs_lost_value(definition, db, args))
     return refuse(damaged_value_error);
-  if (replica_ && replica_->may_meet_lost_value(definition, args)) return refuse(refusal_of_script);
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->write(ticket, definition, db, args, time_of_requests(), caller);
@@ -180,7 +176,6 @@ Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
                    uint64_t line) {
   if (const Ticket refused = refuse_unless_serving()) return refused;
   if (const Ticket refused = stale ? refuse_in_doubt("not executed") : 0) return refused;
-  if (replica_ && replica_->may_meet_lost_value(definition, args)) return refuse(refusal_of_script);
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->read(ticket, definition, db, args, stale, time_of_requests(), caller, line);

@@ -85,10 +85,11 @@ void Proposer::after_reads() {
 Instant Proposer::next_deadline() const {
   if (!may_propose()) return Instant::never();
   Instant next = batch_closes_at();
-  if (!evictor_.holds_writes(core_.state)) next = std::min(next, set_aside_.next_deadline());
+  if (!evictor_.holds_writes(core_.state) && !waits_for_guard())
+    next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_room.is_last()) return next;
   next = std::min(next, housekeeping_at_);
-  const int64_t due_ms = core_.state.next_deadline_ms();
+  const int64_t due_ms = next_due_ms();
   if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
     const Now now = core_.io.now();
     // Log time follows the monotonic clock within 1 %; an early look costs a turn and no more.
@@ -108,12 +109,17 @@ void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
                      .index = core_.raft.last_index().next(),
                      .stamp_ms = newest_stamp_ms_,
                      .bytes = {}};
-  core_.step(raft::Propose{seal_entry(header, body)});
+  core_.step(raft::Propose{core_.tiering->guard().amend(core_.state, seal_entry(header, body),
+                                                        core_.raft.membership().majority() == 1)});
+}
+
+bool Proposer::waits_for_guard() const {
+  return core_.tiering->guard().delays_requests(core_.state, core_.raft.last_index());
 }
 
 // For further writes in the log.
 uint64_t Proposer::room_bytes() const {
-  if (!set_aside_.empty()) return 0;
+  if (!set_aside_.empty() || waits_for_guard()) return 0;
   return std::min(catch_up_.room_bytes(),
                   evictor_.room_bytes(core_.state, proposals_.unapplied_bytes()));
 }
@@ -200,7 +206,7 @@ void Proposer::propose_eviction() {
 }
 
 void Proposer::propose_verdict(Now now) {
-  if (set_aside_.empty() || evictor_.holds_writes(core_.state)) return;
+  if (set_aside_.empty() || evictor_.holds_writes(core_.state) || waits_for_guard()) return;
   PayloadBuilder body;
   reserve_entry_header(body);
   if (!set_aside_.decide(now.monotonic, body)) return;
@@ -212,17 +218,20 @@ void Proposer::propose_verdict(Now now) {
 
 // Log time ----------------------------------------------------------------------------------------
 
+int64_t Proposer::next_due_ms() const {
+  return core_.tiering->guard().next_deadline_ms(core_.state);
+}
+
 // One entry removes only so many expired keys. While nobody writes the rest needs entries too, or
 // it would stay, and hide what falls due after it.
 bool Proposer::overdue() const {
-  return core_.state.next_deadline_ms() <= core_.state.now_ms() &&
-         core_.state.applied() == core_.raft.last_index();
+  return next_due_ms() <= core_.state.now_ms() && core_.state.applied() == core_.raft.last_index();
 }
 
 // A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
 // are closed, but not because log time has leapt. REQUIRES: proposing()
 void Proposer::propose_housekeeping(Now now) {
-  const int64_t due_ms = core_.state.next_deadline_ms();
+  const int64_t due_ms = next_due_ms();
   const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
   if ((falls_due || overdue()) && !COTERIE_MUTANT("deadline-waits-for-a-write")) {
     PayloadBuilder body;

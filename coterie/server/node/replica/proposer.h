@@ -55,6 +55,7 @@ class Proposer {
  private:
   bool may_propose() const;
   void propose(EntryKind kind, PayloadBuilder& body);
+  bool waits_for_guard() const;
   uint64_t room_bytes() const;
   Instant batch_closes_at() const;
   void propose_batches(Now now);
@@ -62,6 +63,7 @@ class Proposer {
   void propose_memory_ceiling();
   void propose_eviction();
   void propose_verdict(Now now);
+  int64_t next_due_ms() const;
   bool overdue() const;
   void propose_housekeeping(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;

@@ -52,9 +52,6 @@ class Replica {
             uint64_t line = 0);
   bool needs_lost_value(const state::CommandDefinition& definition, uint8_t db,
                         std::span<const std::string_view> args) const;
-  // It runs a script, which could come upon such a value and would then end the only replica.
-  bool may_meet_lost_value(const state::CommandDefinition& definition,
-                           std::span<const std::string_view> args) const;
   // No peer can repair its damaged values, and the group can do without it until it has joined anew.
   bool needs_new_copy() const;
   TieringStatus tiering_status() const;

@@ -6,35 +6,10 @@
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
-#include "coterie/server/state/data/transaction.h"
-#include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/needed_values.h"
 
 namespace coterie::node {
-
-namespace {
-bool runs_a_script(const state::CommandDefinition& definition,
-                   std::span<const std::string_view> args) {
-  std::vector<std::string_view> words;
-  if (definition.number == state::number::exec && args.size() == 2) {
-    std::string_view rest = args[1];
-    while (const auto command = state::CommandView::check(rest)) {
-      command->args(words);
-      const state::CommandDefinition* queued = state::command_by_number(command->command());
-      if (queued != nullptr && runs_a_script(*queued, words)) return true;
-      rest.remove_prefix(command->size_bytes());
-    }
-    return false;
-  }
-  words.push_back(definition.name);
-  words.insert(words.end(), args.begin(), args.end());
-  const state::CommandDefinition* inner =
-      state::innermost_request(state::command_table(), {&definition, words}).command;
-  return inner != nullptr && inner->reach == state::Reach::script;
-}
-}  // namespace
 
 std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
                                       const ReplicaOptions& options) {
@@ -67,19 +42,6 @@ bool Replica::needs_lost_value(const state::CommandDefinition& definition, uint8
   state::WantedValues wanted;
   state::want_values(core_.state.data(), definition, db, args, wanted);
   return wanted.are_beyond_repair();
-}
-
-bool Replica::may_meet_lost_value(const state::CommandDefinition& definition,
-                                  std::span<const std::string_view> args) const {
-  const ValueStore& values = core_.tiering->store();
-  if (values.damaged().empty() || core_.raft.membership().members.size() > 1) return false;
-  // A view may still hold the value of a key that was deleted.
-  if (values.values()->is_beyond_repair && !lost_keys_.is_searching() && lost_keys_.names().empty())
-    return false;
-  return runs_a_script(definition, args) &&
-         std::ranges::any_of(values.damaged(), [&](const state::ValueName& name) {
-           return values.values()->find(name)->references > 0;
-         });
 }
 
 void Replica::name_lost_keys(Instant now) {
@@ -145,6 +107,7 @@ void Replica::tend_values(Now now) {
     node->is_in_force = core_.state.settings().tiering;
   ceiling().heard_tiering(core_.options.raft.node, wants_tiering());
   Tiering& tiering = *core_.tiering;
+  tiering.store().values()->has_no_peers = core_.raft.membership().members.size() == 1;
   if (!tiering.exchange().is_idle()) exchange_values(now);
   if (tiering.is_in_use(core_.state) &&
       tiering.end_turn(core_.state, core_.pressure, snapshotter_.disk_budget().is_tight(),

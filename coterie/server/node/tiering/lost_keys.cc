@@ -7,7 +7,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/values/stream.h"
+#include "coterie/server/state/lost_values.h"
 
 namespace coterie::node {
 
@@ -15,17 +15,6 @@ namespace {
 constexpr uint64_t searched_keys_a_step = 2'048;
 constexpr size_t lost_names_bytes_max = 2'000, lost_name_bytes_max = 1'000;
 constexpr Duration lost_keys_pause = seconds(30);
-
-bool has_missing_content(const state::Value& value) {
-  if (value.is_stored()) return value.stored().is_missing;
-  if (!value.is(state::ValueType::stream)) return false;
-  bool is_missing = false;
-  value.stream().get().entries.blocks().visit(0, [&](const state::StreamBlock& block) {
-    is_missing = block.packed.is_stored() && block.packed.stored().is_missing;
-    return !is_missing;
-  });
-  return is_missing;
-}
 }  // namespace
 
 bool LostKeys::step(const state::State& state, uint64_t damaged, Instant now) {
@@ -37,7 +26,7 @@ bool LostKeys::step(const state::State& state, uint64_t damaged, Instant now) {
   uint64_t work = 0;
   const auto look_at = [&](const state::Record& record) {
     ++work;
-    if (!has_missing_content(record.value)) return;
+    if (!state::has_missing_content(record.value)) return;
     if (pass_.names.size() >= lost_names_bytes_max) return void(++pass_.unnamed);
     pass_.names += fmt::format("{}\"{}\" in database {}", pass_.names.empty() ? "" : ", ",
                                readable(record.key(), lost_name_bytes_max), pass_.db);

@@ -7,6 +7,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -77,6 +79,7 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
     unstored_after_step_ = keyspace.footprint().unstored;
   }
   values().trim();
+  guard_.end_turn();
   goes_on |= values().free_retired(retired_values_a_turn);
   uint32_t& compactions = options_.memory->compactions;
   if (care_.is_moving()) --compactions;
@@ -272,8 +275,11 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
 
 void Tiering::fetch_for(const Entry& entry, const state::State& state,
                         state::WantedValues& wanted) {
-  state::want_for_any_entry(state.data(), entry.stamp_ms, wanted);
-  if (entry.kind != EntryKind::commands) return wanted.fetch();
+  state::want_for_any_entry(state.data(), entry, wanted);
+  // An entry that was tried does without the lost values that its scripts declare.
+  if (entry.kind != EntryKind::commands ||
+      state::find_leader_command(entry.body().view(), state::stop_calls_number))
+    return wanted.fetch();
   (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
     block.each([&](uint64_t, const state::CommandView& command) {
       state::want_values(state.data(), command, wanted, args_);

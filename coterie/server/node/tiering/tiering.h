@@ -11,6 +11,7 @@
 
 #include "coterie/base/entry.h"
 #include "coterie/server/node/messages/memory_pressure.h"
+#include "coterie/server/node/tiering/entry_guard.h"
 #include "coterie/server/node/tiering/file_care.h"
 #include "coterie/server/node/tiering/rewrite_gate.h"
 #include "coterie/server/node/tiering/value_exchange.h"
@@ -62,6 +63,7 @@ class Tiering {
   ValueStore& store() { return store_; }
   ValueExchange& exchange() { return exchange_; }
   RewriteGate& rewrites() { return rewrites_; }
+  EntryGuard& guard() { return guard_; }
 
  private:
   void share_memory(const state::State& state, MemoryPressure pressure, Instant now);
@@ -99,6 +101,7 @@ class Tiering {
   std::deque<state::WantedValues> ahead_;  // of the next entries
   std::vector<std::string_view> args_;
   bool holds_entries_ = false;
+  EntryGuard guard_{store_};
 };
 
 }  // namespace coterie::node

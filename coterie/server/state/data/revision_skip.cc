@@ -15,7 +15,6 @@ constexpr int64_t start_of_2089_ms = 3'755'376'000'000;
 constexpr int64_t revisions_per_ms = 4'096;
 constexpr int64_t floor_max = (start_of_2089_ms - start_of_2020_ms) * revisions_per_ms;
 static_assert(floor_max + (int64_t{1} << 46) < (int64_t{1} << 53));
-constexpr size_t entry_bytes_of_a_skip_max = 128;
 }  // namespace
 
 std::optional<Revision> revision_floor_at(int64_t time_ms) {
@@ -34,14 +33,8 @@ void encode_revision_skip(Revision floor, PayloadBuilder& body) {
 }
 
 bool is_revision_skip(const Entry& entry) {
-  if (entry.kind != EntryKind::commands || entry.bytes.size() > entry_bytes_of_a_skip_max)
-    return false;
-  const std::string_view body = entry.bytes.view().substr(entry_header_bytes);
-  if (!begins_with_leader_block(body)) return false;
-  const auto block = BlockView::check(body);
-  if (!block) return false;
-  const auto command = CommandView::check(block->bytes().substr(block_header_bytes));
-  return command && command->command() == skip_revisions_number;
+  return entry.kind == EntryKind::commands &&
+         find_leader_command(entry.bytes.view().substr(entry_header_bytes), skip_revisions_number);
 }
 
 void apply_revision_skip(const CommandView& command, Revision& revision) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -11,19 +13,31 @@
 
 namespace coterie::state {
 
-// Appends such a block with one command, whose only argument is a number.
-inline void encode_leader_block(PayloadBuilder& body, uint16_t command, uint64_t argument) {
-  const std::string text = std::to_string(argument);
-  const std::string_view view = text;
+// Appends such a block with one command.
+inline void encode_leader_block(PayloadBuilder& body, uint16_t command,
+                                std::span<const std::string_view> args) {
   PayloadBuilder encoded;
-  encode_command(encoded, command, 0, {&view, 1});
+  encode_command(encoded, command, 0, args);
   encode_block_header(body, {.session = SessionId(0), .count = 1}, encoded.size());
   body.append(encoded.view());
 }
 
-// Looks only at the session of the first block: the rest of `body` may be malformed.
-inline bool begins_with_leader_block(std::string_view body) {
-  return body.size() >= block_header_bytes && load_le<uint64_t>(body.data()) == 0;
+inline void encode_leader_block(PayloadBuilder& body, uint16_t command, uint64_t argument) {
+  const std::string text = std::to_string(argument);
+  const std::string_view view = text;
+  encode_leader_block(body, command, {&view, 1});
+}
+
+// The command with that number in the leader's blocks at the start of `body`. The rest may be malformed.
+inline std::optional<CommandView> find_leader_command(std::string_view body, uint16_t wanted) {
+  while (body.size() >= block_header_bytes && load_le<uint64_t>(body.data()) == 0) {
+    const auto block = BlockView::check(body);
+    if (!block) break;
+    const auto command = CommandView::check(block->bytes().substr(block_header_bytes));
+    if (command && command->command() == wanted) return *command;
+    body.remove_prefix(block->size_bytes());
+  }
+  return std::nullopt;
 }
 
 }  // namespace coterie::state

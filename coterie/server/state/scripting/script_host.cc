@@ -82,13 +82,17 @@ class StateHost final : public script::Host {
   StateHost(Execution& execution, bool may_write, bool may_grow)
       : state_(execution.state()),
         executor_(may_write ? execution.executor() : nullptr),
+        script_calls_(execution.executor() != nullptr ? execution.executor()->script_calls()
+                                                      : calls_of_read_),
         clock_(execution.context().clock),
         rehearsal_(execution.context().rehearsal),
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
         may_grow_(may_grow),
         user_(execution.context().user),
-        account_(restricted_account(state_, execution.context().user)) {}
+        account_(restricted_account(state_, execution.context().user)) {
+    calls_of_read_.probe();
+  }
 
   Answer call(Words words, uint64_t steps_left) override {
     reply_ = {};
@@ -112,6 +116,8 @@ class StateHost final : public script::Host {
     } else if (state_.shard != nullptr && command->run != nullptr &&
                !script_may_call(state_, *command, words.subspan(command->name_words))) {
       return leave_group();
+    } else if (script_calls_.stops(state_, *command, db_, words.subspan(command->name_words))) {
+      return stop_with(lost_value_error);
     } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
       return stop_with(out_of_memory_error(state_));
     } else if (const std::string over = refusal_by_quota(*command, words); !over.empty()) {
@@ -157,7 +163,7 @@ class StateHost final : public script::Host {
       state_.observer->logged(text);
   }
 
-  // Why the script was stopped for the sake of the cluster's memory; empty: it was not.
+  // Why the script was stopped, for lack of room or of a value; empty: it was not.
   const std::string& memory_error() const { return memory_error_; }
 
   // It was stopped because it needs what this state does not have.
@@ -323,7 +329,9 @@ class StateHost final : public script::Host {
   }
 
   const StateData& state_;
-  Executor* executor_;   // nullptr: it may only read
+  Executor* executor_;  // nullptr: it may only read
+  ScriptCalls calls_of_read_;
+  ScriptCalls& script_calls_;
   RequestClock* clock_;  // nullptr: the script is not in an entry
   Rehearsal* rehearsal_;
   uint8_t db_;

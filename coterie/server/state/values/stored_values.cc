@@ -230,6 +230,15 @@ void WantedValues::fetch() {
   }
 }
 
+bool WantedValues::try_load() {
+  return std::ranges::all_of(values_, [](const StoredRef& value) {
+    if (value->is_cached()) return true;
+    if (value->is_missing) return false;
+    value->table->make_room_for(value->heap);
+    return value->table->storage()->try_load(*value);
+  });
+}
+
 bool WantedValues::are_ready() {
   while (ready_ < values_.size() && values_[ready_]->is_cached()) ++ready_;
   return ready_ == values_.size();

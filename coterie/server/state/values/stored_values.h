@@ -80,6 +80,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   ValueCache cache;
   uint64_t changing_bytes = 0;    // in blocks of streams, by the running command
   bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
+  bool has_no_peers = false;
 
  private:
   friend class StoredRef;
@@ -126,6 +127,7 @@ class WantedValues {
     return wants_second_look_ && are_ready() && !std::exchange(had_second_look_, true);
   }
   void fetch();
+  bool try_load();  // the same, but it waits. False: one of them cannot be read
   bool are_ready();
   bool are_beyond_repair() const;  // at least one of them
   bool is_full() const { return bytes_ >= bytes_max; }
