@@ -35,6 +35,7 @@ storage_bug(tiering-space-never-returns Tiering.DeletionsGiveSpaceBackAndPowerCu
 storage_bug(increment-misses-flush Increments.MissNoKindOfChange)
 storage_bug(increment-on-too-old-base NodeIncrements.AReturningFollowerReceivesOnlyWhatHasChanged)
 storage_bug(increment-base-not-checked Scrubbing.AfterSaveTheNodeCanStart)
+storage_bug(disk-wiped-node-is-outvoted FeatureLevels.TheLastOldNodeHoldsItBackWhileItsDiskIsReplaced)
 storage_bug(disk-files-trusted-unread Scrubbing.AfterACleanStopTheNodeCanStart)
 storage_bug(disk-backlog-shares-sectors WideSectors.TheBacklogSharesNoneAndDropsItsPadding)
 storage_bug(disk-start-forgets-wide-sectors WideSectors.TheLogSharesNoneFromTheUpgradeOn)

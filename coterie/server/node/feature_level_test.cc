@@ -82,6 +82,22 @@ TEST_F(FeatureLevels, WhoWasNotHeardHoldsItBack) {
   EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
 }
 
+TEST_F(FeatureLevels, TheLastOldNodeHoldsItBackWhileItsDiskIsReplaced) {
+  constexpr uint16_t old = feature_level_known - 1;
+  for (uint64_t id = 1; id <= nodes; ++id) install(id, old);
+  install(1, feature_level_known);
+  install(2, feature_level_known);
+  ASSERT_TRUE(cluster.run_until([&] { return level() == old; }));
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.wipe(NodeId(3));
+  cluster.options.replica.feature_level = old;
+  cluster.simulation.start(NodeId(3));
+  cluster.simulation.run_for(seconds(5));
+  EXPECT_EQ(level(), old);
+  install(3, feature_level_known);
+  EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
+}
+
 TEST_F(FeatureLevels, OneMemberHoldsItBackUntilItIsReleased) {
   const auto hold = [&](uint16_t at) {
     cluster.at(2)->node()->set_parameters({.feature_level_max = at});

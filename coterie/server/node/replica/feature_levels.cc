@@ -3,7 +3,18 @@
 
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::node {
+
+namespace {
+// A wiped node is no member for a moment, unless the context keeps its place (raft/replace_replica.cc).
+bool is_or_becomes_member(const raft::Membership& membership, NodeId peer) {
+  return membership.find(peer) != nullptr ||
+         (membership.context.empty() && !membership.was_removed(peer) &&
+          !COTERIE_MUTANT("disk-wiped-node-is-outvoted"));
+}
+}  // namespace
 
 bool FeatureLevels::heard(NodeId peer, uint16_t level) {
   announced_[peer] = level;
@@ -15,7 +26,7 @@ bool FeatureLevels::heard(NodeId peer, uint16_t level) {
 uint16_t FeatureLevels::held_at() const {
   uint16_t lowest = 0;
   for (const auto& [node, level] : held_) {
-    if (level == 0 || (node != self_ && raft_.membership().find(node) == nullptr)) continue;
+    if (level == 0 || (node != self_ && !is_or_becomes_member(raft_.membership(), node))) continue;
     lowest = lowest == 0 ? level : std::min(lowest, level);
   }
   return lowest;
@@ -30,6 +41,9 @@ uint16_t FeatureLevels::known_to_all() const {
     if (member.node == self_) continue;
     const auto known = announced_.find(member.node);
     level = std::min<uint16_t>(level, known == announced_.end() ? unheard : known->second);
+  }
+  for (const auto& [node, known] : announced_) {
+    if (known < level && is_or_becomes_member(raft_.membership(), node)) level = known;
   }
   return std::max(level, std::min(of_cluster_, own_));
 }
