@@ -4,7 +4,6 @@
 // A new command is included by its synopsis. If no request for it succeeds, add one in wide_requests.cc.
 #include <cstdio>
 #include <map>
-#include <set>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -61,26 +60,6 @@ struct Setting {
 };
 
 void PrintTo(const Setting& setting, std::ostream* out) { *out << setting.name; }
-
-std::vector<const CommandDefinition*> swept_commands() {
-  std::vector<const CommandDefinition*> all;
-  for (uint16_t number = 1; number < UINT16_MAX; ++number) {
-    const CommandDefinition* command = command_by_number(number);
-    if (command != nullptr && command->kind != CommandClass::internal &&
-        (command->run != nullptr || command->nested_at != 0))
-      all.push_back(command);
-  }
-  return all;
-}
-
-// These run too, but no large value is a number, and no library, digest or dump is at hand.
-bool always_fails(const CommandDefinition& command) {
-  static const std::set<std::string_view> names{
-      "incr",           "incrby",  "incrbyfloat", "increx", "decr",     "decrby", "restore",
-      "restore-asking", "evalsha", "evalsha_ro",  "fcall",  "fcall_ro", "onerror"};
-  return names.contains(command.name) || command.name.starts_with("script|") ||
-         command.name.starts_with("function|");
-}
 
 class ColdSweep : public ::testing::TestWithParam<Setting> {
  protected:

@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <map>
 #include <regex>
+#include <set>
 #include <sstream>
 
 #include <fmt/format.h>
+
+#include "coterie/server/state/all_commands.h"
 
 namespace coterie::state::wide {
 
@@ -189,6 +192,25 @@ void expand(const std::string& word, const Family& family, int key, Words& out) 
 }
 
 }  // namespace
+
+std::vector<const CommandDefinition*> swept_commands() {
+  std::vector<const CommandDefinition*> all;
+  for (uint16_t number = 1; number < UINT16_MAX; ++number) {
+    const CommandDefinition* command = command_by_number(number);
+    if (command != nullptr && command->kind != CommandClass::internal &&
+        (command->run != nullptr || command->nested_at != 0))
+      all.push_back(command);
+  }
+  return all;
+}
+
+bool always_fails(const CommandDefinition& command) {
+  static const std::set<std::string_view> names{
+      "incr",           "incrby",  "incrbyfloat", "increx", "decr",     "decrby", "restore",
+      "restore-asking", "evalsha", "evalsha_ro",  "fcall",  "fcall_ro", "onerror"};
+  return names.contains(command.name) || command.name.starts_with("script|") ||
+         command.name.starts_with("function|");
+}
 
 const std::vector<Family>& families() {
   using All = std::vector<Words>;

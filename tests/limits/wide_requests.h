@@ -22,6 +22,10 @@ struct Family {
   std::vector<Words> (*fill)(int key);
 };
 
+std::vector<const CommandDefinition*> swept_commands();
+// These run too, but no large value is a number, and no library, digest or dump is at hand.
+bool always_fails(const CommandDefinition& command);
+
 const std::vector<Family>& families();
 std::vector<Words> requests_to_fill(const Family& family);
 bool works_on(const CommandDefinition& command, const Family& family);
