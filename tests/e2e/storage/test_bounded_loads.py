@@ -71,6 +71,19 @@ class BoundedLoads(ClusterTest):
         self.assertEqual(self.client().hget(KEYS[7], "body"), body(7))
 
 
+class SmallestNode(ClusterTest):
+    def test_a_pipeline_reads_more_than_the_cache_holds(self):
+        cluster = self.cluster(1, ["--tiering", "yes"], start=False)
+        cluster[1].started_by = ["prlimit", "--core=0", f"--data={64 << 20}"]
+        client = cluster.start()[1].client(decode_responses=False)
+        wait_until(lambda: client.info("tiering")["tiering_in_force"], "tiering to be in force")
+        pipeline = client.pipeline(transaction=False)
+        for number in range(300):
+            client.set(number, body(number) * 4)
+            pipeline.get(number)
+        self.assertEqual([number for number, reply in enumerate(pipeline.execute()) if reply != body(number) * 4], [])
+
+
 class FullDisk(ClusterTest):
     def test_trimming_in_several_groups_leaves_room_to_delete(self):
         cluster = self.cluster(1, ["--tiering", "yes", "--memory-limit", "200mb"], start=False, shards=3)

@@ -50,10 +50,12 @@ auto Reads::remove_cold(ColdReads::iterator cold) -> ColdReads::iterator {
 
 void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
   std::vector<uint64_t> waiting_lines;
+  const auto& stored = state.data().stored_values;
+  const uint64_t held_bytes_max =
+      stored != nullptr ? stored->read_ahead_bytes : state::StoredValues::read_ahead_bytes_max;
   uint64_t held_bytes = 0, reply_bytes = 0;
   for (auto at = cold_.begin(); at != cold_.end();) {
-    if (waiting_lines.size() == fetching_reads_max || held_bytes >= state::WantedValues::bytes_max)
-      return;
+    if (waiting_lines.size() == fetching_reads_max || held_bytes >= held_bytes_max) return;
     if (reply_bytes >= reply_bytes_max) {
       more_to_serve_ = true;
       return;

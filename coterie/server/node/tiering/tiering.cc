@@ -23,6 +23,7 @@ constexpr uint64_t swept_bytes_per_changed_byte = 3;
 constexpr Duration sweep_step_pause = microseconds(500), sweep_retry = milliseconds(500);
 constexpr uint64_t retired_values_a_turn = 2'048;
 constexpr size_t entries_ahead_max = 64;
+constexpr uint64_t read_ahead_bytes_least = 1u << 20;
 
 TieringOptions with_memory(TieringOptions options) {
   if (options.memory == nullptr) options.memory = std::make_shared<TieredMemory>();
@@ -139,6 +140,9 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   }
   share_bytes_ = std::min(share, pressed_bytes_);
   rewrites_.end_turn(share_bytes_, part, now);
+  // What is read ahead is in memory twice for a moment, beside the cache.
+  values().read_ahead_bytes = static_cast<uint32_t>(std::clamp<uint64_t>(
+      ceiling_ / 16, read_ahead_bytes_least, state::StoredValues::read_ahead_bytes_max));
   const uint64_t cache_bytes = bytes_above(share_bytes_, keys.unstored);
   values().limits = {cache_bytes, cache_bytes + options_.burst_bytes,
                      stores_ ? std::max(share_bytes_ / 2, keys.unstored) + options_.burst_bytes
@@ -261,7 +265,7 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
   for (const state::WantedValues& wanted : ahead_) bytes += wanted.bytes();
   while (ahead_.empty() || !ahead_.front().are_ready()) {
     if (ahead_.size() >= std::min(entries.size(), entries_ahead_max) ||
-        bytes >= state::WantedValues::bytes_max) {
+        bytes >= values().read_ahead_bytes) {
       holds_entries_ = true;
       return false;
     }

@@ -34,6 +34,8 @@ class ValueStorage {
 
 class StoredValues : public std::enable_shared_from_this<StoredValues> {
  public:
+  static constexpr uint32_t read_ahead_bytes_max = 8u << 20;
+
   struct Limits {
     uint64_t cache_bytes = 0;
     // Beyond these, values leave memory even in the middle of an entry.
@@ -81,6 +83,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   uint64_t changing_bytes = 0;    // in blocks of streams, by the running command
   bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
   bool has_no_peers = false;
+  uint32_t read_ahead_bytes = read_ahead_bytes_max;  // further values are read when they are used
 
  private:
   friend class StoredRef;
@@ -113,8 +116,6 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
 // this is cleared.
 class WantedValues {
  public:
-  static constexpr uint64_t bytes_max = 8u << 20;  // further ones are read when they are used
-
   WantedValues() = default;
   WantedValues(WantedValues&& other) noexcept { swap(other); }
   WantedValues& operator=(WantedValues&& other) noexcept { return swap(other), *this; }
@@ -130,7 +131,9 @@ class WantedValues {
   bool try_load();  // the same, but it waits. False: one of them cannot be read
   bool are_ready();
   bool are_beyond_repair() const;  // at least one of them
-  bool is_full() const { return bytes_ >= bytes_max; }
+  bool is_full() const {
+    return !values_.empty() && bytes_ >= values_.front()->table->read_ahead_bytes;
+  }
   uint64_t bytes() const { return bytes_; }
   void clear();
 
