@@ -277,26 +277,25 @@ TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
 }
 
 TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
-  CheckedCluster cluster(1, with_cold_values);
-  cluster.make_files();
-  cluster.damage(".values", "<7>");
-  const auto append = [&](std::string_view key) {
-    const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
-    return cluster.ask(1, "eval", {script, "0", key}).value_or("");
-  };
-  ASSERT_THAT(cluster.ask(1, "get", {"7"}).value_or(""), HasSubstr("damaged"));
-  EXPECT_EQ(append("8"), ":504\r\n");
-  EXPECT_THAT(append("7"), HasSubstr("damaged"));
-  EXPECT_EQ(cluster.ask(1, "eval", {"redis.call('rename', KEYS[1], 'moved') return 1", "1", "7"}),
-            ":1\r\n");
-  EXPECT_THAT(append("moved"), HasSubstr("damaged"));
   for (const bool is_whole_again : {false, true}) {
+    CheckedCluster cluster(1, with_cold_values);
+    cluster.make_files();
+    cluster.damage(".values", "<7>");
+    const auto append = [&](std::string_view key) {
+      const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
+      return cluster.ask(1, "eval", {script, "0", key}).value_or("");
+    };
+    ASSERT_THAT(cluster.ask(1, "get", {"7"}).value_or(""), HasSubstr("damaged"));
+    EXPECT_EQ(append("8"), ":504\r\n");
+    EXPECT_THAT(append("7"), HasSubstr("damaged"));
+    EXPECT_EQ(cluster.ask(1, "eval", {"redis.call('rename', 7, 'moved') return 1", "0"}), ":1\r\n");
+    EXPECT_THAT(append("moved"), HasSubstr("damaged"));
     if (is_whole_again) cluster.damage(".values", "=7>");  // the same bit
     cluster.restart();
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
     EXPECT_EQ(cluster.ask(1, "get", {"runs"}), "$1\r\n1\r\n");
+    EXPECT_THAT(append("moved"), HasSubstr(is_whole_again ? ":504" : "damaged"));
   }
-  EXPECT_EQ(append("moved"), ":504\r\n");
 }
 
 TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
