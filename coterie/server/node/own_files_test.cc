@@ -55,6 +55,12 @@ class CheckedCluster : public testing::NodeCluster {
     simulation.poke(NodeId(1), [&] { ticket = submit(*at(1)->node()); });
     return run_until([&] { return at(1)->replies.contains(ticket); }) ? at(1)->replies[ticket] : "";
   }
+  // Past the log, unlike ask().
+  std::string read(const std::string& command, const std::vector<std::string_view>& args) {
+    return request([&](ControlGroup& node) {
+      return node.read(*state::find_command(command), 0, args, false);
+    });
+  }
   std::string save() {
     return request([](ControlGroup& node) { return *node.save(); });
   }
@@ -285,7 +291,7 @@ TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
       const char* script = "redis.call('incr', 'runs') return redis.pcall('append', ARGV[1], 'x')";
       return cluster.ask(1, "eval", {script, "0", key}).value_or("");
     };
-    ASSERT_THAT(cluster.ask(1, "get", {"7"}).value_or(""), HasSubstr("damaged"));
+    ASSERT_THAT(cluster.read("get", {"7"}), HasSubstr("damaged"));
     EXPECT_EQ(append("8"), ":504\r\n");
     EXPECT_THAT(append("7"), HasSubstr("damaged"));
     EXPECT_EQ(cluster.ask(1, "eval", {"redis.call('rename', 7, 'moved') return 1", "0"}), ":1\r\n");
@@ -294,6 +300,7 @@ TEST(LostValues, OnlyTheScriptsThatMeetThemAreStoppedAlsoAtReplay) {
     cluster.restart();
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
     EXPECT_EQ(cluster.ask(1, "get", {"runs"}), "$1\r\n1\r\n");
+    EXPECT_THAT(cluster.read("get", {"moved"}), HasSubstr(is_whole_again ? "<7>" : "damaged"));
     EXPECT_THAT(append("moved"), HasSubstr(is_whole_again ? ":504" : "damaged"));
   }
 }
@@ -303,11 +310,11 @@ TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
     CheckedCluster cluster(1, with_cold_values);
     cluster.make_files();
     cluster.damage(".values", "<7>");
-    const auto reply = writes
-                           ? cluster.ask(1, "eval", {"redis.call('append', KEYS[1], 1)", "1", "7"})
-                           : cluster.ask(1, "eval_ro", {"return redis.call('get', 7)", "0"});
-    EXPECT_THAT(reply.value_or(""), HasSubstr("damaged"));
-    EXPECT_EQ(cluster.ask(1, "eval_ro", {"return #redis.call('get', 8)", "0"}), ":503\r\n");
+    const auto reply =
+        writes ? cluster.ask(1, "eval", {"redis.call('append', KEYS[1], 1)", "1", "7"}).value_or("")
+               : cluster.read("eval_ro", {"return redis.call('get', 7)", "0"});
+    EXPECT_THAT(reply, HasSubstr("damaged"));
+    EXPECT_EQ(cluster.read("eval_ro", {"return #redis.call('get', 8)", "0"}), ":503\r\n");
     EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
   }
 }
@@ -328,7 +335,7 @@ TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
     ASSERT_TRUE(cluster.set(1, "other", "1"));
     const state::Keyspace& keys = cluster.replica(1)->state().data().keyspace;
     EXPECT_FALSE(keys.find(0, state::KeyPlace("2"), 0)->has_field_deadlines());
-    EXPECT_THAT(cluster.ask(1, "hget", {"1", "body"}).value_or(""), HasSubstr("damaged"));
+    EXPECT_THAT(cluster.read("hget", {"1", "body"}), HasSubstr("damaged"));
     cluster.restart();
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
   }
