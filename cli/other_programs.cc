@@ -26,25 +26,29 @@ int replace_process(const std::string& program, std::vector<std::string> words,
   return exit_software;
 }
 
-// The ./dev that has built this program. Empty: there is none, or it must not be used.
-std::string script_of_clone() {
+// Calls the ./dev that has built this program. Empty: there is none, or it must not be used.
+std::vector<std::string> command_to_build(const char* wanted) {
   namespace fs = std::filesystem;
   if (std::getenv("COTERIE_NO_BUILD") != nullptr) return {};
   std::error_code error;
   const fs::path program = fs::weakly_canonical(os::own_program(), error);
   const fs::path folder = program.parent_path(), root = folder.parent_path().parent_path();
-  const bool is_clone =
-      program.filename().string().starts_with("coterie") && folder == root / "build" / "release" &&
-      fs::exists(folder / "build.ninja", error) && fs::is_regular_file(root / "dev", error);
-  return is_clone ? (root / "dev").string() : "";
+  const bool is_full = folder == root / "build" / "full";
+  const bool is_clone = program.filename().string().starts_with("coterie") &&
+                        (is_full || folder == root / "build" / "release") &&
+                        fs::exists(folder / "build.ninja", error) &&
+                        fs::is_regular_file(root / "dev", error);
+  if (!is_clone) return {};
+  if (is_full) return {root / "dev", "run", "--full", wanted};
+  return {root / "dev", "run", wanted};
 }
 
 int start_program(const char* file, Arguments arguments) {
   if (const std::string program = os::find_own_file(file); !program.empty())
     return replace_process(program, {"coterie"}, arguments);
-  if (const std::string dev = script_of_clone(); !dev.empty())
-    return replace_process(dev, {dev, "run", is_of_the_course(arguments) ? "course" : file},
-                           arguments);
+  if (const auto dev = command_to_build(is_of_the_course(arguments) ? "course" : file);
+      !dev.empty())
+    return replace_process(dev[0], dev, arguments);
   fmt::print(stderr,
              "coterie: `coterie {0}` needs the program {1} of the same version in the same "
              "folder as coterie. In a clone, build it with `./dev program {1}`; on another "
@@ -61,8 +65,8 @@ bool is_of_the_course(Arguments arguments) {
 }
 
 int start_tools_with_course(Arguments arguments) {
-  if (const std::string dev = script_of_clone(); !dev.empty())
-    return replace_process(dev, {dev, "run", "course"}, arguments);
+  if (const auto dev = command_to_build("course"); !dev.empty())
+    return replace_process(dev[0], dev, arguments);
   std::fputs(
       "coterie: this build has no labs and exercises. Build them with ./dev program, or with "
       "cmake -DCOTERIE_LABS=ON -DCOTERIE_LINK_COURSE=ON\n",
