@@ -1,8 +1,10 @@
 # The planted bugs that concern slow and broken links, and members that are behind, as in tiering_bugs.cmake.
 storage_bug(disk-overdue-key-is-served OverdueKeys.AreRefusedWhileTheWitnessIsFull)
 storage_bug(flow-groups-overfill-link SlowLinks.GroupsKeepTheQueueOfTheirLinkShort)
+storage_bug(flow-lost-group-leaves-nobody-ready Readiness.LastsWhileAGroupIsDownForEverybodyAndReturnsAfterARestart)
 storage_bug(flow-no-detour BrokenLinks.EveryNodeServesEveryKeyExactlyOnce)
 storage_bug(flow-read-replica-holds-writers SpareMembers.ASlowReadReplicaFallsBehindAndCatchesUpLater)
+storage_bug(flow-ready-out-of-reach Readiness.EndsWhenNoLeaderHearsTheNode)
 storage_bug(flow-ready-while-behind SlowLinks.ANodeIsReadyOnlyWhenItHasCaughtUp)
 storage_bug(flow-sender-not-told-of-slow-link SlowLinks.ALargeValueCausesNoElectionAndTravelsOnce)
 storage_bug(flow-slow-link-hides-silence SlowLinks.TrafficOfOtherGroupsHidesNoSilenceAndConfirmsNoRead)

@@ -189,6 +189,60 @@ TEST(BrokenLinks, ALargeValueTakesASlowDetourToARestartedNode) {
   expect_calm_large_write(cluster, 1, 3);
 }
 
+bool is_ready(LinkedNodes& cluster, uint64_t id) {
+  return cluster.node(id).not_ready_reason().empty();
+}
+
+TEST(Readiness, EndsWhenNoLeaderHearsTheNode) {
+  LinkedNodes cluster;
+  cluster.shard(2);
+  for (const uint64_t to : {1, 2}) cluster.simulation.block(NodeId(3), NodeId(to));
+  EXPECT_THAT(cluster.run(3, {"get", "a"}), HasSubstr("-CLUSTERDOWN"));
+  cluster.simulation.run_for(seconds(2));
+  EXPECT_THAT(cluster.node(3).not_ready_reason(), HasSubstr("cannot reach the leader of group"));
+  EXPECT_TRUE(is_ready(cluster, 1) && is_ready(cluster, 2));
+  cluster.simulation.heal();
+  EXPECT_TRUE(cluster.until([&] { return is_ready(cluster, 3); }));
+  EXPECT_EQ(cluster.run(3, {"get", "a"}), "_\r\n");
+}
+
+// The links form the chain 4, 1, 2, 3, and node 3 alone has a group.
+TEST(Readiness, EndsWhereNoDetourLeadsAndARestartDoesNotRestoreIt) {
+  LinkedNodes cluster;
+  cluster.shard(3, 1);
+  cluster.add(4);
+  cluster.ask(1, [](Node& one) {
+    return one.change_members({MemberChange::Kind::add, NodeId(4), "host4:1", true});
+  });
+  ASSERT_TRUE(cluster.until([&] { return is_ready(cluster, 4); }));
+  cluster.simulation.run_for(seconds(2));
+  cluster.cut(4, 2);
+  cluster.cut(4, 3);
+  cluster.cut(1, 3);
+  cluster.simulation.run_for(seconds(12));
+  EXPECT_THAT(cluster.node(4).not_ready_reason(), HasSubstr("cannot reach the leader of group 4"));
+  for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(is_ready(cluster, id)) << id;
+  cluster.simulation.crash(NodeId(4));
+  cluster.simulation.start(NodeId(4));
+  cluster.simulation.run_for(milliseconds(100));
+  EXPECT_FALSE(cluster.simulation.run_until([&] { return is_ready(cluster, 4); }, seconds(8)));
+  cluster.simulation.heal();
+  ASSERT_TRUE(cluster.until([&] { return is_ready(cluster, 4); }));
+  EXPECT_EQ(cluster.run(4, {"dbsize"}), ":0\r\n");
+}
+
+TEST(Readiness, LastsWhileAGroupIsDownForEverybodyAndReturnsAfterARestart) {
+  LinkedNodes cluster;
+  cluster.shard(3, 1);
+  cluster.simulation.crash(NodeId(3));
+  ASSERT_FALSE(cluster.simulation.run_until(
+      [&] { return !is_ready(cluster, 1) || !is_ready(cluster, 2); }, seconds(12)));
+  cluster.simulation.crash(NodeId(2));
+  cluster.simulation.start(NodeId(2));
+  EXPECT_FALSE(cluster.simulation.run_until([&] { return !is_ready(cluster, 1); }, seconds(5)));
+  EXPECT_TRUE(is_ready(cluster, 2));
+}
+
 TEST(SpareMembers, ASlowReadReplicaFallsBehindAndCatchesUpLater) {
   LinkedNodes cluster([](NodeOptions& options) {
     options.replica.catch_up_log_bytes = options.replica.snapshot_log_bytes = 256u << 10;

@@ -199,6 +199,7 @@ void Node::end_turn() {
     caught_up_ = !first_group_behind();
   }
   if (only_control_works()) return wake_at(control_.wakes_at());
+  if (sharding_) watch_reach();
   work_across_groups();  // what the replies lead to leaves in this turn
   answer_clients();
   drive_shut_down();

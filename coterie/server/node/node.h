@@ -105,6 +105,8 @@ class Node final : public world::Process,
   void listen_to_paths();
   void follow_map();
   void start_sharding(bool was_running);
+  std::string trouble_of_replicas() const;
+  void watch_reach();
   bool reaches_data_group() const;
   GroupId first_group_behind() const;  // 0: all its replicas have caught up as far as they can
   bool only_control_works() const;

@@ -63,6 +63,22 @@ GroupId Node::first_group_behind() const {
 }
 
 std::string Node::not_ready_reason() const {
+  std::string reason = trouble_of_replicas();
+  if (!reason.empty() || !sharding_) return reason;
+  const GroupId group = sharding_->reach.group_out_of_reach();
+  if (!group) return {};
+  return fmt::format("it cannot reach the leader of group {}: check the links between the nodes",
+                     group);
+}
+
+void Node::watch_reach() {
+  const Instant now = world_.now().monotonic;
+  if (!sharding_->reach.is_due(now)) return;
+  sharding_->reach.turn(
+      now, stop_ == Stop::none && trouble_of_replicas().empty() && control_.drain_reason().empty());
+}
+
+std::string Node::trouble_of_replicas() const {
   std::string reason = control_.not_ready_reason();
   if (!reason.empty() && caught_up_ && reaches_data_group()) return {};
   if (!reason.empty() || !sharding_) return reason;

@@ -65,7 +65,8 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
       watch(groups, lanes, mover),
       repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)),
       subscribers(world, groups),
-      loads(groups, lanes.slot_uses(), all_nodes_of(groups)) {}
+      loads(groups, lanes.slot_uses(), all_nodes_of(groups)),
+      reach(groups, was_running) {}
 
 void Sharding::turn(Instant now) {
   subscribers.turn(now);

@@ -8,6 +8,7 @@
 #include "coterie/server/shard/moves/mover.h"
 #include "coterie/server/shard/moves/slot_repair.h"
 #include "coterie/server/shard/placement/load_meter.h"
+#include "coterie/server/shard/reach_watch.h"
 #include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
@@ -30,6 +31,7 @@ struct Sharding {
   SlotRepair repair;
   SubscriberRelay subscribers;
   LoadMeter loads;
+  ReachWatch reach;
 };
 
 }  // namespace coterie::shard

@@ -35,7 +35,8 @@ struct NodeOptions {
   std::string zone;           // empty: it has none
   uint16_t cluster_port = 0;  // as in MemberStatus
   bool may_found = true;      // false: its group exists, even if all named nodes are empty
-  // Around a broken link (peer_paths.h). Simulations that need a link to stay cut leave it off.
+  // Around a broken link (peer_paths.h), and for clients around this node (shard/reach_watch.h).
+  // Simulations that need a link to stay cut leave it off.
   bool asks_for_detours = false;
 };
 

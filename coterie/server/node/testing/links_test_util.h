@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,8 +48,9 @@ class LinkedNodes {
       return std::make_unique<TestNode>(world, options);
     });
   }
-  void shard(uint32_t groups) {
-    await(ask(1, [&](Node& one) { return one.shards()->change({.count = groups}); }));
+  void shard(uint32_t groups, std::optional<uint8_t> copies = {}) {
+    await(ask(
+        1, [&](Node& one) { return one.shards()->change({.count = groups, .copies = copies}); }));
     simulation.run_for(seconds(8));
     const auto health = node(1).shards()->health();
     EXPECT_TRUE(health && health->settled());

@@ -57,7 +57,8 @@ enum class Topic : uint8_t {
   copies,
   logs,
   loads,
-  work
+  work,
+  reach
 };
 
 // While disks are slow, time limits grow by so many syncs. A commit can wait for an earlier write and
