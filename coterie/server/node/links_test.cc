@@ -352,6 +352,40 @@ TEST(OverdueKeys, AreHiddenFromStaleReadsOfANodeThatIsCutOff) {
   }
 }
 
+TEST(OverdueKeys, AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead) {
+  for (const uint32_t groups : {0, 2}) {
+    LinkedNodes cluster;
+    if (groups > 0) cluster.shard(groups);
+    cluster.run(1, {"hsetex", "{a}hash", "px", "200", "fields", "1", "code", "valid"});
+    ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "200"}), cluster.ok);
+    cluster.simulation.run_for(milliseconds(100));
+    for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.stall_disk(id);
+    cluster.simulation.run_for(milliseconds(102));
+    const auto one = cluster.send(1, {"get", "a"}), many = cluster.send(2, {"mget", "a", "b"});
+    const auto field = cluster.send(3, {"hget", "{a}hash", "code"});
+    const auto other = cluster.send(1, {"get", "{a}other"}), list = cluster.send(1, {"keys", "b*"});
+    cluster.simulation.run_for(milliseconds(30));
+    EXPECT_EQ(one() + many() + field(), "");
+    EXPECT_EQ(other(), "_\r\n");
+    EXPECT_EQ(list(), "*0\r\n");
+    for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.resume_disk(id);
+    EXPECT_EQ(cluster.await(one), "_\r\n");
+    EXPECT_EQ(cluster.await(many), "*2\r\n_\r\n_\r\n");
+    EXPECT_EQ(cluster.await(field), "_\r\n");
+  }
+}
+
+TEST(OverdueKeys, AFollowerDoesNotWaitForAHeartbeat) {
+  LinkedNodes cluster;
+  for (uint64_t round = 0; round < 6; ++round) {
+    ASSERT_EQ(cluster.run(1, {"set", "a", "valid", "px", "50"}), cluster.ok);
+    const Instant limit = cluster.simulation.now() + milliseconds(70);
+    while (cluster.run(2 + round % 2, {"get", "a"}) != "_\r\n")
+      ASSERT_LT(cluster.simulation.now(), limit);
+    EXPECT_LT(cluster.simulation.now(), limit);
+  }
+}
+
 TEST(OverdueKeys, AreWaitedForWhileTheirEntryIsHeldUp) {
   for (const uint32_t groups : {0, 2}) {
     LinkedNodes cluster;

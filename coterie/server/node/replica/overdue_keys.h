@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
+#include <vector>
 
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/state.h"
@@ -12,9 +14,16 @@ namespace coterie::node {
 
 enum class OverdueUse : uint8_t { none, names, contents };
 
-// What the read may show of keys and fields that the state still has, and whose deadline is at most `time_ms`.
+// Deadlines up to these count. Where keys expire all the time, some key is always overdue. So a scan or a
+// search, which may meet any key, would always wait unless `others_ms` left time for a commit.
+struct OverdueTimes {
+  int64_t named_ms = 0;   // for the keys that the read names
+  int64_t others_ms = 0;  // at most `named_ms`
+};
+
+// What the read may show of overdue keys and fields. `args` is scratch space.
 OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
-                               int64_t time_ms);
+                               OverdueTimes times, std::vector<std::string_view>& args);
 
 // A copy for stale reads, and for those that list or count keys. These must work while the log is full, so that a user
 // can find something to delete.

@@ -87,6 +87,7 @@ class Reads {
     std::string refusal = {};  // not empty: no entry will come, and any such read gets this error
   };
   void set_overdue(Overdue overdue) { overdue_ = std::move(overdue); }
+  bool awaits_expiry() const { return awaits_expiry_; }  // as of the last serve()
 
   // Serves what may be served from `state`; long ones continue in later calls: then wants_turn().
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
@@ -162,7 +163,7 @@ class Reads {
   void refuse(Read& read, std::string_view error);
   bool long_reads_wait() const;
   void pop_pipelined();
-  OverdueUse overdue_use(const Read& read, const state::State& state, int64_t time_ms) const;
+  OverdueUse overdue_use(const Read& read, const state::State& state, int64_t time_ms);
   bool steps_aside(Read& read, const state::State& state);
   void serve_cold(const state::State& state, size_t reply_bytes_max);
   void refuse_cold(Instant due_by, std::string_view error);
@@ -191,6 +192,7 @@ class Reads {
   std::optional<Now> complete_at_;             // when that round began
   std::optional<GrantedProbe> granted_probe_;  // the oldest that is not applied yet
   bool more_to_serve_ = false;
+  bool awaits_expiry_ = false;
   Instant retry_at_{0};
   Instant last_granted_{INT64_MIN / 2};
   Instant caught_up_at_{INT64_MIN / 2};

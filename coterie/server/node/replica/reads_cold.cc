@@ -15,11 +15,20 @@ namespace coterie::node {
 
 namespace {
 constexpr size_t fetching_reads_max = 256;
-}
+// See OverdueTimes. Stale reads get it for all keys, because a write under way may extend the deadline.
+constexpr int64_t expiry_grace_ms = 100;
 
-OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) const {
+int64_t after_grace_ms(const Reads::Overdue& overdue, int64_t time_ms) {
+  return overdue.refusal.empty() ? time_ms - expiry_grace_ms : time_ms;
+}
+}  // namespace
+
+OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) {
   if (time_ms == 0 || !read.wanted) return OverdueUse::none;
-  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()), time_ms);
+  const int64_t late_ms = after_grace_ms(overdue_, time_ms);
+  const bool has_grace = read.stale || COTERIE_MUTANT("flow-key-outlives-deadline");
+  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()),
+                             {has_grace ? late_ms : time_ms, late_ms}, args_);
 }
 
 bool Reads::steps_aside(Read& read, const state::State& state) {
@@ -54,6 +63,7 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
   const uint64_t held_bytes_max =
       stored != nullptr ? stored->read_ahead_bytes : state::StoredValues::read_ahead_bytes_max;
   uint64_t held_bytes = 0, reply_bytes = 0;
+  awaits_expiry_ = false;
   for (auto at = cold_.begin(); at != cold_.end();) {
     if (waiting_lines.size() == fetching_reads_max || held_bytes >= held_bytes_max) return;
     if (reply_bytes >= reply_bytes_max) {
@@ -69,6 +79,7 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
     const OverdueUse use = overdue_use(read, state, std::min(overdue_ms, overdue_.time_ms));
     // A stale read must not depend on the log. As on a replica of Redis, it just misses such keys.
     const bool awaits = use != OverdueUse::none && !read.stale && overdue_.refusal.empty();
+    awaits_expiry_ |= awaits;
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
     } else if (use == OverdueUse::contents && !read.stale && !awaits) {
@@ -76,7 +87,8 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
     } else if (!awaits && values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
       reply_bytes += use == OverdueUse::none
                          ? serve_one(read, state)
-                         : serve_one(read, without_overdue_keys(state, overdue_.time_ms));
+                         : serve_one(read, without_overdue_keys(
+                                               state, after_grace_ms(overdue_, overdue_.time_ms)));
     } else {
       waiting_lines.push_back(read.line);
       held_bytes += values.bytes();

@@ -11,8 +11,7 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration probe_interval = milliseconds(300);
-// The entry that makes a key expire may take so long before reads of that key wait for it.
-constexpr int64_t expiry_grace_ms = 100;
+constexpr Duration expiry_probe_interval = milliseconds(2);
 }  // namespace
 
 void Replica::ask_for_reads(Now now) {
@@ -56,8 +55,7 @@ void Replica::watch_for_overdue_keys(Now now) {
   const DiskRoom& room = core_.majority_room;
   // Out of touch, it serves only stale reads, and has only its own clock.
   const int64_t own_ms = core_.raft.leader() && reads_.complete_at() ? 0 : now.wall.ms;
-  const int64_t time_ms =
-      proposer_.leader_time_ms(now).value_or(own_ms) - (room.is_last() ? 0 : expiry_grace_ms);
+  const int64_t time_ms = proposer_.leader_time_ms(now).value_or(own_ms);
   if (time_ms <= core_.state.now_ms() || time_ms < core_.state.next_deadline_ms())
     return reads_.set_overdue({});
   reads_.set_overdue(
@@ -66,6 +64,13 @@ void Replica::watch_for_overdue_keys(Now now) {
            ? "DISKFULL the disks of a majority are full, so a key of this read cannot expire: " +
                  room.advice()
            : ""});
+}
+
+// An idle follower would hear only with the next heartbeat that the entry is committed.
+void Replica::ask_for_expiry(Now now) {
+  if (reads_.awaits_expiry() && !proposer_.leads() &&
+      !COTERIE_MUTANT("flow-expiry-waits-for-heartbeat"))
+    probe_at_ = std::min(probe_at_, now.monotonic + expiry_probe_interval);
 }
 
 void Replica::keep_leases(Now now) {
