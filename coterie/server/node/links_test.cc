@@ -262,6 +262,25 @@ TEST(SpareMembers, ASlowReadReplicaFallsBehindAndCatchesUpLater) {
       cluster.until([&] { return cluster.machine(4).commit() == cluster.machine(1).commit(); }));
 }
 
+// The third voter is no spare member: after one failure, every write waits for all that it lacks.
+TEST(SlowVoter, SlowsWritersOnlyFromHalfTheBoundOnAndCanThenStandIn) {
+  LinkedNodes cluster([](NodeOptions& options) { options.replica.catch_up_log_bytes = 2u << 20; });
+  const auto time_of = [&](int writes) {
+    const Instant began = cluster.simulation.now();
+    EXPECT_EQ(cluster.fill(writes), cluster.ok);
+    return (cluster.simulation.now() - began).ms();
+  };
+  const int64_t usual_ms = time_of(40);
+  cluster.simulation.run_for(seconds(1));
+  cluster.narrow(thin_link, 3);
+  EXPECT_LT(time_of(40), usual_ms * 2);
+  EXPECT_EQ(cluster.lines_with("writes are slowed"), 0);
+  ASSERT_EQ(cluster.fill(400), cluster.ok);
+  EXPECT_EQ(cluster.lines_with("writes are slowed"), 1);
+  cluster.simulation.crash(NodeId(2));
+  EXPECT_LT(time_of(1), 4'000);
+}
+
 TEST(SpareMembers, WritersWaitForALearnerOnlyIfAVoterIsMissing) {
   raft::LoneOptions options;
   options.membership = raft::voters(4);
