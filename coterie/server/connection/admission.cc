@@ -193,7 +193,8 @@ std::optional<Admission> admit_user(Services& services, Client& client,
   const bool queued = client.transaction().active();
   // The state checks a read anyway. A write is checked here too, to keep refused ones out of the log.
   if (account.unrestricted() ||
-      (command.kind == CommandClass::read && !queued && !kills_scripts(command)))
+      (command.kind == CommandClass::read && !queued && !kills_scripts(command) &&
+       shown_function(services, client, command) == nullptr))
     return std::nullopt;
   std::optional<state::DeniedRequest> denial = denial_of(services, account, command, words);
   if (!denial) return std::nullopt;
@@ -222,11 +223,12 @@ std::optional<Admission> admit_beside_script(Services& services, Client& client,
                                              const state::LongScript& script) {
   const bool depends = needs_data(command) || command.has(flag_runs_transaction) ||
                        local_part(command).has(local_tells_of_scripts);
-  if (!depends || kills_scripts(command)) return std::nullopt;
+  if (!depends || kills_scripts(command) || shown_function(services, client, command) != nullptr)
+    return std::nullopt;
   // It may follow the script itself in a pipeline.
   if (client.pipeline().waiting()) return held_for(client, Wait::replies);
   if (services.scheduler().pauses_for_script()) return held_for(client, Wait::pause);
-  return rejected(services, client, command, state::busy_error(script.is_function));
+  return rejected(services, client, command, state::busy_error(script.is_function()));
 }
 
 // The checks of a well-formed request: whether this client may use this command now.
@@ -272,6 +274,14 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
 }
 
 }  // namespace
+
+const state::LongScript* shown_function(Services& services, Client& client,
+                                        const CommandDefinition& command) {
+  if (!command.has(state::trait_shows_function) || client.transaction().active() ||
+      services.view().local_state() == nullptr)
+    return nullptr;
+  return services.scheduler().long_scripts().running_function();
+}
 
 Admission admit(Services& services, Client& client, Words words) {
   const CommandDefinition* named = services.commands().find(words[0]);

@@ -13,6 +13,10 @@
 
 #include "coterie/server/connection/clients/client.h"
 
+namespace coterie::state {
+struct LongScript;
+}  // namespace coterie::state
+
 namespace coterie::server {
 
 class Services;
@@ -36,6 +40,10 @@ Admission admit(Services& services, Client& client, Words words);
 // Makes a large request that is still incomplete wait for its turn at the rate limits (tenants.h), so
 // that it does not wait later with all its bytes in memory.
 void admit_incomplete(Services& services, Client& client);
+
+// The function that this request asks about, so that the node answers in place of the state; or nullptr.
+const state::LongScript* shown_function(Services& services, Client& client,
+                                        const state::CommandDefinition& command);
 
 // Answers a request with `error`. If the client is in a transaction, its EXEC will fail.
 void refuse_request(Client& client, std::string_view error);

@@ -14,6 +14,10 @@
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/scripting/function_stats.h"
+#include "coterie/server/state/state.h"
 
 namespace coterie::server {
 
@@ -65,6 +69,21 @@ Outcome dispatch_kill(Services& services, Client& client, const CommandDefinitio
   return Outcome::done;
 }
 
+Outcome show_function(Services& services, Client& client, const CommandDefinition& command,
+                      const state::LongScript& function) {
+  if (client.pipeline().waiting()) return Outcome::held;
+  std::span<const std::string> call = function.function_call;
+  // The keys and arguments may be another user's.
+  if (client.info().account != nullptr && !client.info().account->unrestricted())
+    call = call.first(2);
+  ReplyBuilder reply;
+  state::reply_function_stats(reply, services.view().local_state()->data().libraries, call,
+                              services.scheduler().long_scripts().age_of(function));
+  services.recorder().executed_locally(client, {command, client.info().db, {}}, false);
+  client.pipeline().answer(reply.take());
+  return Outcome::done;
+}
+
 Outcome dispatch_read(Services& services, Client& client, const CommandDefinition& command,
                       Words args) {
   Pipeline& pipeline = client.pipeline();
@@ -108,6 +127,8 @@ Outcome dispatch(Services& services, Client& client, const CommandDefinition& co
   if (is_local(command)) return dispatch_locally(services, client, command, words);
   if (kills_scripts(command)) [[unlikely]]
     return dispatch_kill(services, client, command, words);
+  if (const state::LongScript* function = shown_function(services, client, command)) [[unlikely]]
+    return show_function(services, client, command, *function);
   const Words args = words.subspan(command.name_words);
   const CommandClass kind = class_of_request(command, args);
   if (kind == CommandClass::read) return dispatch_read(services, client, command, args);

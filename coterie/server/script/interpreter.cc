@@ -435,7 +435,7 @@ void spend_beyond_slice(uint64_t steps) {
   if (steps > run.budget_left()) stop(Ending::out_of_steps);
   // Another script may make it copy its heap at each pause, so a large heap gets long slices.
   begin_slice(run, run.budget_left() - steps, run.heap->used_bytes() / 8);
-  if (!run.pacer->pause(run.invocation->function.has_value())) stop(Ending::killed);
+  if (!run.pacer->pause(*run.invocation)) stop(Ending::killed);
 }
 
 Pacing::Pacing(Pacer& by, uint64_t steps) : pacer(by), first_steps(steps) {

@@ -74,7 +74,8 @@ struct Invocation {
   // Of the heap, and also of the reply. REQUIRES: at most Limits::heap_bytes_max
   uint64_t bytes_max = Limits::heap_bytes_max;
   uint16_t feature_level = 4;
-  bool always_portable = false;  // has Feature::portable_arithmetic at any level
+  bool always_portable = false;   // has Feature::portable_arithmetic at any level
+  std::string_view command = {};  // that has called the function, for FUNCTION STATS
 };
 
 enum class Ending : uint8_t {
@@ -109,7 +110,7 @@ class Pacer {
  public:
   static constexpr uint64_t slice_steps = 1'000'000;  // between two pauses, at least
   // It may make a Pause, as a Host may. False: the run is killed.
-  virtual bool pause(bool is_function) = 0;
+  virtual bool pause(const Invocation& invocation) = 0;
 
  protected:
   ~Pacer() = default;

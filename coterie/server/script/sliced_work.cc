@@ -24,7 +24,7 @@ bool SlicedWork::advance() {
   return !work_;
 }
 
-bool SlicedWork::pause(bool /*is_function*/) {
+bool SlicedWork::pause(const Invocation& /*invocation*/) {
   if (given_up_) return false;
   const Pause paused;
   fiber_->suspend();

@@ -23,7 +23,7 @@ class SlicedWork final : private Pacer {
   bool advance();
 
  private:
-  bool pause(bool is_function) override;
+  bool pause(const Invocation& invocation) override;
 
   std::function<void()> work_;  // empty once it is done
   std::unique_ptr<Fiber> fiber_;

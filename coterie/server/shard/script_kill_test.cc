@@ -71,10 +71,10 @@ class ScriptCluster : public testing::ShardedProcesses {
   }
 
   // Returns the node that has stopped a script, or 0.
-  uint64_t kill() {
+  uint64_t kill(bool functions = false) {
     uint64_t killer = 0;
     for (uint64_t id = 1; id <= 3; ++id) {
-      if (simulation.running(NodeId(id)) && at(id).scripts.kill(false)) killer = id;
+      if (simulation.running(NodeId(id)) && at(id).scripts.kill(functions)) killer = id;
     }
     return killer;
   }
@@ -160,6 +160,26 @@ TEST(ScriptKill, AReadingScriptHoldsUpNobodyAndSeesOneMoment) {
               ":1\r\n");
     EXPECT_NE(cluster.kill(), 0u);
     EXPECT_THAT(cluster.reply_to(script), StartsWith("-ERR Script killed"));
+  }
+}
+
+TEST(ScriptKill, ANodeKnowsWhichCallOfATransactionIsLong) {
+  for (const auto& [sharded, second] : {std::pair(false, "{b}"), {true, "{a}"}, {true, "{b}"}}) {
+    ScriptCluster cluster(sharded);
+    const std::string_view load[] = {"function", "load"};
+    const std::string library =
+        "#!lua name=loops\n"
+        "redis.register_function('spin', function(_, args) for i = 1, args[1] do end end)";
+    cluster.reply_to(cluster.send(*state::command_table().find(load), {library}));
+    const Words quick{"fcall", "spin", "1", "{a}", "1"};
+    const Words endless{"fcall", "spin", "2", "{a}", second, "1e18"};
+    const size_t all = cluster.send_transaction({quick, endless, quick});
+    const state::LongScripts& scripts = cluster.at(1).scripts;
+    ASSERT_TRUE(cluster.until([&] { return scripts.running_function() != nullptr; }));
+    EXPECT_EQ(scripts.running_function()->function_call, endless);
+    EXPECT_NE(cluster.kill(true), 0u);
+    EXPECT_EQ(scripts.running_function(), nullptr);
+    EXPECT_THAT(cluster.reply_to(all), HasSubstr("Script killed"));
   }
 }
 

@@ -211,7 +211,7 @@ class Application {
   void set_aside(uint64_t number, const CommandView& command) {
     const ScriptTally& tally = executor_.script_terms().of_last_request();
     effects_.set_aside.push_back(
-        {session_id_, number, Payload::copy_of(command.bytes()), tally.begun, tally.is_function});
+        {session_id_, number, Payload::copy_of(command.bytes()), tally.begun, tally.function_call});
     executor_.script_terms().end_set_aside();
     executor_.set_sender({});
     stopped_ = true;

@@ -73,6 +73,30 @@ class ScriptKill(ClusterTest):
         self.assertRegex(error_of(node, "SCRIPT", "KILL"), "^BUSY .* FUNCTION KILL")
         self.kill(node, running, "FUNCTION")
 
+    def test_function_stats_shows_a_long_function(self):
+        node = self.quick_cluster(1)[1]
+
+        def shown(**login):
+            return patient(node, **login).execute_command("FUNCTION", "STATS")[1]
+
+        patient(node).execute_command("ACL", "SETUSER", "app", "on", ">secret", "+@all", "~app:*")
+        patient(node).execute_command("ACL", "SETUSER", "blind", "on", ">secret", "+@all", "-function|stats")
+        library = "#!lua name=spin\nredis.register_function{function_name='spin', callback=function() while true do end end, flags={'no-writes'}}"
+        patient(node).execute_command("FUNCTION", "LOAD", library)
+        for command in ("fcall", "fcall_ro"):
+            running = send(node, (command, "spin", 1, "key", "argument"))
+            wait_until(shown, "the function to be long")
+            self.assertEqual(shown()[:5], ["name", "spin", "command", [command, "spin", "1", "key", "argument"], "duration_ms"])
+            wait_until(lambda: shown()[5] > 50, "the threshold of BUSY to pass")
+            self.assertEqual(shown(username="app", password="secret")[3], [command, "spin"])
+            self.assertIn("no permissions", error_of(node, "FUNCTION", "STATS", username="blind", password="secret"))
+            self.kill(node, running, "FUNCTION")
+            self.assertIsNone(shown())
+        running = send(node, ("EVAL", ENDLESS, 0))
+        self.wait_busy(node)
+        self.assertRegex(error_of(node, "FUNCTION", "STATS"), "^BUSY .* SCRIPT KILL")
+        self.kill(node, running)
+
     def test_a_reading_script_ends_with_its_client(self):
         node = self.quick_cluster(1)[1]
         running = send(node, ("EVALSHA_RO", patient(node).script_load(ENDLESS), 0))

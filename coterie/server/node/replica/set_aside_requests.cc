@@ -26,14 +26,14 @@ void SetAsideRequests::applied(const Entry& entry, const state::ApplyEffects& ef
   for (const state::SetAsideRequest& request : effects.set_aside) {
     if (find(request.session) != requests_.end()) continue;
     const auto script = std::make_shared<state::LongScript>();
-    script->is_function = request.is_function;
+    script->function_call = request.function_call;
     script->can_be_killed = core_.raft.role() == raft::Role::leader;
     if (core_.options.long_scripts != nullptr) core_.options.long_scripts->add(script);
     requests_.push_back({request, script});
     if (!script->can_be_killed) continue;
     core_.io.log(world::LogLevel::warning,
-                 request.is_function ? "a long function holds up writes: FUNCTION KILL stops it"
-                                     : "a long script holds up writes: SCRIPT KILL stops it");
+                 script->is_function() ? "a long function holds up writes: FUNCTION KILL stops it"
+                                       : "a long script holds up writes: SCRIPT KILL stops it");
   }
 }
 

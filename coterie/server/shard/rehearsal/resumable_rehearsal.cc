@@ -28,7 +28,7 @@ ResumableRehearsal::ResumableRehearsal(WaitingRoom& room, const Knowledge& knowl
 ResumableRehearsal::~ResumableRehearsal() { abandon(); }
 
 Rehearsed ResumableRehearsal::advance(const state::StateData& control) {
-  if (!is_computing_) has_waited_ = is_suspended();
+  if (!is_computing()) has_waited_ = is_suspended();
   if (!is_suspended()) {
     fiber_ = script::Fiber::make([this] { result_ = pass_->run(requests_); });
     if (fiber_ == nullptr) return rehearse(control, known_, requests_, reporting_);
@@ -45,16 +45,15 @@ const state::StateData* ResumableRehearsal::suspend() {
 }
 
 // A pass that guesses has few steps left, and one without room to wait runs on.
-bool ResumableRehearsal::pause(bool is_function) {
+bool ResumableRehearsal::pause(const script::Invocation& invocation) {
   if (kills_long_scripts_) return false;
   const uint64_t bytes = script::Pause().heap_bytes();
   if (resumed_with_ == nullptr || !room_.enter(bytes, state::working_bytes(*resumed_with_)))
     return true;
   room_bytes_ = bytes;
-  is_computing_ = true;
-  computes_function_ = is_function;
+  computing_ = &invocation;
   const bool is_abandoned = suspend() == nullptr;
-  is_computing_ = false;
+  computing_ = nullptr;
   return !is_abandoned && !kills_long_scripts_;
 }
 

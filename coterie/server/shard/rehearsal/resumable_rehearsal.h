@@ -42,12 +42,12 @@ class ResumableRehearsal final : private script::Pacer {
   void note_forgotten_trials() { can_replay_ = false; }
 
   // The pass is suspended only because a script is long. It lacks nothing, and advance() goes on.
-  bool is_computing() const { return is_computing_; }
-  bool computes_function() const { return computes_function_; }
+  bool is_computing() const { return computing_ != nullptr; }
+  const script::Invocation& long_script() const { return *computing_; }  // REQUIRES: is_computing()
   void kill_long_scripts() { kills_long_scripts_ = true; }  // also those of later passes
 
  private:
-  bool pause(bool is_function) override;
+  bool pause(const script::Invocation& invocation) override;
   const state::StateData* suspend();
   Rehearsed resume(const state::StateData* control);
 
@@ -68,7 +68,7 @@ class ResumableRehearsal final : private script::Pacer {
   uint64_t heap_bytes_ = 0;             // of its script
   std::optional<uint64_t> room_bytes_;  // while it waits
   bool has_waited_ = false;
-  bool is_computing_ = false, computes_function_ = false;
+  const script::Invocation* computing_ = nullptr;  // on the stack of the fiber
   unsigned lock_waits_ = 0;
 };
 

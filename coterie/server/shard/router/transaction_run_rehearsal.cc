@@ -7,6 +7,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/transaction_run.h"
+#include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -101,7 +102,7 @@ void TransactionRun::pause_long_script() {
     node::ClientSink* clients = routing_.options.clients;
     if (auto* all = clients != nullptr ? clients->long_scripts() : nullptr) all->add(long_script_);
   }
-  long_script_->is_function = rehearsal_->computes_function();
+  long_script_->function_call = state::function_call_of(rehearsal_->long_script());
   routing_.groups.tell_of_work();
   stage_ = Stage::computing;
   stage_ends_at_ = now + script_pause;

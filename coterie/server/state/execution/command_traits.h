@@ -125,6 +125,7 @@ enum CommandTrait : uint32_t {
   trait_needs_no_disk = 1 << 21,       // while disks are full, it is admitted as a read is
   trait_of_indexes = 1 << 22,    // it names search indexes, and needs permission for their prefixes
   trait_opens_cursor = 1 << 23,  // with WITHCURSOR
+  trait_shows_function = 1 << 24,  // while a function is long, the node answers it
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of

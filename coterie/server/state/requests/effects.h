@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "coterie/base/ids.h"
@@ -32,8 +33,8 @@ struct SetAsideRequest {
   SessionId session;
   uint64_t number = 0;
   Payload command;
-  uint64_t script = 0;  // which of its scripts, from 1
-  bool is_function = false;
+  uint64_t script = 0;                          // which of its scripts, from 1
+  std::vector<std::string> function_call = {};  // see scripting/function_stats.h
 };
 
 // What an applied entry brings about outside of the state.

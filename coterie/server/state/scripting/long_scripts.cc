@@ -24,6 +24,14 @@ const LongScript* LongScripts::find_obstacle() {
   return found == scripts_.end() ? nullptr : found->lock().get();
 }
 
+const LongScript* LongScripts::running_function() const {
+  for (const auto& known : scripts_) {
+    const std::shared_ptr<LongScript> script = known.lock();
+    if (script != nullptr && script->is_function() && !script->killed) return script.get();
+  }
+  return nullptr;
+}
+
 bool LongScripts::is_any_reading() const {
   return std::ranges::any_of(
       scripts_, [](const auto& script) { return !script.expired() && script.lock()->is_reading; });
@@ -35,7 +43,7 @@ Result<void> LongScripts::kill(bool functions) {
   bool found = false, stopped = false;
   for (const auto& known : scripts_) {
     LongScript& script = *known.lock();
-    if (script.is_function != functions) continue;
+    if (script.is_function() != functions) continue;
     found = script.killed = true;
     stopped |= script.can_be_killed;
   }

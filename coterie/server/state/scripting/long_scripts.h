@@ -12,12 +12,14 @@
 namespace coterie::state {
 
 struct LongScript {
-  bool is_function = false;
-  bool holds_up_others = true;  // false: it reads a frozen copy
-  bool can_be_killed = true;    // by this node, and at this time
-  bool killed = false;          // somebody has asked for that
-  bool is_reading = false;      // it has begun to run on its frozen copy
+  std::vector<std::string> function_call = {};  // see function_stats.h
+  bool holds_up_others = true;                  // false: it reads a frozen copy
+  bool can_be_killed = true;                    // by this node, and at this time
+  bool killed = false;                          // somebody has asked for that
+  bool is_reading = false;                      // it has begun to run on its frozen copy
   Instant since = {};
+
+  bool is_function() const { return !function_call.empty(); }
 };
 
 class LongScripts {
@@ -28,6 +30,9 @@ class LongScripts {
 
   // The oldest that holds up other clients, or nullptr. Valid within the turn.
   const LongScript* obstacle() { return scripts_.empty() ? nullptr : find_obstacle(); }
+  // Likewise the oldest function that has not been killed.
+  const LongScript* running_function() const;
+  Duration age_of(const LongScript& script) const { return now_ - script.since; }
   bool is_any_reading() const;
   // Kills all scripts, or all functions. The message is a whole error reply.
   Result<void> kill(bool functions);

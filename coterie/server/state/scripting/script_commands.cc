@@ -10,6 +10,7 @@
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/rdb/rdb.h"
+#include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/server/state/scripting/script_host.h"
 #include "coterie/server/state/scripting/script_info.h"
@@ -137,6 +138,7 @@ void fcall(Execution& x) {
   invocation->source_name = library.name.view();
   invocation->function = found->number;
   invocation->name = function.name;
+  invocation->command = x.command().name;
   run_script(x, *invocation, function.flags);
 }
 
@@ -230,20 +232,7 @@ void function_list(Execution& x) {
   for (const Library* library : listed) describe(*library, with_code, x.reply());
 }
 
-void function_stats(Execution& x) {
-  ReplyBuilder& reply = x.reply();
-  reply.map(2);
-  reply.bulk("running_script");
-  reply.null();
-  reply.bulk("engines");
-  reply.map(1);
-  reply.bulk("LUA");
-  reply.map(2);
-  reply.bulk("libraries_count");
-  reply.integer(static_cast<int64_t>(x.state().libraries.size()));
-  reply.bulk("functions_count");
-  reply.integer(static_cast<int64_t>(x.state().libraries.functions()));
-}
+void function_stats(Execution& x) { reply_function_stats(x.reply(), x.state().libraries); }
 
 void function_dump(Execution& x) {
   rdb::Writer out;
@@ -462,6 +451,7 @@ constexpr CommandDefinition function_subcommands[] = {
      .kind = CommandClass::read,
      .feature_level = 4,
      .reach = Reach::control,
+     .traits = trait_shows_function,
      .group = "scripting",
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "The numbers of libraries and functions.",

@@ -21,6 +21,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/server/state/scripting/script_memory.h"
 #include "coterie/server/state/scripting/script_pubsub.h"
@@ -402,10 +403,10 @@ std::string overrun_error(script::Ending ending, const script::Invocation& invoc
   return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
 }
 
-ScriptTerms::Grant grant_steps(Execution& x, uint64_t budget, bool is_function) {
+ScriptTerms::Grant grant_steps(Execution& x, uint64_t budget) {
   const auto at_once = static_cast<uint64_t>(x.settings().script_steps_at_once);
   if (x.executor() != nullptr && !x.executor()->is_importing())
-    return x.executor()->script_terms().grant(budget, at_once, is_function);
+    return x.executor()->script_terms().grant(budget, at_once);
   // A read loses little by starting again, so it does that early.
   const uint64_t steps = std::min(at_once, 10 * script::Pacer::slice_steps);
   const LargeReplyUse* large = x.context().large;
@@ -462,9 +463,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
   ScriptBudget of_read;
   ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
-  const bool is_function = invocation.function.has_value();
-  const ScriptTerms::Grant grant =
-      grant_steps(x, budget.next(setting, x.feature_level()), is_function);
+  const ScriptTerms::Grant grant = grant_steps(x, budget.next(setting, x.feature_level()));
   invocation.steps_max = grant.steps;
   invocation.bytes_max = script_bytes_max(x.state());
   invocation.feature_level = x.feature_level();
@@ -488,8 +487,11 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   }
   if (!exceeded) return;
   if (starts_again) {
-    if (x.executor() != nullptr) return x.reply().null();  // which nobody gets
-    x.context().large->reply = slice_script(x, is_function);
+    if (x.executor() != nullptr) {
+      x.executor()->script_terms().note_long_call(function_call_of(invocation));
+      return x.reply().null();  // which nobody gets
+    }
+    x.context().large->reply = slice_script(x, invocation);
     return;
   }
   if (host.left_group()) {

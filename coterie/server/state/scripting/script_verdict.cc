@@ -30,9 +30,8 @@ void ScriptVerdict::encode_with(const SetAsideRequest& request, PayloadBuilder& 
   body.append(request.command.view());
 }
 
-auto ScriptTerms::grant(uint64_t budget, uint64_t at_once, bool is_function) -> Grant {
+auto ScriptTerms::grant(uint64_t budget, uint64_t at_once) -> Grant {
   const uint64_t position = ++tally().begun;
-  tally().is_function = is_function;
   if (!verdict_) {
     const bool sets_aside = may_set_aside_ && at_once < budget;
     return {.steps = sets_aside ? at_once : budget, .sets_aside = sets_aside};

@@ -5,6 +5,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "coterie/base/payload.h"
 #include "coterie/server/state/format/batch.h"
@@ -29,9 +32,9 @@ struct ScriptVerdict {
 // What the scripts of a request have done so far.
 struct ScriptTally {
   uint64_t begun = 0;
-  uint64_t most_steps = 0;     // of any that has ended
-  uint64_t first_overrun = 0;  // the first that has run out of steps; 0: none has
-  bool is_function = false;    // the last that has begun
+  uint64_t most_steps = 0;                      // of any that has ended
+  uint64_t first_overrun = 0;                   // the first that has run out of steps; 0: none has
+  std::vector<std::string> function_call = {};  // of the long one; see function_stats.h
 };
 
 // The terms on which the scripts of one entry run, request by request.
@@ -55,8 +58,9 @@ class ScriptTerms {
     bool killed = false;
   };
   // For the next script, which could otherwise use `budget` steps.
-  Grant grant(uint64_t budget, uint64_t at_once, bool is_function);
+  Grant grant(uint64_t budget, uint64_t at_once);
   void note(const Grant& grant, uint64_t steps, bool ran_out);
+  void note_long_call(std::vector<std::string> call) { tally().function_call = std::move(call); }
 
   bool may_set_aside() const { return may_set_aside_; }
   bool is_set_aside() const { return is_set_aside_; }

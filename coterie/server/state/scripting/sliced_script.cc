@@ -8,6 +8,7 @@
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/scripting/dry_run.h"
+#include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/scripting/long_scripts.h"
 
 namespace coterie::state {
@@ -23,10 +24,10 @@ StateData copy_at_present(Execution& x) {
 
 class SlicedScript final : public LargeReply {
  public:
-  SlicedScript(Execution& x, bool is_function)
+  SlicedScript(Execution& x, const script::Invocation& invocation)
       : all_(*x.context().large->long_scripts),
         record_(std::make_shared<LongScript>(
-            LongScript{.is_function = is_function, .holds_up_others = false})),
+            LongScript{.function_call = function_call_of(invocation), .holds_up_others = false})),
         copy_(copy_at_present(x)),
         work_([this, chance = x.chance(), command = &x.command(), db = x.db(), args = x.args(),
                user = x.context().user] {
@@ -64,8 +65,9 @@ class SlicedScript final : public LargeReply {
 
 }  // namespace
 
-std::unique_ptr<LargeReply> slice_script(Execution& execution, bool is_function) {
-  return std::make_unique<SlicedScript>(execution, is_function);
+std::unique_ptr<LargeReply> slice_script(Execution& execution,
+                                         const script::Invocation& invocation) {
+  return std::make_unique<SlicedScript>(execution, invocation);
 }
 
 }  // namespace coterie::state

@@ -4,12 +4,14 @@
 
 #include <memory>
 
+#include "coterie/server/script/interpreter.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/execution/large_reply.h"
 
 namespace coterie::state {
 
 // REQUIRES: the context has a LargeReplyUse with `long_scripts`
-std::unique_ptr<LargeReply> slice_script(Execution& execution, bool is_function);
+std::unique_ptr<LargeReply> slice_script(Execution& execution,
+                                         const script::Invocation& invocation);
 
 }  // namespace coterie::state
