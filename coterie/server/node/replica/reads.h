@@ -87,7 +87,6 @@ class Reads {
     std::string refusal = {};  // not empty: no entry will come, and any such read gets this error
   };
   void set_overdue(Overdue overdue) { overdue_ = std::move(overdue); }
-  bool awaits_expiry() const { return awaits_expiry_; }  // as of the last serve()
 
   // Serves what may be served from `state`; long ones continue in later calls: then wants_turn().
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
@@ -192,7 +191,6 @@ class Reads {
   std::optional<Now> complete_at_;             // when that round began
   std::optional<GrantedProbe> granted_probe_;  // the oldest that is not applied yet
   bool more_to_serve_ = false;
-  bool awaits_expiry_ = false;
   Instant retry_at_{0};
   Instant last_granted_{INT64_MIN / 2};
   Instant caught_up_at_{INT64_MIN / 2};

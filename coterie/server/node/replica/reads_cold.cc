@@ -63,7 +63,6 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
   const uint64_t held_bytes_max =
       stored != nullptr ? stored->read_ahead_bytes : state::StoredValues::read_ahead_bytes_max;
   uint64_t held_bytes = 0, reply_bytes = 0;
-  awaits_expiry_ = false;
   for (auto at = cold_.begin(); at != cold_.end();) {
     if (waiting_lines.size() == fetching_reads_max || held_bytes >= held_bytes_max) return;
     if (reply_bytes >= reply_bytes_max) {
@@ -79,7 +78,6 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
     const OverdueUse use = overdue_use(read, state, std::min(overdue_ms, overdue_.time_ms));
     // A stale read must not depend on the log. As on a replica of Redis, it just misses such keys.
     const bool awaits = use != OverdueUse::none && !read.stale && overdue_.refusal.empty();
-    awaits_expiry_ |= awaits;
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
     } else if (use == OverdueUse::contents && !read.stale && !awaits) {

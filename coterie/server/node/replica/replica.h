@@ -184,7 +184,6 @@ class Replica {
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
   void watch_for_overdue_keys(Now now);
-  void ask_for_expiry(Now now);
   // replica_tiering.cc
   void tend_values(Now now);
   void name_lost_keys(Instant now);

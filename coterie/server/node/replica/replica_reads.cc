@@ -11,7 +11,6 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration probe_interval = milliseconds(300);
-constexpr Duration expiry_probe_interval = milliseconds(2);
 }  // namespace
 
 void Replica::ask_for_reads(Now now) {
@@ -64,13 +63,6 @@ void Replica::watch_for_overdue_keys(Now now) {
            ? "DISKFULL the disks of a majority are full, so a key of this read cannot expire: " +
                  room.advice()
            : ""});
-}
-
-// An idle follower would hear only with the next heartbeat that the entry is committed.
-void Replica::ask_for_expiry(Now now) {
-  if (reads_.awaits_expiry() && !proposer_.leads() &&
-      !COTERIE_MUTANT("flow-expiry-waits-for-heartbeat"))
-    probe_at_ = std::min(probe_at_, now.monotonic + expiry_probe_interval);
 }
 
 void Replica::keep_leases(Now now) {

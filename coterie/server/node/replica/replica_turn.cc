@@ -87,7 +87,6 @@ void Replica::answer_clients(Now now) {
   } else if (!proposer_.holds_reads()) {
     watch_for_overdue_keys(now);
     reads_.serve(core_.state, levels_.known_to_all(), now);
-    ask_for_expiry(now);
   }
   copies_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));
   snapshotter_.saves().answer_up_to(core_.raft.snapshot().index, now);
