@@ -91,6 +91,16 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
                             election_timeout_most.ms() / 1'000));
   }
   options.election_timeout = *election;
+  // Only for tests. As a variable it also reaches the nodes that other programs start.
+  const char* tolerated = std::getenv("COTERIE_TOLERATED_SILENCE");
+  if (tolerated == nullptr || *tolerated == '\0') return {};
+  const Result<Duration> silence = parse_duration(tolerated);
+  if (!silence || *silence > election_timeout_most) {
+    return fail(Fault::invalid,
+                fmt::format("$COTERIE_TOLERATED_SILENCE: give a time of at most {}s",
+                            election_timeout_most.ms() / 1'000));
+  }
+  options.tolerated_silence = *silence;
   return {};
 }
 

@@ -20,6 +20,10 @@ void Raft::expect_leader_until(Instant from, Duration low, Duration high) {
 
 void Raft::election_timeout(Turn& turn) {
   COTERIE_ASSERT(!leads());
+  if (tolerates_leaders_silence(turn.now.monotonic)) {
+    return expect_leader_until(heard_leader_at_ + options_.tolerated_silence, Duration(),
+                               options_.election_timeout_min);
+  }
   if (!may_vote() || (is_witness() && COTERIE_MUTANT("witness-never-stands"))) {
     leader_ = Member();
     refuse_reads(turn);
@@ -81,7 +85,13 @@ void Raft::count_vote(NodeId node, bool granted, Turn& turn) {
   expect_leader_until(turn.now.monotonic, Duration(), options_.election_timeout_min);
 }
 
+bool Raft::tolerates_leaders_silence(Instant now) const {
+  return options_.tolerated_silence.ns > 0 && leader_.node && !leader_down_ &&
+         now - heard_leader_at_ < options_.tolerated_silence;
+}
+
 bool Raft::in_lease(Instant now) const {
+  if (tolerates_leaders_silence(now)) return true;
   return !leader_down_ && now - heard_leader_at_ < options_.election_timeout_min;
 }
 

@@ -37,6 +37,9 @@ struct Options {
   Duration pacing_interval;
   // Timeouts adapt to disks whose syncs take up to this long; see slow_disks.cc. 0: they are fixed.
   Duration sync_time_max;
+  // A leader and its followers bear with each other's silence for at least this long. Unlike a longer
+  // election timeout, it delays neither the first election nor one after the leader's connection closed.
+  Duration tolerated_silence{};
   bool witness = false;  // it must agree with Member::witness
 };
 

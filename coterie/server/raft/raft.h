@@ -213,6 +213,7 @@ class Raft {
   void handle(const Message& message, VoteReply& reply, Turn& turn);
   bool would_pre_vote(const Message& message, const VoteRequest& request, Turn& turn) const;
   void vote(const Message& message, const VoteRequest& request, Turn& turn);
+  bool tolerates_leaders_silence(Instant now) const;
   bool in_lease(Instant now) const;
   bool log_is_up_to_date(const VoteRequest& request) const;
   bool may_grant() const;

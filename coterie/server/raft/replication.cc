@@ -164,7 +164,8 @@ void Raft::send_heartbeat(Progress& peer, Turn& turn) {
 void Raft::heartbeat(Turn& turn) {
   const Instant now = turn.now.monotonic;
   heartbeat_at_ = now + options_.heartbeat_interval;
-  if (now - majority_heard_at(now) > options_.election_timeout_max + slow_write_) {
+  const Duration patience = std::max(options_.election_timeout_max, options_.tolerated_silence);
+  if (now - majority_heard_at(now) > patience + slow_write_) {
     // Dissertation, section 6.2: its clients shall look for another leader.
     return become_follower(term(), "no majority was heard for an election timeout", turn);
   }
@@ -481,7 +482,8 @@ void Raft::change_hard_state(const HardState& state) {
 }
 
 bool Raft::disk_hangs(Instant now) const {
-  return !writes_.empty() && now - writes_.front().since > options_.election_timeout_max;
+  return !writes_.empty() && now - writes_.front().since > std::max(options_.election_timeout_max,
+                                                                    options_.tolerated_silence);
 }
 
 void Raft::append_to_log(Entry entry) {

@@ -129,6 +129,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.replica.scrub_pause = seconds(60);
   node.replica.raft.witness = options.witness;
   node.replica.request_timeout = options.request_timeout;
+  node.replica.raft.tolerated_silence = options.tolerated_silence;
   node::set_election_timeout(node.replica.raft, options.election_timeout);
   return node;
 }

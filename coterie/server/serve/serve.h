@@ -74,6 +74,7 @@ struct ServeOptions {
   bool direct_io = true;  // with FsyncMode::always; see DiskLimits
   Duration request_timeout = seconds(10);
   Duration election_timeout = milliseconds(300);  // the shortest; other timeouts follow it
+  Duration tolerated_silence{};                   // see raft::Options
   uint64_t memory_limit_bytes = 0;  // that the process may use; 0: what the system allows
   bool tiering = false;
   std::optional<uint64_t> tiering_cache_bytes;  // as in node::TieringOptions

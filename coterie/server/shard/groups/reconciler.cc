@@ -141,7 +141,8 @@ void Reconciler::ask_to_lead(const state::GroupRecord& record, const DataGroup& 
                       own.replica()->raft().may_vote() && !own.disk_is_full() &&
                       !own.has_diverged();
   // On slow disks, a hand-over would stop the group for many seconds.
-  if (!is_fit || groups_.slow_sync().ns > 0) return duty.fit_since.reset();
+  if (!is_fit || groups_.slow_sync() > control_.options().replica.raft.tolerated_silence)
+    return duty.fit_since.reset();
   if (!duty.fit_since) duty.fit_since = now;
   const NodeId leader = own.leader();
   if (now - *duty.fit_since < scaled(usual_fit_time) || now < duty.ask_at || !leader) return;
