@@ -161,6 +161,7 @@ TEST_F(SupervisorTest, KillsWhatDoesNotStop) {
 }
 
 TEST_F(SupervisorTest, StopsNodesThatWereStopped) {
+  options_.grace = patience;
   begin();
   ASSERT_TRUE(await("\nready\n")) << said();
   os::send_signal(node(1), SIGSTOP);

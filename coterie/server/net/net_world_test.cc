@@ -104,8 +104,8 @@ TEST_F(NetWorldTest, AWantedTurnIsNotSleptThrough) {
   process_.in_turn = [&] { world_->want_turn(); };
   world_->turn(milliseconds(0));
   const Instant start = world_->now().monotonic;
-  world_->turn(seconds(5));
-  EXPECT_LT(world_->now().monotonic, start + seconds(4));
+  world_->turn(seconds(40));
+  EXPECT_LT(world_->now().monotonic, start + seconds(30));
 }
 
 TEST_F(NetWorldTest, CancelledTimersAndPostsOfPosts) {

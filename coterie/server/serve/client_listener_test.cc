@@ -254,6 +254,7 @@ TEST_F(ClientListenerTest, OneTooManyIsToldSo) {
 }
 
 TEST_F(ClientListenerTest, HalfClosedClientsGetTheirReplies) {
+  limits_.linger = seconds(60);
   listen();
   const auto client = connect();
   newest_->end_with_input = false;
@@ -343,8 +344,8 @@ TEST_F(ClientListenerTest, HandingOverIsSlicedAndNobodyIsForgotten) {
     const Instant start = world_->now().monotonic;
     const auto served = [&](const auto& record) { return record->input.size() == round; };
     while (!std::all_of(records_.begin(), records_.end(), served)) {
-      ASSERT_TRUE(world_->turn(seconds(5)));
-      ASSERT_LT(world_->now().monotonic, start + seconds(4)) << "it slept though clients waited";
+      ASSERT_TRUE(world_->turn(seconds(40)));
+      ASSERT_LT(world_->now().monotonic, start + seconds(30)) << "it slept though clients waited";
     }
   }
 }

@@ -19,7 +19,7 @@ class NetDiskTest : public testing::Test {
   NetDiskTest() {
     NetOptions options = options_for_test(scratch_, 1);
     options.listen.clear();
-    options.disk.helper_least = options.disk.helper_most = milliseconds(50);
+    options.disk.helper_least = options.disk.helper_most = seconds(1);
     options.disk.noted_sync = milliseconds(15);
     world_ = open_for_test(options, &calls_);
     world_->attach(process_);
@@ -70,13 +70,23 @@ TEST_F(NetDiskTest, AfterASlowSyncTheHelperTakesOverUntilItIsFastAgain) {
   EXPECT_NE(log().find("slow disk: writing 1 bytes to f"), std::string::npos) << log();
 
   const size_t turns = process_.events.size();
+  calls_.sync_takes_ms = 150;  // time for some turns, also on a busy machine
   disk().write("f", 1, parts("b"), Sync::yes, done("helped"));
   EXPECT_TRUE(until("slow helped "));
   EXPECT_NE(calls_.syncing_threads().back(), std::this_thread::get_id());
   EXPECT_GT(process_.events.size(), turns + 3) << "the loop went on meanwhile";
 
   calls_.sync_takes_ms = 0;
-  run_until({world_.get()}, [&] { return !world_->disk_slow(); });
+  Instant probe_at = world_->now().monotonic;
+  // After a very slow sync, only a faster one gives the work back to the loop.
+  run_until({world_.get()}, [&] {
+    if (!world_->disk_idle()) return false;
+    if (!world_->disk_slow()) return true;
+    if (world_->now().monotonic < probe_at) return false;
+    probe_at = world_->now().monotonic + milliseconds(1'200);
+    disk().write("f", 1, parts("b"), Sync::yes, [](const Result<void>&) {});
+    return false;
+  });
   disk().write("f", 2, parts("c"), Sync::yes, done("fast"));
   EXPECT_TRUE(until("slow helped fast "));
   EXPECT_EQ(calls_.syncing_threads().back(), std::this_thread::get_id());

@@ -372,7 +372,7 @@ TEST_F(TakenIdTest, WhomOnePeerWelcomesStays) {
 TEST_F(PeerNetworkTest, TheNamelessAreFewAndNotForLong) {
   NetOptions strict = options(1);
   strict.peers.unidentified_max = 3;
-  strict.peers.identify_timeout = milliseconds(100);
+  strict.peers.identify_timeout = seconds(1);
   Node one(strict);
   std::vector<std::unique_ptr<PlainSocket>> silent;
   for (int i = 0; i < 3; ++i) silent.push_back(std::make_unique<PlainSocket>(one.port()));

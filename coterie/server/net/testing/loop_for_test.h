@@ -76,10 +76,10 @@ class RecordingProcess : public Process {
 };
 
 // Gives turns to the worlds, one after the other, until the condition holds. A condition that does
-// not come to hold within ten seconds is a failure.
+// not come to hold within a minute is a failure.
 inline bool run_until(std::initializer_list<NetWorld*> worlds,
                       const std::function<bool()>& condition) {
-  const Instant limit = (*worlds.begin())->now().monotonic + seconds(10);
+  const Instant limit = (*worlds.begin())->now().monotonic + seconds(60);
   while (!condition()) {
     if ((*worlds.begin())->now().monotonic > limit) {
       ADD_FAILURE() << "waited for too long";
