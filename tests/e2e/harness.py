@@ -20,6 +20,7 @@ import tempfile
 import threading
 import time
 import unittest
+import unittest.mock
 import urllib.request
 from collections.abc import Iterable
 
@@ -28,8 +29,11 @@ import redis
 BINARY = os.environ.get("COTERIE_BINARY", "build/release/coterie")
 SHIM = os.environ.get("COTERIE_DISK_SHIM", "")
 SANITIZER = os.environ.get("COTERIE_SANITIZER", "")
-PATIENCE_S = 120.0 if SANITIZER else 30.0
+# With this variable, a node that a busy machine holds up causes no election: docs/internals/testing/real-time.md.
+TOLERANT = "COTERIE_TOLERATED_SILENCE" in os.environ
+PATIENCE_S = 120.0 if SANITIZER else 90.0 if TOLERANT else 30.0
 EXIT_REMOVED = 77
+_SHARD_LIST_STEP_S = 0.3 if TOLERANT else 0.1  # each list goes through all slots, which holds a slow node up
 
 # No test trusts the system's authorities, and redis-py would parse them all for each connection.
 ssl.SSLContext.load_default_certs = lambda *_: None
@@ -96,6 +100,17 @@ def files_below(folder):
     return wait_until(lambda: [{path: path.read_bytes() for path in folder.rglob("*") if not path.is_dir()}], f"the files in {folder}")[0]
 
 
+def long_test(test):
+    """Moves a test, or a class of tests, to the tier `long` (see run_part.py)."""
+    test.is_long = True
+    return test
+
+
+def usual_elections(test):
+    """For a test, or a class of tests, whose nodes must react to silence as they do in production. It does not cover setUp()."""
+    return unittest.mock.patch.dict(os.environ, COTERIE_TOLERATED_SILENCE="")(test)
+
+
 def _hold_signals():
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM, signal.SIGINT})
 
@@ -117,6 +132,7 @@ class Node:
         self.joins = None  # the value of --join; None: it is one of --cluster
         self.read_replica = False
         self.removed = False
+        self._paused = False
 
     def start(self, *more_flags):
         assert self.process is None
@@ -134,6 +150,7 @@ class Node:
             flags += ["--cluster", self.cluster.addresses()]
         flags += [*self.cluster.flags, *self.flags, *more_flags]
         self.process = self.launch(flags)
+        self._paused = False
         return self
 
     def launch(self, words):
@@ -170,9 +187,11 @@ class Node:
 
     def pause(self):
         self.send(signal.SIGSTOP)
+        self._paused = True
 
     def resume(self):
         self.send(signal.SIGCONT)
+        self._paused = False
 
     def alive(self):
         return self.process is not None and self.process.poll() is None
@@ -185,8 +204,11 @@ class Node:
         options = {"socket_timeout": PATIENCE_S / 2, "decode_responses": True, **self.cluster.client_options, **options}
         return redis.Redis(host="127.0.0.1", port=self.resp_port, **options)
 
+    def _probe_timeout_s(self):
+        return PATIENCE_S / 4 if TOLERANT and not self._paused else 2
+
     def status(self, *words):
-        return json.loads(self.client(socket_timeout=2).execute_command("COTERIE", "STATUS", *words))
+        return json.loads(self.client(socket_timeout=self._probe_timeout_s()).execute_command("COTERIE", "STATUS", *words))
 
     def shard_list(self):
         return json.loads(self.client().execute_command("COTERIE", "SHARD", "LIST"))
@@ -198,7 +220,7 @@ class Node:
             return False
         scheme = "https" if self.cluster.https else "http"
         try:
-            with urllib.request.urlopen(f"{scheme}://127.0.0.1:{self.http_port}/readyz", timeout=2, context=self.cluster.https) as answer:
+            with urllib.request.urlopen(f"{scheme}://127.0.0.1:{self.http_port}/readyz", timeout=self._probe_timeout_s(), context=self.cluster.https) as answer:
                 return answer.status == 200
         except OSError:
             return False
@@ -283,8 +305,7 @@ class Cluster:
         self.wait_ready()
         if self.shards and not self[1].shard_list()["sharded"]:
             wait_until(lambda: self[1].client().execute_command("COTERIE", "SHARD", "ADD", "TOTAL", self.shards), "the cluster to be sharded")
-            # Whoever wins a group's first election soon hands over, which would happen in the middle of the test.
-            wait_until(lambda: all(group["leader"] == group["nodes"][0] for group in self.wait_settled()["groups"]), "the planned leaders to take over")
+            self.wait_planned_leaders()
         elif self.shards:
             self.wait_settled()
         return self
@@ -301,7 +322,19 @@ class Cluster:
             done = all(s["sharded"] and s["settled"] and s["version"] == lists[0]["version"] and all(g["leader"] for g in s["groups"]) for s in lists)
             return lists[0] if done else None
 
-        return wait_until(settled, "the shard map to be settled", patience_s=PATIENCE_S * 4, step_s=0.1)
+        return wait_until(settled, "the shard map to be settled", patience_s=PATIENCE_S * 4, step_s=_SHARD_LIST_STEP_S)
+
+    def wait_planned_leaders(self):
+        """Whoever wins a group's first election soon hands over, which would otherwise happen in the middle of the test."""
+        wait_until(lambda: all(group["leader"] == group["nodes"][0] for group in self.wait_settled()["groups"]), "the planned leaders to take over",
+                   step_s=_SHARD_LIST_STEP_S if TOLERANT else 0.02)
+
+    def wait_reported(self):
+        """All groups have reported their present keys to each running node, and with them their use of memory. INFO and the metrics show these
+        reports. It goes by the number of keys, so the last write must have added or removed one, and all must be in database 0."""
+        for node in self.members():
+            if node.alive():
+                wait_until(lambda: node.status()["keys"] == node.client().dbsize(), f"all groups to report to node {node.number}")
 
     def wait_ready(self, nodes=None):
         for node in nodes or [n for n in self.nodes if n.alive()]:

@@ -6,7 +6,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, long_test, wait_until
 
 
 def connect(client):
@@ -83,6 +83,7 @@ class Administration(ClusterTest):
         self.assertGreaterEqual(node.status()["snapshot"], applied)
         self.assertEqual(node.client().get("count"), "2")
 
+    @long_test
     def test_a_million_arguments(self):
         client = self.cluster(1)[1].client()
         client.config_set("slowlog-log-slower-than", 0)

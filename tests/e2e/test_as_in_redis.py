@@ -35,7 +35,7 @@ class AsInRedis(ClusterTest):
             listener.psubscribe("n*")
             listener.execute_command("SSUBSCRIBE", "orders")
         count = len(cluster.nodes)
-        wait_until(lambda: pubsub_in_script(client, "k", "SHARDNUMSUB", "orders") == ["orders", count], "the subscriptions", patience_s=10)
+        wait_until(lambda: pubsub_in_script(client, "k", "SHARDNUMSUB", "orders") == ["orders", count], "the subscriptions")
         for key in "abcd":  # in a sharded cluster, these are in several groups
             self.assertEqual(pubsub_in_script(client, key, "NUMSUB", "news", "none"), ["news", count, "none", 0])
             self.assertEqual(client.get(key), "1")

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 from logins import Wire, basic, get, public_key, publish, token
 
 SECRET = "hunter2"
@@ -146,6 +146,7 @@ class Audit(ClusterTest):
         self.assertNotEqual(now, before)
         self.assertIn("before", self.expect(leader, event="members", members=now))
 
+    @long_test
     def test_changes_that_may_have_happened(self):
         # The leader must still lead when it gets the commands that follow the loss of its majority.
         cluster = self.start("--request-timeout", "1500ms", "--election-timeout", "1s", count=3).cluster
@@ -220,6 +221,7 @@ class Audit(ClusterTest):
         broken = coterie("audit", "verify", old)
         self.assertEqual((broken.returncode, "line 2 does not follow line 1" in broken.stderr), (1, True))
 
+    @long_test
     def test_a_log_that_cannot_be_written_holds_up_nothing(self):
         node = self.cluster(1, start=False)[1]
         pipe = node.cluster.directory / "audit.pipe"

@@ -13,7 +13,7 @@ import unittest
 import redis
 
 from certificates import Authority
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, files_below, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, files_below, long_test, wait_until
 
 
 def url(node, login=""):
@@ -150,6 +150,7 @@ class Backups(ClusterTest):
         self.assertEqual(self.restored("--at", at.isoformat())[1].client().get("moment"), "before")
         self.assertEqual(self.restored()[1].client().get("moment"), "last")
 
+    @long_test
     def test_a_restored_node_is_joined_and_its_backup_outlives_its_removal(self):
         self.begin()
         self.back_up()
@@ -169,6 +170,7 @@ class Backups(ClusterTest):
         self.assertEqual(backup.wait(PATIENCE_S), 0)
         self.assertEqual(self.verify()["chains"][-1]["keys"], 21)
 
+    @long_test
     def test_a_backup_over_tls_reads_a_drained_node_and_then_another(self):
         self.old = self.cluster(3, start=False)
         self.node, self.place, authority = self.old[1], self.old.directory / "backup", Authority(self.old.directory)
@@ -203,6 +205,7 @@ class Backups(ClusterTest):
             for login in ("", "user:password@"):
                 self.coterie(*command, "--url", address.replace("://", "://" + login), "--cacert", authority.certificate, code=1, says="certificate")
 
+    @long_test
     def test_a_continuous_backup_stays_with_its_cluster(self):
         self.begin(3)
         backup = self.continuous("--patience", "1ms")
@@ -253,6 +256,7 @@ class Backups(ClusterTest):
         self.assertEqual(self.back_up("--retain", "1ms", code=1, says="old chains were not removed")["fault"], "refused")
         self.assertEqual(self.restore("--json")["keys"], 21)
 
+    @long_test
     def test_a_continuous_backup_reads_its_key_and_its_password_again(self):
         self.begin()
         key, password = self.key_file("key"), self.folder / "password"
@@ -280,6 +284,7 @@ class Backups(ClusterTest):
         self.assertIn("WRONGPASS", backup.log.read_text())
         self.assertEqual(self.verify("--key-file", key)["chains"][-1]["keys"], 21)
 
+    @long_test
     def test_sharding_does_not_end_a_continuous_backup_unasked_at_level_12(self):
         self.begin(3, ["--feature-level-max", "12"])
         wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
@@ -301,6 +306,7 @@ class Backups(ClusterTest):
         self.assertEqual(self.old.shard("add", "--end-backup", at=self.old[2]).returncode, 0)
         self.assertEqual(backup.wait(PATIENCE_S), 1)
 
+    @long_test
     def test_sharding_does_not_end_a_continuous_backup_that_has_lost_its_node_at_level_12(self):
         self.begin(5, ["--feature-level-max", "12"])
         wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
@@ -436,6 +442,7 @@ class Backups(ClusterTest):
         wait_until(lambda: self.back_up("--retain", "1ms")["removed_chains"], "the damaged chain to be removed")
         self.verify()
 
+    @long_test
     def test_full_disks_lose_nothing(self):
         self.begin()
         grow = self.small_disk(self.place, "256k")
@@ -452,6 +459,7 @@ class Backups(ClusterTest):
         self.coterie("restore", "--from", self.place, "--data", new[1].data)
         self.assertEqual(contents(new.start()[1]), contents(self.node))
 
+    @long_test
     def test_a_killed_backup_and_two_at_once_do_no_harm(self):
         self.begin()
         self.client.mset({f"large{i}": os.urandom(100_000) for i in range(30)})
@@ -475,6 +483,7 @@ class Backups(ClusterTest):
         self.verify()
         self.assertEqual(contents(self.restored()[1]), contents(self.node))
 
+    @long_test
     def test_no_node_starts_in_a_killed_restore_and_it_can_be_run_again(self):
         self.begin()
         piped = self.coterie("backup", "--url", url(self.node), "--to", "-")

@@ -9,10 +9,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import BINARY, ClusterTest, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 
 
-def run(*arguments, timeout=20):
+def run(*arguments, timeout=PATIENCE_S):
     return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL)
 
 
@@ -59,7 +59,7 @@ class BadInput(ClusterTest):
         self.addCleanup(campaign.kill)
         wait_until(catches_crashes, "the campaign to begin")
         campaign.send_signal(signal.SIGSEGV)
-        self.assertRegex(campaign.communicate(timeout=20)[1], r"seed (\d+) FAILED \(crash\)\n  replay: coterie sim --seed \1")
+        self.assertRegex(campaign.communicate(timeout=PATIENCE_S)[1], r"seed (\d+) FAILED \(crash\)\n  replay: coterie sim --seed \1")
         self.assertEqual(campaign.returncode, -signal.SIGSEGV)
 
     def test_a_cluster_that_does_not_name_the_node(self):
@@ -87,6 +87,7 @@ class BadInput(ClusterTest):
                      69, str(node.peer_port), "another process has this port")
         self.assertTrue(node.ready())
 
+    @long_test
     def test_two_nodes_with_one_id_on_different_addresses(self):
         cluster = self.cluster()
         cluster[2].client().set("x", "1")
@@ -119,6 +120,7 @@ class BadInput(ClusterTest):
         cluster.wait_ready()
         self.assertEqual(first.client().get("x"), "1")
 
+    @long_test
     def test_a_directory_of_another_cluster(self):
         one, two = self.cluster(), self.cluster()
         one[1].client().set("x", "1")
@@ -229,7 +231,7 @@ class Files(unittest.TestCase):
 
 class Protocol(ClusterTest):
     def exchange(self, node, data):
-        with socket.create_connection(("127.0.0.1", node.resp_port), timeout=10) as connection:
+        with socket.create_connection(("127.0.0.1", node.resp_port), timeout=PATIENCE_S) as connection:
             connection.sendall(data)
             reply = b""
             while chunk := connection.recv(65536):

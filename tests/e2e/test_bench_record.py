@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY, SANITIZER
+from harness import BINARY, SANITIZER, long_test, usual_elections
 
 SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2]))
 
@@ -27,6 +27,8 @@ class Record(unittest.TestCase):
         return subprocess.run([str(SOURCE / "bench" / "run"), *words], capture_output=True, text=True, timeout=300,
                               env={**os.environ, "COTERIE_BINARY": BINARY, "COTERIE_BENCH_RESULTS": str(results)})
 
+    @long_test
+    @usual_elections
     def test_a_failover_is_recorded_and_judged(self):
         path = self.folder / "history.jsonl"
         said = self.bench("failover", "--rounds", "1", "--record", str(path))
@@ -60,6 +62,7 @@ class Record(unittest.TestCase):
         row = json.loads((self.folder / "results.jsonl").read_text())["rows"]["set-pipelined"]
         self.assertEqual({name: "follower_us" in one for name, one in row.items()}, {"coterie": True, "redis": False, "redis-wait": True})
 
+    @long_test
     def test_a_setting_reaches_the_nodes_of_its_column(self):
         words = ["--rounds", "1", "--seconds", "0.1", "--rows", "get-50", "--servers", "redis", "--setting"]
         said = self.bench(*words, "io-threads=2")
@@ -68,6 +71,7 @@ class Record(unittest.TestCase):
         self.assertIn("--io-threads", self.bench(*words, "io-threads=17").stderr)
         self.assertIn("max number of clients", self.bench(*words, "maxclients=20").stderr)
 
+    @long_test
     def test_the_training_for_packages_runs_to_its_end(self):
         said = self.bench("training", "--seconds", "0.2" if SANITIZER else "0.02")
         self.assertEqual(said.returncode, 0, said.stderr)

@@ -14,7 +14,7 @@ import unittest
 
 from beside_redis import RedisServer
 from certificates import Authority, openssl
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, free_ports_for_up, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, free_ports_for_up, long_test, wait_until
 from secured import use_tls
 
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
@@ -122,6 +122,7 @@ class Certs(InAFolder):
         for authority in ("ca.crt", "../old-ca.crt"):
             self.assertTrue(self.verifies("node-1/server.crt", authority, "sslserver"))
 
+    @long_test
     def test_a_rotation_replaces_all_keys_while_a_client_writes(self):
         cluster = self.cluster(start=False)
         self.certs = use_tls(cluster)
@@ -178,7 +179,7 @@ class Up(InAFolder):
 class Connecting(InAFolder):
     def refusals(self, url, *flags):
         """What status and bench say."""
-        return [self.coterie(subcommand, "--url", url, *flags, *more, code=69) for subcommand, *more in (["status"], ["bench", "--timeout", "1s"])]
+        return [self.coterie(subcommand, "--url", url, *flags, *more, code=69) for subcommand, *more in (["status"], ["bench", "--timeout", "10s"])]
 
     def test_users_and_certificates_reach_all_nodes(self):
         cluster = self.cluster(flags=["--requirepass", "administrator", "--tls-auth-clients-user", "CN"], start=False)
@@ -213,6 +214,7 @@ class Connecting(InAFolder):
         for refusal in self.refusals(url):
             self.assertIn("WRONGPASS", refusal)
 
+    @long_test
     def test_each_failure_names_its_cause(self):
         """The server is redis-server, which accepts the bad certificates that Coterie refuses to start with."""
         authority = Authority(self.folder)

@@ -4,7 +4,7 @@ import subprocess
 import unittest
 
 from forwarder import Forwarder
-from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 
 QUICK = ["--fsync", "never"]
 SLOT = 3300  # of the hash tag {b}, in group 2
@@ -31,6 +31,7 @@ class ChangeGuards(ClusterTest):
         self.shard(node, "set", "--rate", "1kb")
         return node
 
+    @long_test
     def test_urls_of_two_clusters_change_neither(self):
         one, other = self.cluster(3, QUICK), self.cluster(3, QUICK)
         urls = f"{one[1].url()},{other[1].url()}"
@@ -54,6 +55,7 @@ class ChangeGuards(ClusterTest):
         for words in ["member", "remove", 3], ["shard", "add"]:
             self.ends(self.begin(urls, *words))
 
+    @long_test
     def test_a_waiting_move_does_not_take_another_cluster_for_its_own(self):
         node, other = self.slow_node(), self.cluster(1, QUICK, shards=2)[1]
         self.shard(other, "move", SLOT, 3)
@@ -67,6 +69,7 @@ class ChangeGuards(ClusterTest):
         address.move(other.resp_port)
         self.ends(move, 75)
 
+    @long_test
     def test_a_waiting_replacement_removes_no_node_of_another_cluster(self):
         one, other = self.cluster(2, QUICK), self.cluster(3, QUICK)
         address = Forwarder(one[1].resp_port)
@@ -77,6 +80,7 @@ class ChangeGuards(ClusterTest):
         self.ends(replace, 75)
         self.assertEqual(len(other[1].status()["members"]), 3)
 
+    @long_test
     def test_a_change_that_is_undone_meanwhile_fails(self):
         for before, change, undo in (
             ([], ["move", SLOT, 3], ["move", SLOT, 2]),
@@ -95,6 +99,7 @@ class ChangeGuards(ClusterTest):
                 self.shard(node, *undo, "--rate", 0)
                 self.assertIn("a later change", self.ends(waiting, 1))
 
+    @long_test
     def test_each_change_can_be_interrupted_and_repeated(self):
         node = self.slow_node()
         for words in ["add", 3, "--total"], ["move", "0-9000", 4], ["pin", "b", 3], ["rebalance"], ["set", 3, "--pinned-only"], ["unpin", "b"], ["remove", 2]:
@@ -115,6 +120,7 @@ class ChangeGuards(ClusterTest):
             self.shard(node, "add", count, "--no-wait")
             self.assertEqual(len(node.shard_list()["groups"]), groups)
 
+    @long_test
     def test_an_add_does_not_count_the_groups_at_a_node_that_is_cut_off(self):
         cluster = self.cluster(3, QUICK, shards=1, start=False)
         link = Forwarder(cluster[3].peer_port)

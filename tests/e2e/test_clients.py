@@ -8,13 +8,13 @@ import urllib.request
 
 import redis
 
-from harness import Background, ClusterTest, wait_until
+from harness import PATIENCE_S, Background, ClusterTest, wait_until
 
 
 class Clients(ClusterTest):
     def cli(self, node, *words, more=()):
         ran = subprocess.run(["redis-cli", "-p", str(node.resp_port), *more, *words], capture_output=True, text=True,
-                             timeout=20)
+                             timeout=PATIENCE_S)
         return ran.stdout.strip()
 
     def test_redis_cli_on_every_node(self):
@@ -72,7 +72,7 @@ class Clients(ClusterTest):
         subscribers = [node.client().pubsub(ignore_subscribe_messages=True) for node in cluster.nodes]
         for subscriber in subscribers:
             subscriber.subscribe("news")
-            subscriber.get_message(timeout=5)
+            subscriber.get_message(timeout=PATIENCE_S)
         cluster[1].client().publish("news", "System update available")
         for subscriber in subscribers:
             message = wait_until(lambda s=subscriber: s.get_message(timeout=1), "the message")
@@ -94,7 +94,7 @@ class Clients(ClusterTest):
         node = cluster[1]
 
         def page(path):
-            with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}{path}", timeout=5) as answer:
+            with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}{path}", timeout=PATIENCE_S) as answer:
                 return answer.status, answer.read().decode()
 
         self.assertEqual(page("/healthz")[0], 200)

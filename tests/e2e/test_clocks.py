@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, usual_elections, wait_until
 
 SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 HOUR = 3_600
@@ -92,6 +92,7 @@ class Clocks(ClusterTest):
         self.assertGreater(client.execute_command("SET", "other", 1, "TOKEN", get=True), tokens[0])
         self.assertEqual(complaint(node, "clock"), "")
 
+    @long_test
     def test_a_reset_reaches_all_groups_and_needs_its_permission(self):
         cluster = self.cluster_with_clocks(flags=["--fsync", "never"], shards=2)
         client = cluster[2].client()
@@ -114,6 +115,7 @@ class Clocks(ClusterTest):
         with self.assertRaisesRegex(redis.ResponseError, "from feature level 10 on"):
             node.client().execute_command("COTERIE", "RESETTIME")
 
+    @long_test
     def test_a_restore_to_a_moment_after_a_reset_goes_past_the_wrong_times(self):
         node = self.cluster_with_clocks(1)[1]
         client, place = node.client(), node.cluster.directory / "backup"
@@ -163,6 +165,7 @@ class Clocks(ClusterTest):
         self.assertAlmostEqual(client.expiretime("future") - now, 2 * HOUR, delta=1)
         self.assertAlmostEqual(client.ttl("hours"), HOUR, delta=30)
 
+    @long_test
     def test_one_clock_that_is_set_moves_nothing_and_a_majority_is_followed(self):
         cluster = self.cluster_with_clocks()
         client = cluster[1].client()
@@ -176,6 +179,7 @@ class Clocks(ClusterTest):
         self.leap(next(n for n in cluster.nodes if n is not leader), 0, 2 * DAY)
         wait_until(lambda: client.exists("minutes", "tomorrow") == 0, "the majority to be followed")
 
+    @usual_elections
     def test_a_leader_that_was_asleep_serves_nothing_old(self):
         cluster = self.cluster_with_clocks()
         leader = cluster.leader()

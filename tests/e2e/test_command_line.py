@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, free_ports_for_up, wait_until
+from harness import BINARY, PATIENCE_S, free_ports_for_up, long_test, wait_until
 
 
 def run(*arguments, timeout=60, folder=None):
@@ -60,7 +60,7 @@ class CommandLine(unittest.TestCase):
         self.assertEqual([node["id"] for node in status["nodes"]], [1, 2, 3])
         for field in ("pid", "alive", "role", "leader", "term", "commit", "applied", "last", "resp", "http", "keys"):
             self.assertIn(field, status["nodes"][0])
-        client = redis.Redis(port=port + status["leader"] % 3, decode_responses=True, socket_timeout=15)
+        client = redis.Redis(port=port + status["leader"] % 3, decode_responses=True, socket_timeout=PATIENCE_S)
         client.set("x", "1")
         victim = next(node for node in status["nodes"] if node["id"] == status["leader"])
         self.assertEqual(run("kill", "leader", "--data", data).returncode, 0)
@@ -86,12 +86,12 @@ class CommandLine(unittest.TestCase):
         os.symlink(data, os.path.join(folder, "coterie-data"))
         found = json.loads(run("status", "--json", folder=folder).stdout)
         self.assertIn(str(port), json.dumps(found["nodes"][0]), "without --url, the cluster of this folder is asked")
-        redis.Redis(port=port, socket_timeout=15).set("x", "kept")
+        redis.Redis(port=port, socket_timeout=PATIENCE_S).set("x", "kept")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(timeout=PATIENCE_S), 0)
         self.assertEqual(run("up", "--port", str(port), "--data", data, "--detach").returncode, 0)
         try:
-            self.assertEqual(redis.Redis(port=port + 1, decode_responses=True, socket_timeout=15).get("x"), "kept")
+            self.assertEqual(redis.Redis(port=port + 1, decode_responses=True, socket_timeout=PATIENCE_S).get("x"), "kept")
         finally:
             self.assertEqual(run("down", "--data", data).returncode, 0)
 
@@ -101,6 +101,7 @@ class CommandLine(unittest.TestCase):
         wait_until(lambda: self.status(port)[0] == 1, "status to say degraded")
         self.assertFalse(self.status(port)[1]["nodes"][2]["alive"])
 
+    @long_test
     def test_demo_passes(self):
         outcome = run("demo", timeout=120)
         self.assertEqual(outcome.returncode, 0, outcome.stdout + outcome.stderr)

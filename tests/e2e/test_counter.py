@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from harness import Background, ClusterTest, in_threads, wait_until
+from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 class Counter(ClusterTest):
@@ -15,6 +15,8 @@ class Counter(ClusterTest):
         for node in cluster.nodes:
             self.assertEqual(node.client().get("page_views:homepage"), "100")
 
+    @long_test
+    @usual_elections
     def test_leaders_die_while_a_hundred_clients_count(self):
         cluster = self.cluster()
         clients, each, kills = 100, 1000, 3
@@ -71,6 +73,7 @@ class Counter(ClusterTest):
                 return node.client(retry=None)
         return None
 
+    @usual_elections
     def test_clients_of_survivors_see_a_pause_and_no_error(self):
         cluster = self.cluster()
         victim = cluster.leader()

@@ -7,7 +7,7 @@ import socket
 import unittest
 import urllib.request
 
-from harness import ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, wait_until
 
 REFUSED = b"-ERR max number of clients reached\r\n"
 
@@ -17,7 +17,7 @@ class Descriptors(ClusterTest):
         """That many sockets, which stay open until the test ends."""
         made = []
         for _ in range(count):
-            one = socket.create_connection(("127.0.0.1", port), timeout=15)
+            one = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
             self.addCleanup(one.close)
             made.append(one)
         return made
@@ -35,6 +35,7 @@ class Descriptors(ClusterTest):
             heard.append(line)
         return heard
 
+    @long_test
     def test_more_clients_than_the_limit_stop_neither_log_nor_snapshots_nor_peers(self):
         files = 200
         cluster = self.cluster(start=False)
@@ -75,7 +76,7 @@ class Descriptors(ClusterTest):
 
     def status(self, node):
         """By HTTP: the node's clients are all there may be."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/status.json", timeout=5) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/status.json", timeout=PATIENCE_S) as answer:
             return json.load(answer)
 
     def test_the_soft_limit_is_raised(self):

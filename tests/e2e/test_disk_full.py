@@ -9,7 +9,7 @@ import urllib.request
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
 
 
 class DiskFull(ClusterTest):
@@ -48,6 +48,7 @@ class DiskFull(ClusterTest):
         wait_until(lambda: not cluster[2].status()["disk_full"], "the disk to have room again")
         cluster.wait_same_state()
 
+    @long_test
     def test_a_full_majority_refuses_writes_and_heals(self):
         cluster = self.cluster(start=False, flags=["--request-timeout", "3s"])
         self.mounted(cluster[2], 48)
@@ -92,11 +93,13 @@ class DiskFull(ClusterTest):
         self.assertTrue(client.flushall())
         wait_until(lambda: client.mset({f"after-{i}": os.urandom(200_000) for i in range(20)}), "writes to be taken again")
 
+    @long_test
     def test_data_that_fit_twice_are_overwritten_for_ever(self):
         client = self.on_small_disks(1, 128).start()[1].client(retry=None)
         for i in range(1_200):
             wait_until(lambda: client.set(f"key-{i % 150}", os.urandom(200_000)), "a write", 5)
 
+    @long_test
     def test_deleting_leads_out_after_a_crash_with_encryption(self):
         cluster = self.on_small_disks(3, 100)
         key = cluster.directory / "key"
@@ -104,11 +107,14 @@ class DiskFull(ClusterTest):
         cluster.flags += ["--encryption-key-file", str(key)]
         self.crash_and_flush(cluster.start())
 
+    @long_test
     def test_deleting_leads_out_in_a_sharded_cluster(self):
         cluster = self.on_small_disks(3, 128, shards=3).start()
         self.grow_until_refused(cluster[2].client(retry=None), "ONCE", "client")
         self.crash_and_flush(cluster)
 
+    @long_test
+    @usual_elections
     def test_full_disks_keep_their_leader_and_serve_all_reads(self):
         cluster = self.on_small_disks(3, 64).start()
         client = cluster[1].client(retry=None)
@@ -126,7 +132,7 @@ class DiskFull(ClusterTest):
             self.assertEqual(reader.publish("news", "text"), 0)
         with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
             client.pipeline().get("price").incr("price").execute()
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster[1].http_port}/readyz", timeout=5) as ready:
+        with urllib.request.urlopen(f"http://127.0.0.1:{cluster[1].http_port}/readyz", timeout=PATIENCE_S) as ready:
             self.assertEqual(ready.read(), b"ok\n")
             self.assertRegex(ready.headers.get("Coterie-Warning", ""), "disk.* full")
         self.assertEqual(cluster.leader().status()["term"], term)
@@ -140,13 +146,13 @@ class DiskFull(ClusterTest):
         node.kill()
         self.take_all_room(node)
         node.start()
-        wait_until(lambda: node.status()["disk_full"], "the node to report its disk", 10)
+        wait_until(lambda: node.status()["disk_full"], "the node to report its disk")
         for command in (["GET", "before"], ["SET", "a", 1], ["SAVE"]):
             with self.assertRaisesRegex(redis.ResponseError, "DISKFULL not executed"):
                 node.client(retry=None).execute_command(*command)
         wait_until(lambda: "the disk is full" in node.log_text(), "a line in the log")
         with self.assertRaises(urllib.error.HTTPError) as refusal:
-            urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=5)
+            urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=PATIENCE_S)
         self.assertIn(b"the disk is full", refusal.exception.read())
         self.assertIn("full disk", subprocess.run([BINARY, "doctor", "--url", node.url()], capture_output=True, text=True, check=False).stdout)
         (node.data / "other").unlink()

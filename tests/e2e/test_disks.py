@@ -6,7 +6,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, Background, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 
 def content(directory):
@@ -61,7 +61,7 @@ class Disks(ClusterTest):
         self.fill(cluster, 10, 300)
         segment = sorted(victim.data.glob("*.log"))[0]
         data = bytearray(segment.read_bytes())
-        used = max(i for i, byte in enumerate(data) if byte)
+        used = len(data.rstrip(b"\0")) - 1
         # In a record, not in the zeros between two batches.
         middle = next(i for i in range(used // 2, used) if data[i])
         data[middle] ^= 0xFF
@@ -74,8 +74,9 @@ class Disks(ClusterTest):
         self.fill(cluster, 10, 310)
         self.check(victim, 320)
 
+    @long_test
     def test_a_wiped_majority_serves_nobody_until_the_loss_is_accepted(self):
-        cluster = self.cluster(flags=["--request-timeout", "1s"])
+        cluster = self.cluster()
         self.fill(cluster, 200)
         cluster.wait_same_state()
         survivor = cluster[3]
@@ -85,7 +86,7 @@ class Disks(ClusterTest):
             node.wipe()
         before = content(survivor.data)
         for node in cluster.nodes:
-            node.start()
+            node.start("--request-timeout", "1s")
         wait_until(lambda: "ready" in survivor.status() and not survivor.status()["ready"], "the survivor to answer")
         for node in cluster.nodes:
             with self.assertRaises(redis.RedisError):
@@ -114,8 +115,9 @@ class Disks(ClusterTest):
         self.assertEqual(said.returncode, 0, said.stderr)
         return said.stdout
 
+    @long_test
     def test_a_cluster_killed_under_a_weaker_mode_founds_nothing_over_its_data(self):
-        cluster = self.cluster(flags=["--fsync", "never", "--request-timeout", "1s"])
+        cluster = self.cluster(flags=["--fsync", "never"])
         self.fill(cluster, 200)
         cluster.wait_same_state()
         # In this mode a node applies an entry before it has written it.
@@ -144,13 +146,14 @@ class Disks(ClusterTest):
     def test_a_single_node_killed_under_a_weaker_mode_goes_on_with_what_it_has(self):
         cluster = self.cluster(1, flags=["--fsync", "never"])
         self.fill(cluster, 200)
+        wait_until(lambda: any(b"value-199" in path.read_bytes() for path in cluster[1].data.glob("*.log")), "the node to write its log")
         cluster[1].kill()
         cluster.start()
         self.assertIn("may be missing", cluster[1].log_text())
         self.check(cluster[1], 200)
 
     def test_a_single_node_that_lost_its_vote_keeps_its_data(self):
-        cluster = self.cluster(1, flags=["--request-timeout", "1s"])
+        cluster = self.cluster(1)
         node = cluster[1]
         self.fill(cluster, 200)
         node.kill()
@@ -163,7 +166,7 @@ class Disks(ClusterTest):
         self.check(node, 200)
 
     def test_a_single_node_that_lost_its_identity_keeps_its_data(self):
-        cluster = self.cluster(1, flags=["--request-timeout", "1s"])
+        cluster = self.cluster(1)
         node = cluster[1]
         self.fill(cluster, 200)
         node.kill()
@@ -176,6 +179,7 @@ class Disks(ClusterTest):
         cluster.start()
         self.check(node, 200)
 
+    @long_test
     def test_a_node_far_behind_is_brought_back_by_a_snapshot(self):
         cluster = self.cluster()
         lagging = cluster.followers()[0]

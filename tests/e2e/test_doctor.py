@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, free_ports, wait_until
+from harness import BINARY, ClusterTest, free_ports, long_test, wait_until
 
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 RELEASED_BINARY = os.environ.get("COTERIE_RELEASED_BINARY", "")
@@ -61,6 +61,7 @@ class Machine(unittest.TestCase):
 
 
 class Cluster(ClusterTest):
+    @long_test
     def test_a_wrong_clock_a_zone_with_the_majority_full_memory_and_lost_nodes(self):
         cluster = self.cluster(start=False)
         for node, zone in zip(cluster.nodes, ("east", "east", "west")):
@@ -95,6 +96,7 @@ class Cluster(ClusterTest):
         self.assertIn("coterie member remove 3", found["problem", "nodes", 3]["advice"])
         self.assertIn("Start the missing nodes", found["problem", "majority", None]["advice"])
 
+    @long_test
     def test_nodes_that_have_just_started_get_time_to_elect(self):
         cluster = self.cluster(flags=["--election-timeout", "700ms"])
         for node in cluster.nodes:
@@ -123,6 +125,7 @@ class Cluster(ClusterTest):
             wait_until(lambda: cluster[3].client().execute_command("COTERIE", "SHARD", "ADD", shards), "the cluster to be sharded")
         return cluster, f"--password-file={cluster.directory}/password"
 
+    @long_test
     def test_a_node_that_is_less_protected_than_the_others(self):
         cluster, login = self.start_with_one_node_unprotected(shards=1)
         lacks = ("lacks a password, encryption at rest, an audit log, a login for HTTP, an allow-list of clients, an allow-list of peers "

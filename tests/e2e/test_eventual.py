@@ -8,7 +8,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 
 def backlog(node, **options):
@@ -137,6 +137,7 @@ class Eventual(ClusterTest):
         self.assertEqual(client.execute_command("WAITEVENTUAL", 0), [0, 0])
         self.assertEqual(client.lrange("queue", 0, -1), ["b", "c", "d"])
 
+    @long_test
     def test_a_full_disk_is_an_error_and_loses_nothing(self):
         cluster = self.cluster(2, start=False)
         site = cluster[2]

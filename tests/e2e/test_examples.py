@@ -11,7 +11,7 @@ import unittest
 import redis
 
 from beside_redis import RedisServer
-from harness import ClusterTest
+from harness import ClusterTest, long_test
 
 EXAMPLES = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "examples"
 COPY = EXAMPLES / "copy_from_redis.py"
@@ -19,6 +19,7 @@ PROGRAMS = sorted(set(EXAMPLES.glob("*.py")) - {COPY, EXAMPLES / "check_commands
 
 
 class Examples(ClusterTest):
+    @long_test
     def test_all(self):
         cluster = self.cluster()
         addresses = [f"127.0.0.1:{node.resp_port}" for node in cluster.nodes]
@@ -37,6 +38,7 @@ class Examples(ClusterTest):
                                      capture_output=True, text=True, timeout=60)
                 self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
 
+    @long_test
     def test_jobs_and_messages_count_once_while_leaders_die(self):
         cluster = self.cluster()
         addresses = [f"127.0.0.1:{node.resp_port}" for node in cluster.nodes]
@@ -54,6 +56,7 @@ class Examples(ClusterTest):
                 self.assertEqual(importlib.import_module(name).main(addresses, kill_leader), 0)
                 self.assertGreater(next(steps), 25)
 
+    @long_test
     def test_keys_are_copied_from_redis(self):
         server = RedisServer()
         self.addCleanup(server.close)

@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from harness import Background, ClusterTest, in_threads, wait_until
+from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 # How a client waits, how an element is added, and how those that are left are counted.
 KINDS = [
@@ -61,6 +61,7 @@ class GoneClients(ClusterTest):
             home.start()
             cluster.wait_ready()
 
+    @usual_elections
     def test_the_job_of_a_frozen_node_goes_to_the_next_worker(self):
         cluster = self.cluster(shards=self.shards)
         frozen, healthy = cluster.followers()
@@ -79,6 +80,7 @@ class GoneClients(ClusterTest):
         producer.lpush("jobs", "two")
         self.assertEqual(first.read_response(), ["jobs", "two"])
 
+    @long_test
     def test_stopping_a_node_with_busy_workers_loses_no_job(self):
         cluster = self.cluster(shards=self.shards)
         home, producer = cluster.followers()[0], cluster.leader().client()
@@ -110,6 +112,7 @@ class GoneClients(ClusterTest):
         self.assertEqual(len(taken) + len(left), len(pushed))
 
 
+@long_test
 class GoneClientsOfAShardedCluster(GoneClients):
     shards = 2
 

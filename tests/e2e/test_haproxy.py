@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, free_ports, wait_until
+from harness import PATIENCE_S, ClusterTest, free_ports, wait_until
 
 PAGE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "docs/develop/clients.md"
 
@@ -40,15 +40,15 @@ class HAProxy(ClusterTest):
         port = self.start_haproxy(cluster)
         subscriber = redis.Redis(port=port, retry=None).pubsub()
         subscriber.subscribe("news")
-        self.assertEqual(subscriber.get_message(timeout=5)["type"], "subscribe")
+        self.assertEqual(subscriber.get_message(timeout=PATIENCE_S)["type"], "subscribe")
         # Three times the timeouts: it waits for a message that does not come.
         self.assertIsNone(redis.Redis(port=port, retry=None).blpop("queue", timeout=3))
         redis.Redis(port=port).publish("news", "hello")
-        self.assertEqual(subscriber.get_message(timeout=5)["data"], b"hello")
+        self.assertEqual(subscriber.get_message(timeout=PATIENCE_S)["data"], b"hello")
 
         cluster.leader().kill()
         for i in range(12):
-            client = redis.Redis(port=port, retry=None, socket_timeout=10)
+            client = redis.Redis(port=port, retry=None, socket_timeout=PATIENCE_S)
             self.assertTrue(client.set("k", i))
             client.close()
 

@@ -11,7 +11,7 @@ import unittest
 import redis
 
 from certificates import Authority
-from harness import BINARY, PATIENCE_S, Background, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 
@@ -118,6 +118,7 @@ class Servers(ImportTest):
         self.assertEqual(run(target, "FCALL answer 0"), [42])
         self.assertIn(b"sync_full:1\r\n", run(source.client, "INFO stats")[0])
 
+    @long_test
     def test_the_import_leaves_a_drained_node(self):
         cluster, source = self.cluster(3), self.redis()
         drained, other = cluster.followers()
@@ -180,6 +181,7 @@ class Servers(ImportTest):
         self.imported(Importer(self, source.url, node, "--replace").result())
         self.assertEqual(node.status()["keys"], 3)
 
+    @long_test
     def test_one_emptied_primary_of_three_does_not_replace_the_copy(self):
         node, buses = self.cluster(1)[1], free_ports(3)
         primaries = [self.redis("--cluster-enabled", "yes", "--cluster-port", port) for port in buses]

@@ -13,7 +13,7 @@ import types
 import unittest
 
 from forwarder import Forwarder
-from harness import BINARY, PATIENCE_S, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, free_ports, long_test, wait_until
 from importing import LIBRARY, Importer, ImportTest, contents, fill, run
 
 PERSISTENT = ("--appendonly", "yes", "--appendfsync", "always")
@@ -60,6 +60,7 @@ class LeftRunning(ImportTest):
         self.assertEqual(code, 1, report)
         self.assertIn(cause, report.get("error") or report["refusals"][0])
 
+    @long_test
     def test_replace_covers_only_the_first_copy(self):
         run(self.client, "SET trial 1")
         importer = self.follow("--replace")
@@ -80,6 +81,7 @@ class LeftRunning(ImportTest):
         self.imported(Importer(self, self.source.url, self.node, "--replace").result())
         self.assertEqual(contents(self.client), contents(self.source.client))
 
+    @long_test
     def test_a_flush_of_the_old_server_spares_the_clients_data(self):
         for command in ("FLUSHALL", "FLUSHDB", "SWAPDB 0 1", "FUNCTION FLUSH"):
             run(self.source.client, ("FUNCTION", "LOAD", "REPLACE", LIBRARY), "SET a old")
@@ -114,9 +116,11 @@ class LeftRunning(ImportTest):
         self.assertEqual(run(self.client, "GET a"), [b"renewed"])
         self.assert_stops(importer, "others have written")
 
+    @long_test
     def test_a_deletion_that_is_sent_again_spares_what_was_written_meanwhile(self):
         self.assert_spares_a_write_during_a_failover(b"UNLINK", lambda: run(self.source.client, "UNLINK a"))
 
+    @long_test
     def test_a_new_copy_that_is_sent_again_spares_what_was_written_meanwhile(self):
         self.assert_spares_a_write_during_a_failover(b"FLUSHALL", lambda: restart(self.source))
 
@@ -127,6 +131,7 @@ class LeftRunning(ImportTest):
         self.imported(importer.switch())
         self.assertEqual((cutter.word, run(self.client, "EXISTS a")), (None, [0]))
 
+    @long_test
     def test_a_server_that_has_too_many_clients_is_waited_for(self):
         importer = self.follow()
         run(self.source.client, "CONFIG SET maxclients 1", "CLIENT KILL TYPE replica", "SET a new")
@@ -141,6 +146,7 @@ class LeftRunning(ImportTest):
         run(self.source.client, "DEL a")
         wait_until(lambda: run(self.client, "EXISTS a") == [0], "a deletion to arrive")
 
+    @long_test
     def test_a_merge_does_not_bring_old_values_back(self):
         importer = self.follow("--merge", "--force")
         run(self.client, "SET a new")
@@ -148,6 +154,7 @@ class LeftRunning(ImportTest):
         self.assert_stops(importer, "would overwrite")
         self.assertEqual(run(self.client, "GET a"), [b"new"])
 
+    @long_test
     def test_another_server_at_the_address_of_the_source_is_not_copied(self):
         other = self.redis()
         run(other.client, "MSET a 1 w 1 x 1 y 1 z 1")
@@ -157,6 +164,7 @@ class LeftRunning(ImportTest):
         self.assert_stops(Importer(self, self.source.url, self.node, "--follow", "--replace"), "does not seem to be the one")
         self.assertEqual(run(self.client, "DBSIZE", "GET a"), [3, b"old"])
 
+    @long_test
     def test_an_import_that_was_ended_does_not_begin_again(self):
         importer = self.follow("--replace")
         importer.process.send_signal(signal.SIGSTOP)
@@ -193,6 +201,7 @@ class LeftRunning(ImportTest):
         self.assertEqual(process.wait(PATIENCE_S), 74)  # the report cannot be printed
         self.assertFalse(has_unfinished_import(self.client))
 
+    @long_test
     def test_passwords_are_read_again_and_a_wrong_one_ends_the_import(self):
         file = self.folder / "password"
 
@@ -239,6 +248,7 @@ class Sources(ImportTest):
         self.assertEqual(report["comparison"]["keys"], 17)
         self.assertEqual(contents(self.target(node)), contents(source.client))
 
+    @long_test
     def test_a_connection_that_was_closed_as_idle_costs_no_new_attempt(self):
         node, source = self.cluster(1)[1], self.redis("--repl-diskless-sync-delay", 3)
         run(source.client, "SET k v", "CONFIG SET timeout 1")

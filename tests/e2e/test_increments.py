@@ -6,7 +6,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 KEYS = 6_000
 
@@ -39,8 +39,9 @@ class Increments(ClusterTest):
         write(node, range(0, KEYS, 100), 1)
         node.client().delete(1)
         node.client().save()
-        base, increment = snapshots(node)
-        self.assertLess(increment.stat().st_size, 0.04 * base.stat().st_size)
+        base, *increments = snapshots(node)  # a slow node may add one, since it also saves by the time that a replay would take
+        self.assertTrue(increments)
+        self.assertLess(sum(path.stat().st_size for path in increments), 0.04 * base.stat().st_size)
         key = secrets.token_hex(32)
         self.key_file.write_text(f"{key}\n{self.key_file.read_text()}")
         node.send(signal.SIGHUP)
@@ -62,6 +63,7 @@ class Increments(ClusterTest):
         node.start()
         wait_until(lambda: f"it builds on {base.name}: that file is missing" in node.log_text(), "the cause to be named")
 
+    @long_test
     def test_a_returning_follower_receives_only_the_changes(self):
         cluster, leader = self.saved(3)
         away = next(node for node in cluster.nodes if node is not leader)

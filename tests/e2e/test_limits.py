@@ -9,7 +9,7 @@ import unittest
 import redis
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 
 
 def rows(client, *words):
@@ -19,7 +19,7 @@ def rows(client, *words):
 class Limits(ClusterTest):
     def connect(self, port, source):
         """A function that sends one inline command, or nothing, and returns the next line."""
-        connection = socket.create_connection(("127.0.0.1", port), timeout=15, source_address=(source, 0))
+        connection = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(source, 0))
         self.addCleanup(connection.close)
         lines = connection.makefile("rb")
         self.addCleanup(lines.close)
@@ -53,7 +53,7 @@ class Limits(ClusterTest):
         node = cluster[1].start(*authority.issue("node").flags(), "--allow-clients", "127.0.0.1", "--allow-http", "127.0.0.1")
 
         def shake_hands(port, source):
-            with socket.create_connection(("127.0.0.1", port), timeout=15, source_address=(source, 0)) as plain:
+            with socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(source, 0)) as plain:
                 with authority.client_context().wrap_socket(plain, server_hostname="localhost") as secured:
                     return secured.version()
 
@@ -64,7 +64,7 @@ class Limits(ClusterTest):
 
     def test_a_malformed_list_names_its_item(self):
         for flag in ("--allow-clients", "--allow-http", "--allow-peers"):
-            ended = subprocess.run([BINARY, "serve", "--check-config", flag, "::1,10.0.0.0/33"], capture_output=True, text=True, timeout=15)
+            ended = subprocess.run([BINARY, "serve", "--check-config", flag, "::1,10.0.0.0/33"], capture_output=True, text=True, timeout=PATIENCE_S)
             self.assertEqual(ended.returncode, 64)
             self.assertIn(f"{flag}: '10.0.0.0/33' needs a prefix length from 0 to 32", ended.stderr)
 

@@ -14,13 +14,15 @@ class Lock(ClusterTest):
     def test_a_stopped_holder_is_refused_by_its_token(self):
         cluster = self.cluster()
         first, second = cluster[1].client(), cluster[2].client()
-        token = first.execute_command("SET", "lock:payment", "worker-1", "NX", "PX", 300, "TOKEN", get=True)
+        token = first.execute_command("SET", "lock:payment", "worker-1", "NX", "PX", 600_000, "TOKEN", get=True)
         self.assertIsInstance(token, int)
-        self.assertIsNone(second.execute_command("SET", "lock:payment", "worker-2", "NX", "PX", 300, "TOKEN", get=True))
+        self.assertIsNone(second.execute_command("SET", "lock:payment", "worker-2", "NX", "PX", 600_000, "TOKEN", get=True))
         first.execute_command("FENCE", "payment", token, "SET", "payment:42", "by worker-1")
         # Worker 1 is stopped past its time; worker 2 gets the lock and a higher token.
+        self.assertTrue(0 < first.pttl("lock:payment") <= 601_000)
+        first.pexpire("lock:payment", 300)
         later = wait_until(
-            lambda: second.execute_command("SET", "lock:payment", "worker-2", "NX", "PX", 30_000, "TOKEN", get=True),
+            lambda: second.execute_command("SET", "lock:payment", "worker-2", "NX", "PX", 600_000, "TOKEN", get=True),
             "the lock to expire")
         self.assertGreater(later, token)
         second.execute_command("FENCE", "payment", later, "SET", "payment:42", "by worker-2")

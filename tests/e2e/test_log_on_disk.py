@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 KEYS = [f"key{number}" for number in range(32)]
@@ -44,6 +44,7 @@ class LogOnDisk(ClusterTest):
         self.assertEqual(behind.client().mget(KEYS), [value] * len(KEYS))
         self.assertNotIn("installed", behind.log_text())
 
+    @long_test
     def test_the_groups_of_a_node_share_one_limit(self):
         cluster = self.cluster(shards=8)
         behind, (first, second) = cluster[3], cluster.nodes[:2]

@@ -12,7 +12,7 @@ import redis
 
 import harness
 import secured
-from harness import BINARY, EXIT_REMOVED, Background, ClusterTest, free_ports, wait_until
+from harness import BINARY, EXIT_REMOVED, Background, ClusterTest, free_ports, long_test, wait_until
 
 
 def listed(cluster, at=None):
@@ -62,6 +62,7 @@ class Members(ClusterTest):
         cluster[1].flags = ["--peer-listen", cluster[1].peer_address()]
         return cluster.start()
 
+    @long_test
     def test_from_one_to_five_and_back_without_an_error(self):
         cluster = self.single()
         cluster[1].client().set("before", "kept")
@@ -82,6 +83,7 @@ class Members(ClusterTest):
         cluster.wait_ready([survivor.start()])
         self.assertEqual(survivor.client().get("before"), "kept")
 
+    @long_test
     def test_a_node_that_cannot_join_a_single_node_with_tls_names_the_missing_flag(self):
         cluster = self.cluster(1, start=False)
         second = cluster.new_node()
@@ -115,6 +117,7 @@ class Members(ClusterTest):
         self.assertIn("A node joins with an empty --data", other[1].log_text())
         self.assertEqual(other.start()[1].client().get("own"), "data")
 
+    @long_test
     def test_removed_nodes_never_form_a_second_cluster(self):
         cluster = self.cluster(3)
         cluster[1].client().set("lock", "held")
@@ -153,6 +156,7 @@ class Members(ClusterTest):
         cluster.wait_ready([cluster[3].start()])
         self.assertEqual(voters(cluster), [1, 3])
 
+    @long_test
     def test_a_removed_node_serves_no_stale_read_before_it_hears_of_its_removal(self):
         cluster = self.cluster(3)
         cluster[3].client().set("k", "old")
@@ -196,6 +200,7 @@ class Members(ClusterTest):
         cluster[2].joins = cluster[3].url()
         self.assert_exits_without_serving(cluster[2].start())
 
+    @long_test
     def test_a_removed_node_hears_of_it_from_a_stranger_at_the_address_of_its_peer(self):
         cluster = self.removed_behind_its_back()
         cluster[3].kill()
@@ -224,6 +229,7 @@ class Members(ClusterTest):
         self.assertEqual(json.loads(cluster.member("list", "--json").stdout)["version"], 0)
         self.assertTrue(cluster[1].client().set("k", "v"))
 
+    @long_test
     def test_set_is_refused_before_it_removes_a_node(self):
         cluster = self.cluster(3)
         self.assert_refused(cluster.member("set", f"4=127.0.0.1:{free_ports(1)[0]}"), "none of the present voters")
@@ -239,6 +245,7 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("set", other.addresses()), "another cluster")
         self.assertEqual(voters(cluster), [1, 2, 3])
 
+    @long_test
     def test_set_waits_for_an_election_but_not_for_a_lost_majority(self):
         cluster = self.cluster(3)
         cluster[3].kill()
@@ -253,6 +260,7 @@ class Members(ClusterTest):
             cluster[2].resume()
         self.assertEqual((run.result().returncode, run.result().stdout), (0, "the members are already these\n"), run.result().stderr)
 
+    @long_test
     def test_set_before_a_restart_allows_only_the_highest_nodes_to_be_down(self):
         cluster = self.cluster(3)
         for number, code in (2, 1), (3, 0):
@@ -264,6 +272,7 @@ class Members(ClusterTest):
             cluster[number].start()
             cluster.wait_ready()
 
+    @long_test
     def test_a_removed_node_sets_its_data_aside_and_returns_only_when_it_is_added(self):
         cluster = self.cluster(3, ["--set-aside-when-removed"])
         node, everybody = cluster[3], cluster.addresses()
@@ -290,6 +299,7 @@ class Members(ClusterTest):
         both = subprocess.run([BINARY, "serve", "--check-config", "--set-aside-when-removed", "--join", node.url()], capture_output=True, text=True)
         self.assertEqual((both.returncode, "exclude each other" in both.stderr), (64, True))
 
+    @long_test
     def test_what_cannot_work_is_refused_with_the_reason(self):
         cluster = self.cluster(3)
         leader = cluster.leader()
@@ -359,6 +369,7 @@ class Members(ClusterTest):
         wait_until(lambda: "--read-replica has no effect" in replica.log_text(), "the node to say that it votes")
         self.assertEqual(voters(cluster), [1, 2])
 
+    @long_test
     def test_addresses_change(self):
         cluster = self.cluster(3)
         self.assert_done(cluster.member("update", 1, cluster[1].peer_address()), "recorded")

@@ -7,10 +7,14 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 LAST_BIT_OF_32_MIB = 2**28 - 1
+
+
+def setUpModule():
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 
 def is_oom(reply):
@@ -31,6 +35,7 @@ class Memory(ClusterTest):
             node.kill()
         cluster.start().wait_same_state()
 
+    @long_test
     def test_a_pipeline_or_transaction_of_large_bitmaps_is_refused_in_part(self):
         cluster = self.limited([768] * 3, ["--maxmemory", "100mb"])
         client = cluster[1].client()
@@ -56,6 +61,7 @@ class Memory(ClusterTest):
         self.assertRaisesRegex(redis.ResponseError, "the reply is too large", client.srandmember, "s", -100_000)
         self.assert_survives_a_restart(cluster)
 
+    @long_test
     def test_without_maxmemory_the_smallest_node_sets_the_ceiling(self):
         cluster = self.limited([None, 300, 600])
         client = cluster[1].client()
@@ -100,6 +106,7 @@ class Memory(ClusterTest):
         self.assertEqual(node.start().wait_exit(), 78)
         self.assertIn("out of memory", node.log_text())
 
+    @long_test
     def test_an_entry_that_kills_every_node_is_named_and_can_be_skipped(self):
         # They are told that they have more memory than they have.
         cluster = self.limited([700] * 3, ["--memory-limit", "64gb"])
@@ -137,5 +144,4 @@ class Memory(ClusterTest):
 
 
 if __name__ == "__main__":
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     unittest.main()

@@ -10,7 +10,7 @@ import unittest
 import redis
 
 from certificates import Authority
-from harness import SHIM, ClusterTest, wait_until
+from harness import PATIENCE_S, SHIM, ClusterTest, wait_until
 from logins import basic, get
 from metrics_page import every_metric, metrics, metrics_text
 
@@ -25,7 +25,7 @@ def console(node, authorization=None):
 
 def request(node, method, path, source="127.0.0.1", **headers):
     """The status and the body. It follows no redirect."""
-    connection = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=15, source_address=(source, 0))
+    connection = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=PATIENCE_S, source_address=(source, 0))
     try:
         connection.request(method, path, headers=headers)
         answer = connection.getresponse()

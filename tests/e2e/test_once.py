@@ -5,11 +5,13 @@ import unittest
 
 import redis
 
-from harness import Background, ClusterTest, in_threads, wait_until
+from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 from proxy import ReplyDroppingProxy
 
 
 class Once(ClusterTest):
+    @long_test
+    @usual_elections
     def test_ten_thousand_increments_with_every_first_reply_lost(self):
         cluster = self.cluster()
         clients, each = 20, 500

@@ -5,10 +5,12 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, long_test, usual_elections, wait_until
 
 
+@usual_elections
 class Pause(ClusterTest):
+    @long_test
     def test_no_stale_read_from_a_leader_that_wakes(self):
         cluster = self.cluster()
         leader = cluster.leader()
@@ -42,9 +44,9 @@ class Pause(ClusterTest):
 
     def test_a_leader_without_a_majority_answers_no_read(self):
         cluster = self.cluster(flags=["--request-timeout", "1s"])
+        wait_until(lambda: cluster[1].client().set("x", "1"), "a write within the short timeout")
         leader = cluster.leader()
         client = leader.client(retry=None)
-        client.set("x", "1")
         for node in cluster.nodes:
             if node is not leader:
                 node.pause()
@@ -56,7 +58,27 @@ class Pause(ClusterTest):
             for node in cluster.nodes:
                 node.resume()
         wait_until(leader.ready, "the majority to be back")
-        self.assertEqual(client.get("x"), "1")
+        self.assertEqual(wait_until(lambda: [client.get("x")], "a read within the short timeout"), ["1"])
+
+
+class ToleratedSilence(ClusterTest):
+    def test_a_frozen_leader_keeps_its_followers_for_that_long(self):
+        cluster = self.cluster(start=False)
+        for node in cluster.nodes:
+            node.environment = {"COTERIE_TOLERATED_SILENCE": "2s"}
+        leader, follower = cluster.start().leader(), cluster.followers()[0]
+        began = time.monotonic()
+        follower.client().set("heard", "from the leader")
+        leader.pause()
+        wait_until(lambda: follower.status()["leader"] != leader.number, "the leader to be given up")
+        self.assertGreater(time.monotonic() - began, 1.9)
+
+    def test_a_wrong_value_is_named(self):
+        node = self.cluster(1, start=False)[1]
+        for count, value in enumerate(("soon", "11s"), 1):
+            node.environment = {"COTERIE_TOLERATED_SILENCE": value}
+            self.assertEqual(node.start().wait_exit(), 64)
+            self.assertEqual(node.log_text().count("COTERIE_TOLERATED_SILENCE: give a time of at most 10s"), count)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ import tempfile
 import unittest
 
 from certificates import Authority
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, long_test, usual_elections, wait_until
 from test_long_work import loops_for, run_loops
 
 WELCOME, UNKNOWN_NODE, TLS_REQUIRED, WRONG_CERTIFICATE = 0, 3, 5, 6
@@ -97,6 +97,7 @@ class PeerTlsTest(ClusterTest):
         connection.sendall(preamble(claimed, node.number))
         return verdict_on(connection)
 
+    @long_test
     def test_a_running_cluster_moves_to_tls_without_an_error_or_a_lost_write(self):
         cluster = self.cluster(start=False)
         cluster.binary = os.environ.get("COTERIE_RELEASED_BINARY", "")
@@ -131,6 +132,7 @@ class PeerTlsTest(ClusterTest):
         self.assertEqual(acknowledged, list(range(1, len(acknowledged) + 1)))
         self.assertEqual([int(node.client().get("count")) for node in cluster.nodes], [len(acknowledged)] * 3)
 
+    @long_test
     def test_a_wrong_authority_leaves_an_optional_link_in_plaintext_until_it_is_corrected(self):
         cluster = self.cluster(2, flags=["--tls-peer-mode", "optional"], start=False)
         cluster[1].start(*self.install(cluster[1]))
@@ -227,6 +229,8 @@ class PeerTlsTest(ClusterTest):
             self.assertIn(cause, message)
             self.assertEqual(code, expected_code, message)
 
+    @long_test
+    @usual_elections
     def test_an_authority_is_replaced_without_a_restart_or_an_election(self):
         cluster = self.secure_cluster()
         before, new = terms(cluster), self.other_authority
@@ -246,6 +250,7 @@ class PeerTlsTest(ClusterTest):
         self.assertEqual(terms(cluster), before)
         self.assertNotIn("the leader's connection closed", "".join(node.log_text() for node in cluster.nodes))
 
+    @long_test
     def test_a_link_does_not_outlive_its_authority(self):
         cluster = self.cluster(2, start=False)
         both = [self.authority, self.other_authority]
@@ -260,6 +265,8 @@ class PeerTlsTest(ClusterTest):
         self.wait_logged(cluster[1], "is from an authority that is not trusted")
         wait_until(lambda: links(cluster[1])["tls_peer_link2"] == {"outgoing": "down", "incoming": "down"}, "both links to close")
 
+    @long_test
+    @usual_elections
     def test_a_long_command_causes_no_election(self):
         cluster = self.secure_cluster()
         leader, before = cluster.leader(), terms(cluster)
@@ -269,6 +276,8 @@ class PeerTlsTest(ClusterTest):
         self.assertEqual(terms(cluster), before)
         self.assertNotIn("lost the connection", leader.log_text())
 
+    @long_test
+    @usual_elections
     def test_a_member_gets_a_large_snapshot_while_strangers_crowd_the_port(self):
         cluster = self.secure_cluster("--election-timeout", "1s")  # other tests compete for the processor
         leader, follower = cluster.leader(), cluster.followers()[0]

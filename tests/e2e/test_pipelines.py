@@ -4,7 +4,7 @@ small and large replies, and clients that never read."""
 import socket
 import unittest
 
-from harness import PATIENCE_S, SANITIZER, ClusterTest, wait_until
+from harness import PATIENCE_S, SANITIZER, ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 MANY = 10_000 if SANITIZER else 100_000  # under a sanitizer, the largest request would take a minute
@@ -55,6 +55,7 @@ class Pipelines(ClusterTest):
             self.assertEqual(len(received), len(replies))
             self.assertTrue(received == replies, "the replies are not those of the requests, in order")
 
+    @long_test
     def test_300_000_requests_are_written_before_the_first_reply_is_read(self):
         cluster = self.cluster()
         leader, follower = cluster.leader(), cluster.followers()[0]
@@ -71,6 +72,7 @@ class Pipelines(ClusterTest):
             self.assertEqual(pipeline.execute(), [value.decode()] * (count // 10))
         self.assertNotIn("closed:", leader.log_text() + follower.log_text())
 
+    @long_test
     def test_large_transactions_and_requests_of_many_elements(self):
         cluster = self.cluster()
         client = cluster.followers()[0].client(socket_timeout=PATIENCE_S)
@@ -81,6 +83,7 @@ class Pipelines(ClusterTest):
         self.assertTrue(client.mset({f"m{i}": i for i in range(6 * MANY)}))
         self.assertEqual(client.dbsize(), 7 * MANY)
 
+    @long_test
     def test_large_replies_wait_for_their_reader(self):
         cluster = self.cluster()
         leader, follower = cluster.leader(), cluster.followers()[0]

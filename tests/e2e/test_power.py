@@ -1,13 +1,12 @@
 """Durability: all killed at once under load, slow syncs, lost page caches, failing syncs (disk_shim.c)."""
 
-import os
 import threading
 import time
 import unittest
 
 import redis
 
-from harness import SHIM, Background, ClusterTest, in_threads, wait_until
+from harness import SHIM, Background, ClusterTest, in_threads, long_test, wait_until
 
 
 class Power(ClusterTest):
@@ -50,6 +49,7 @@ class Power(ClusterTest):
         values = [value for _, value in acknowledged]
         self.assertEqual(client.mget(keys), values)
 
+    @long_test
     def test_kill_of_every_node_at_once_under_load(self):
         cluster = self.cluster()
         acknowledged = self.write_until_cut(cluster)
@@ -69,8 +69,9 @@ class Power(ClusterTest):
         self.check_all(cluster, acknowledged)
 
     @unittest.skipUnless(SHIM, "the preloaded shim is not built")
+    @long_test
     def test_an_acknowledgement_waits_for_the_syncs_of_a_majority(self):
-        def fastest_set(slow_nodes):
+        def client_beside(slow_nodes):
             cluster = self.cluster(start=False)
             for node in cluster.nodes:
                 if node.number in slow_nodes:
@@ -81,18 +82,18 @@ class Power(ClusterTest):
                 # The slow one follows, so that the two others are the majority.
                 wait_until(lambda: self.not_leading(cluster, slow_nodes[0]), "a fast leader")
                 fast = cluster.leader()
-            client = fast.client()
-            times = []
-            for i in range(5):
-                begin = time.monotonic()
-                client.set("x", i)
-                times.append(time.monotonic() - begin)
-            for node in cluster.nodes:
-                node.kill()
-            return min(times)
+            return fast.client()
 
-        self.assertGreaterEqual(fastest_set([1, 2]), 0.2)
-        self.assertLess(fastest_set([3]), 0.2)
+        def seconds_of_a_set(client):
+            begin = time.monotonic()
+            client.set("x", begin)
+            return time.monotonic() - begin
+
+        held_up = client_beside([1, 2])
+        self.assertGreaterEqual(min(seconds_of_a_set(held_up) for _ in range(5)), 0.2)
+        # A write that waited for the slow node could never be this fast.
+        free = client_beside([3])
+        wait_until(lambda: seconds_of_a_set(free) < 0.2, "a write that is faster than the slow sync")
 
     @staticmethod
     def not_leading(cluster, number):

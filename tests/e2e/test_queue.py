@@ -3,10 +3,12 @@
 import threading
 import unittest
 
-from harness import Background, ClusterTest, in_threads, wait_until
+from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 class Queue(ClusterTest):
+    @long_test
+    @usual_elections
     def test_producers_and_consumers_on_survivors_while_leaders_die(self):
         cluster = self.cluster()
         first = cluster.leader()
@@ -28,11 +30,12 @@ class Queue(ClusterTest):
         def consume(i):
             client = survivors[i % 2].client(retry=None)
             while True:
+                was_complete = produced.is_set()
                 got = client.blpop("tasks", timeout=1)
                 if got:
                     with lock:
                         taken.append(got[1])
-                elif produced.is_set():
+                elif was_complete:
                     return
 
         def work(i):

@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, usual_elections, wait_until
 from metrics_page import metrics
 
 
@@ -28,6 +28,7 @@ class ReadLeases(ClusterTest):
         client.config_set("read-leases", "leader")
         read_until_leased(leader)
 
+    @usual_elections
     def test_a_node_that_was_paused_with_a_lease_reads_what_was_written_meanwhile(self):
         cluster = self.cluster(flags=["--read-leases", "all"])
         follower, writer = cluster.followers()

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from aws_mock import BUCKET, PAGE, Aws
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 PLACE = f"s3://{BUCKET}/db"
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
@@ -95,6 +95,7 @@ class S3(ClusterTest):
         self.assertEqual(len(self.aws.secrets), 2)
         self.coterie("backup", "verify", "--from", PLACE)
 
+    @long_test
     def test_a_token_that_cannot_be_renewed_is_a_refusal(self):
         self.use_keys_in_environment()
         backup = self.start_continuous("--patience", "1s")
@@ -119,13 +120,16 @@ class S3(ClusterTest):
         self.back_up()
         self.coterie("backup", "verify", "--from", PLACE)
 
+    @long_test
     def test_a_completion_whose_answer_is_lost_counts_only_if_the_object_is_there(self):
         self.assert_counts_only_if_the_object_is_there(None, says="NoSuchUpload")
 
+    @long_test
     def test_a_completion_that_ends_after_its_white_space_counts_only_if_the_object_is_there(self):
         self.assert_counts_only_if_the_object_is_there("  ", says="has not completed the upload")
 
     @unittest.skipUnless(CLOCK_SHIM, "the preloaded shim is not built")
+    @long_test
     def test_a_completion_may_take_minutes(self):
         clocks = self.enterContext(open(self.home / "clocks", "wb"))
 

@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from harness import SANITIZER, ClusterTest, wait_until
+from harness import SANITIZER, ClusterTest, long_test, wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('draw', function(keys) return redis.call('rpush', keys[1], math.random(), tostring({})) end)"
 
@@ -15,6 +15,7 @@ def resident_mib(node):
 
 
 class Scripts(ClusterTest):
+    @long_test
     def test_they_run_where_addresses_are_limited(self):
         for limit in (f"--as={2 << 30}", f"--as={300 << 20}", f"--data={250_000 << 10}"):
             with self.subTest(limit):
@@ -27,6 +28,7 @@ class Scripts(ClusterTest):
                 cluster[1].kill()
                 self.assertEqual(cluster.start()[1].client().eval("return 6 * 7", 0), 42)
 
+    @long_test
     def test_one_script_deletes_750000_keys_by_default(self):
         client = self.cluster(1)[1].client(socket_timeout=120)
         for first in range(0, 50_000 if SANITIZER else 750_000, 50_000):  # under a sanitizer, all would take minutes
@@ -50,6 +52,7 @@ class Scripts(ClusterTest):
         self.assertNotIn("script: two", leader.log_text())
         self.assertEqual(leader.client().execute_command("EVALSHA_RO", sha1, 1, "drawn"), 4)
 
+    @long_test
     def test_scripts_without_end_are_undone_and_their_memory_returns(self):
         cluster = self.cluster()
         client = cluster[1].client()
@@ -66,6 +69,7 @@ class Scripts(ClusterTest):
             self.assertLess(resident_mib(cluster[1]), before + 32)
         cluster.wait_same_state()
 
+    @long_test
     def test_a_transaction_of_100000_commands_is_rolled_back_or_applied(self):
         cluster = self.cluster()
         client = cluster.followers()[0].client()

@@ -8,7 +8,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, Background, wait_until
+from harness import BINARY, Background, long_test, wait_until
 from importing import Importer, ImportTest
 
 KEYS = 1500
@@ -52,6 +52,7 @@ class Search(ImportTest):
         client.execute_command(*CREATE)
         return cluster
 
+    @long_test
     def test_the_answers_stay_through_a_restart_sharding_and_a_restore(self):
         cluster = self.filled(3, ALL_COLD)
         expected = answers(cluster[1])
@@ -73,6 +74,7 @@ class Search(ImportTest):
                 subprocess.run([BINARY, *words], check=True, stdout=subprocess.DEVNULL)
             self.assertEqual(answers(restored.start()[1]), expected)
 
+    @long_test
     def test_a_search_sees_all_of_a_transaction_or_nothing(self):
         for shards in 0, 3:
             cluster = self.filled(shards=shards)
@@ -92,6 +94,7 @@ class Search(ImportTest):
             client.execute_command("FT.DROPINDEX", "items", "DD")
             self.assertEqual((sorted(client.keys()), client.execute_command("FT._LIST")), (["filter", "set"], []))
 
+    @long_test
     def test_users_and_cursors(self):
         for shards in 0, 2:
             node = self.filled(shards=shards)[1]
@@ -124,6 +127,7 @@ class Search(ImportTest):
         self.assertLess(held[1], 0.7 * held[0])
         self.assertEqual(count(client), held[1])
 
+    @long_test
     def test_an_index_counts_for_a_quota_until_it_is_dropped(self):
         for shards in 0, 2:
             client = self.cluster(1, shards=shards)[1].client()

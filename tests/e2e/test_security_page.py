@@ -14,7 +14,7 @@ import urllib.request
 
 import redis
 
-from harness import BINARY, PATIENCE_S, files_below, free_ports, free_ports_for_up, wait_until
+from harness import BINARY, PATIENCE_S, files_below, free_ports, free_ports_for_up, long_test, wait_until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 SSH = 'ssh() { mkdir -p "$1"; (cd "$1"; "${@:2}"); }\n'
@@ -81,6 +81,7 @@ class SecurityPage(unittest.TestCase):
             self.shell(command.replace("coterie up", f"coterie up --port {port}").replace("7379", str(port)))
         self.assertEqual(self.shell(f"{connect} GET marker-key"), "marker-value\n")
 
+    @long_test
     def test_on_three_machines_and_a_fourth(self):
         """Each machine is a folder and a loopback address, and ssh runs its command in the folder."""
         clients, peers, http = free_ports(3)

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, long_test, wait_until
 from logins import get
 from metrics_page import metrics
 
@@ -26,6 +26,7 @@ class ShardedOperations(ClusterTest):
             self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout if "--json" in words else done.stdout + done.stderr
 
+    @long_test
     def test_a_backup_under_transfers_gives_a_whole_cluster(self):
         old = self.cluster(3, ["--fsync", "never"], shards=2)
         client, place, key = old[1].client(socket_timeout=PATIENCE_S), old.directory / "backup", old.directory / "key"
@@ -81,7 +82,8 @@ class ShardedOperations(ClusterTest):
         wait_until(lambda: client.execute_command("COTERIE SHARD ADD TOTAL 3 COPIES 1"), "the cluster to be sharded")
         cluster.wait_settled()
         client.mset(dict.fromkeys(ACCOUNTS, 100))
-        wait_until(lambda: metrics(node)["keys"] == len(ACCOUNTS), "the keys of all groups to be counted")
+        cluster.wait_reported()
+        self.assertEqual(metrics(node)["keys"], len(ACCOUNTS))
         info = client.info("sharding")
         self.assertEqual((info["shard_groups"], info["shard_transactions"]), (3, 1))
         self.assertEqual(sum(info[f"group{group}"]["slots"] for group in (1, 2, 3, 4)), 16384)

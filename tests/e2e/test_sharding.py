@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 import redis
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports_for_up, long_test, wait_until
 
 
 class Sharding(ClusterTest):
@@ -22,6 +22,7 @@ class Sharding(ClusterTest):
             self.assertEqual(client.incr(f"key:{self.written}"), 1)
             self.written += 1
 
+    @long_test
     def test_groups_and_nodes_come_and_go_under_load(self):
         cluster = self.cluster(4, ["--fsync", "never"], shards=2)
         self.entry, self.written = cluster[4], 200
@@ -53,6 +54,7 @@ class Sharding(ClusterTest):
         self.assertEqual(client.mget(f"key:{i}" for i in range(self.written)), ["1"] * self.written)
         self.assertEqual(client.dbsize(), self.written + len(ballast))
 
+    @long_test
     def test_all_nodes_restart_from_snapshots_taken_after_many_transactions(self):
         cluster = self.cluster(3, shards=2)
         load = ["redis-benchmark", "-h", "127.0.0.1", "-p", str(cluster[1].resp_port), "-t", "set", "-n", "40000", "-P", "16", "-r", "1000000000"]
@@ -70,6 +72,7 @@ class Sharding(ClusterTest):
         for node in cluster.nodes:
             self.assertNotIn("malformed", node.log_text())
 
+    @long_test
     def test_a_node_that_stays_down_is_replaced(self):
         cluster = self.cluster(4, ["--fsync", "never"], shards=1)
         victim = cluster[cluster[1].shard_list()["groups"][0]["nodes"][0]]

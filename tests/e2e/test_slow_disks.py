@@ -4,10 +4,11 @@ import pathlib
 import re
 import unittest
 
-from harness import SANITIZER, SHIM, ClusterTest, in_threads, wait_until
+from harness import SANITIZER, SHIM, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
+@usual_elections
 class SlowDisks(ClusterTest):
     def slowed(self, count, sync_ms, shards=0):
         """A cluster that has started on fast disks."""
@@ -20,6 +21,7 @@ class SlowDisks(ClusterTest):
         switch.touch()
         return cluster
 
+    @long_test
     def test_a_single_node_goes_on_serving(self):
         node = self.slowed(1, 800)[1]
         client, term = node.client(retry=None), node.status()["term"]
@@ -27,6 +29,7 @@ class SlowDisks(ClusterTest):
             self.assertEqual((client.incr("n"), client.get("n")), (i, str(i)))
         self.assertEqual(node.status()["term"], term)
 
+    @long_test
     def test_a_new_leader_is_elected(self):
         cluster = self.slowed(3, 700)
         self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
@@ -41,6 +44,7 @@ class SlowDisks(ClusterTest):
         cluster.start()
         self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
 
+    @long_test
     def test_all_groups_of_a_sharded_cluster_elect(self):
         cluster = self.slowed(3, 700, shards=4)
         in_threads(16, lambda i: cluster[2].client(retry=None).set(f"key-{i}", "before"))
@@ -49,6 +53,7 @@ class SlowDisks(ClusterTest):
         in_threads(16, lambda i: wait_until(lambda: client.set(f"key-{i}", "after"), "a write to each group"))
 
     @unittest.skipIf(SANITIZER, "a sanitizer has memory of its own for each thread")
+    @long_test
     def test_threads_that_sync_take_little_address_space(self):
         node = self.slowed(1, 300, shards=12)[1]
 
@@ -63,6 +68,7 @@ class SlowDisks(ClusterTest):
         wait_until(has_many_threads, "a thread for most groups")
         self.assertLess(status("VmSize") - kibibytes, 32 << 10)
 
+    @long_test
     def test_a_transaction_across_groups_commits(self):
         client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=60)
         self.assertTrue(client.mset({key: "new" for key in "abcd"}))

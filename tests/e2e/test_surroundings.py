@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, ClusterTest, free_ports, wait_until
+from harness import BINARY, SANITIZER, ClusterTest, free_ports, long_test, wait_until
 
 # No name service is asked for it: a label has 63 characters at most.
 UNKNOWN_NAME = "x" * 64
@@ -88,6 +88,7 @@ class Surroundings(ClusterTest):
         self.serves(node)
         self.assertEqual(node.terminate(), 0)
 
+    @long_test
     def test_signals_do_not_end_it_nor_fail_its_calls(self):
         cluster = self.cluster(1)
         node = cluster[1]
@@ -128,6 +129,7 @@ class Output(unittest.TestCase):
         self.assertEqual(self.run_into("/dev/null").returncode, 0)
 
 
+@long_test
 class Memory(ClusterTest):
     @unittest.skipIf(SANITIZER, "a sanitizer takes memory too")
     def test_what_is_said_is_what_the_process_takes(self):

@@ -5,7 +5,7 @@ from socket import create_connection
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, wait_until
 
 RULES = "on >secret +@all -@dangerous +feed ~feeds:* &*".split()
 
@@ -81,7 +81,7 @@ class Tenants(ClusterTest):
         file = cluster.directory / "users.acl"
         file.write_text("user default on nopass ~* &* +@all\n")
         cluster[1].start("--aclfile", str(file))
-        connection = redis.Connection("127.0.0.1", cluster[1].resp_port, socket_timeout=15)
+        connection = redis.Connection("127.0.0.1", cluster[1].resp_port, socket_timeout=PATIENCE_S)
         self.addCleanup(connection.disconnect)
         wait_until(lambda: connection.connect() is None, "the node to listen")
         socket, replies = connection._sock, connection._sock.makefile("rb")
@@ -91,7 +91,7 @@ class Tenants(ClusterTest):
             socket.sendall(request)
             self.assertRegex(replies.readline(), b"^-LOADING")
         for first in (b"SELECT 1", b"MULTI", b"WATCH k"):  # what follows them must never run alone
-            with create_connection(("127.0.0.1", cluster[1].resp_port), timeout=15) as pipeline:
+            with create_connection(("127.0.0.1", cluster[1].resp_port), timeout=PATIENCE_S) as pipeline:
                 pipeline.sendall(first + b"\r\nSET k alone\r\n")
                 self.assertRegex(pipeline.makefile("rb").read(), b"^-LOADING.*\n$")
         for node in cluster.nodes[1:]:

@@ -11,7 +11,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 LIMITED = ["prlimit", f"--data={160 * MIB}"]
@@ -64,6 +64,7 @@ class Tiering(ClusterTest):
         done = subprocess.run([*LIMITED, BINARY, *map(str, words)], capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
 
+    @long_test
     def test_more_than_memory_through_a_kill_a_backup_and_a_new_node(self):
         old = self.tiered(1, started_by=LIMITED)
         fill(old[1], range(MANY))
@@ -82,6 +83,7 @@ class Tiering(ClusterTest):
         self.expect(second, range(0, MANY, 41))
         new.wait_same_state()
 
+    @long_test
     def test_a_stream_longer_than_memory(self):
         cluster = self.tiered(1, started_by=LIMITED)
         client = cluster[1].client(decode_responses=False)
@@ -103,6 +105,7 @@ class Tiering(ClusterTest):
         client.xtrim("events", 100, approximate=False)
         wait_until(lambda: client.set("a", 1) and client.save() and figure(cluster[1], "file_bytes") < 16 * MIB, "the space to come back")
 
+    @long_test
     def test_more_than_memory_is_sharded(self):
         cluster = self.tiered(1, started_by=LIMITED)
         fill(cluster[1], range(MANY))
@@ -133,6 +136,7 @@ class Tiering(ClusterTest):
         self.assertEqual(figure(node, "blocking_reads"), blocking)
         return result
 
+    @long_test
     def test_values_that_a_request_does_not_name_are_fetched_in_the_background(self):
         for shards in 0, 2:
             cluster = self.tiered(1, ALL_COLD, shards=shards)
@@ -155,7 +159,8 @@ class Tiering(ClusterTest):
             export = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.resp_port), "--rdb", file]
             for _ in range(2):
                 self.without_blocking(node, lambda: subprocess.run(export, capture_output=True, check=True, timeout=60))
-                self.assertEqual([key for key in range(400) if value(key, 2000) not in file.read_bytes()], [])
+                exported = file.read_bytes()
+                self.assertEqual([key for key in range(400) if value(key, 2000) not in exported], [])
 
     def test_a_single_node_gets_past_a_write_to_a_damaged_value(self):
         cluster = self.tiered(1, ALL_COLD)
@@ -177,6 +182,7 @@ class Tiering(ClusterTest):
         self.expect(node, [7], 4000)
         self.expect(node, range(8, 50), 5000)
 
+    @long_test
     def test_lost_files_of_groups_are_repaired(self):
         cluster = self.tiered(3, ALL_COLD, shards=2)
         fill(cluster[1], range(300), 500)
@@ -224,6 +230,7 @@ class Tiering(ClusterTest):
         cluster.wait_ready([node.start("--encryption-key-file", key_file)])
         self.expect(node, range(100), 500)
 
+    @long_test
     def test_a_full_disk_refuses_writes_until_keys_are_deleted(self):
         cluster = self.cluster(1, [*TIERING, "--memory-limit", "128mb"], start=False)
         node = cluster[1]

@@ -14,7 +14,7 @@ import urllib.request
 
 import redis
 from certificates import Authority, Identity, openssl
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
 
 
 def receive_all(connection):
@@ -69,6 +69,7 @@ class TlsTest(ClusterTest):
         done = subprocess.run([BINARY, "serve", "--check-config", *map(str, flags)], capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
         return done.returncode, done.stderr
 
+    @long_test
     def test_bad_files_and_settings_are_named(self):
         certificate, key = self.server.certificate, self.server.key
         text = certificate.read_bytes()
@@ -201,6 +202,7 @@ class TlsTest(ClusterTest):
         self.ping(self.secure(node.resp_port))
         self.assertEqual(receive_all(self.secure(node.resp_port)), b"-ERR max number of clients reached\r\n")
 
+    @long_test
     def test_optional_mode_serves_both_and_keeps_a_client_that_is_silent_at_first(self):
         node = self.node("--tls-mode", "optional", "--tls-handshake-timeout", "1s")  # within which the other clients must begin theirs
         silent, client = self.plain(node.resp_port), node.client()
@@ -218,6 +220,7 @@ class TlsTest(ClusterTest):
         self.assertEqual((receive_all(silent), receive_all(halfway)), (b"", b""))
         self.logged(node, "it was not finished within 300 ms; nothing had arrived")
 
+    @long_test
     def test_unfinished_handshakes_do_not_lock_clients_out(self):
         node = self.node("--tls-handshake-timeout", "100s", "--maxclients", "8", started_by=["prlimit", "--nofile=256"])  # room for 16 + 8
         slow = self.enterContext(socket.create_connection(("127.0.0.1", node.resp_port), PATIENCE_S, source_address=("127.0.0.2", 0)))
@@ -233,6 +236,7 @@ class TlsTest(ClusterTest):
         self.logged(node, "made room for a new one")
         self.assertLessEqual(node.log_text().count("TLS handshake with"), 20)
 
+    @long_test
     def test_a_pool_opens_at_once_however_late_its_client_answers(self):
         node = self.node("--tls-handshake-timeout", "100s", started_by=["prlimit", "--nofile=512"])  # 32 of them for handshakes
         client, context = node.client(), self.authority.client_context()
@@ -257,6 +261,8 @@ class TlsTest(ClusterTest):
         wait_until(lambda: client.info("tls")["tls_handshakes_failed"] == 200 - 32 - 128, "the excess to be displaced")
         self.assertEqual(client.info("tls")["tls_handshakes_unfinished"], 32 + 128)
 
+    @long_test
+    @usual_elections
     def test_costly_handshakes_do_not_hold_up_other_clients_or_the_leader(self):
         cluster = self.cluster(3, self.authority.issue("server", rsa_bits=3072).flags(), start=False)
         cluster.connect_with_tls(self.authority)
@@ -282,6 +288,7 @@ class TlsTest(ClusterTest):
         wait_until(served_between_handshakes, "replies between the handshakes of one burst")
         self.assertEqual(leader.status()["term"], term)
 
+    @long_test
     def test_certificates_and_authorities_are_reloaded(self):
         current = self.folder / "current"
 

@@ -16,7 +16,7 @@ import unittest
 import jwt
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 from logins import Wire, base64url, basic, get, public_key, publish, token
 
 RSA = "RSA-2048"
@@ -111,6 +111,7 @@ class Tokens(TokenTest):
         self.assertEqual(wire.ask("ACL", "WHOAMI"), "default")
         self.assertNotIn("eyJ", node.log_text() + str(wire.ask("ACL", "LOG", 128)) + str(wire.ask("SLOWLOG", "GET", -1)))
 
+    @long_test
     def test_the_connection_ends_with_its_token(self):
         node = self.start()
         self.admin.execute_command("ACL SETUSER alice >password")
@@ -182,6 +183,7 @@ class Tokens(TokenTest):
         self.assertEqual((fetch(), self.keys.stat().st_ino), (0, file))
         self.assertEqual(list(self.keys.parent.glob("jwks.json.*")), [])
 
+    @long_test
     def test_a_flood_of_bad_signatures_holds_up_nobody(self):
         node = self.start(public_key("P-384"), flags=["--failed-login-rate-per-address", "0"])
         forged = token("alice", "P-384 other", "ES384", header={"kid": "P-384"})

@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, files_below, wait_until
+from harness import PATIENCE_S, ClusterTest, files_below, long_test, wait_until
 
 ADMIN = {"username": "admin", "password": "the-admin-password"}
 
@@ -14,7 +14,7 @@ class Line:
     """One connection that is never opened again, and shows replies as they are sent."""
 
     def __init__(self, test, node, *login):
-        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=15)
+        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=PATIENCE_S)
         self.input = self.socket.makefile("rb")
         test.addCleanup(self.socket.close)
         test.addCleanup(self.input.close)
@@ -101,6 +101,7 @@ class Users(ClusterTest):
         self.assertRegex(late.reply(), "^-NOAUTH")
         self.assertEqual(earlier.ask("SET k v"), "+OK")
 
+    @long_test
     def test_users_and_a_revocation_arrive_in_a_snapshot(self):
         cluster = self.cluster()
         leader, (follower, behind) = cluster.leader(), cluster.followers()

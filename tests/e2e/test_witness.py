@@ -8,7 +8,7 @@ import urllib.request
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 LARGE = "x" * 1_000_000
 
@@ -59,6 +59,7 @@ class Witness(ClusterTest):
         self.assertEqual(cluster[3].status()["keys"], 0)
         self.assertEqual((status := cluster[3].status())["applied"], status["commit"])
 
+    @long_test
     def test_it_passes_on_the_only_surviving_copy_and_then_drops_it(self):
         cluster = self.founded()
         cluster[2].kill()
@@ -76,6 +77,7 @@ class Witness(ClusterTest):
         cluster.wait_same_state([cluster[1], cluster[2]])
         wait_until(lambda: log_megabytes(cluster[3]) <= 64, "the witness to shorten its log")
 
+    @long_test
     def test_it_joins_without_a_copy_of_the_data_and_is_replaced(self):
         cluster = self.cluster(2)
         self.outgrow_the_log(cluster.leader())
@@ -93,6 +95,7 @@ class Witness(ClusterTest):
         cluster.remove(cluster[2])
         self.assertIn("last voter with data", cluster.member("remove", 1).stderr)
 
+    @long_test
     def test_it_returns_with_its_usual_flags_after_a_recovery(self):
         cluster = self.founded()
         cluster[1].client().set("key", "kept")
@@ -135,6 +138,7 @@ class Witness(ClusterTest):
         self.assertRaises(redis.AuthenticationError, cluster[3].client(username=None, password=None).execute_command, "COTERIE", "MEMBER", "REMOVE", 1)
         self.assertRaisesRegex(redis.RedisError, "invalid username-password", cluster[3].client(password="wrong").ping)
 
+    @long_test
     def test_a_wrong_flag_is_named(self):
         cluster = self.founded()
         for node, flags, advice in (cluster[2], ["--witness"], "leave out --witness"), (cluster[3], [], "with --witness"):

@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, Background, ClusterTest, wait_until
+from harness import BINARY, Background, ClusterTest, long_test, wait_until
 from metrics_page import metrics
 from secured import use_tls
 
@@ -31,6 +31,7 @@ class Zones(ClusterTest):
             node.flags += ["--zone", zone]
         return cluster.start()
 
+    @long_test
     def test_a_zone_is_drained_under_load_and_gets_the_leader_back(self):
         cluster = self.cluster(3, ["--prefer-zone", "east"], start=False)
         authority = use_tls(cluster) / "ca.crt"

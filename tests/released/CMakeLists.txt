@@ -11,8 +11,9 @@ add_test(NAME released.operated COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_
 add_test(NAME released.shards COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_shards.py)
 add_test(NAME released.tiered COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_tiered.py)
 add_test(NAME released.witnessed COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_witnessed.py)
-set_tests_properties(released released.secured released.operated released.shards released.tiered released.witnessed PROPERTIES TIMEOUT 300
-  ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_REPLAY=$<TARGET_FILE:replay>;PYTHONDONTWRITEBYTECODE=1")
+set_tests_properties(released released.secured released.operated released.shards released.tiered released.witnessed PROPERTIES LABELS e2e TIMEOUT 300
+  ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_REPLAY=$<TARGET_FILE:replay>;COTERIE_TOLERATED_SILENCE=3s;PYTHONDONTWRITEBYTECODE=1")
+set_tests_properties(released released.tiered PROPERTIES COST 60)
 
 # The examples of that version compile against this one and print the same.
 if(NOT COTERIE_LABS)

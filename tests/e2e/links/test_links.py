@@ -5,7 +5,7 @@ import threading
 import unittest
 
 from forwarder import Forwarder
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, long_test, usual_elections, wait_until
 
 
 class PeerPort(Forwarder):
@@ -35,6 +35,7 @@ class PeerPort(Forwarder):
         return carry
 
 
+@usual_elections
 class Links(ClusterTest):
     def linked_cluster(self, shards=0):
         cluster = self.cluster(flags=["--election-timeout", "1s", "--request-timeout", "30s"], start=False, shards=shards)
@@ -45,6 +46,7 @@ class Links(ClusterTest):
         cluster.addresses = lambda: ",".join(f"{number}=127.0.0.1:{port.port}" for number, port in ports.items())
         return cluster.start(), ports
 
+    @long_test
     def test_a_value_that_outlasts_the_election_timeout_travels_once_and_causes_no_election(self):
         cluster, ports = self.linked_cluster()
         leader, value = cluster.leader(), os.urandom(3_000_000)

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, ClusterTest, wait_until
+from harness import BINARY, SANITIZER, ClusterTest, long_test, wait_until
 from heap_load import resident_bytes
 
 MIB = 1 << 20
@@ -80,6 +80,7 @@ class SystemLimits(ClusterTest):
         client.memory_purge()
         self.assertLess(pathlib.Path(f"/proc/{self.node.process.pid}/maps").read_text().count("\n"), 1000)
 
+    @long_test
     def test_single_free_pages_stop_counting_against_a_ulimit(self):
         self.node.started_by = ["prlimit", f"--data={300 * MIB}"]
         client = self.nodes.start()[1].client()
@@ -104,6 +105,7 @@ class SystemLimits(ClusterTest):
         self.pause_subscribers(self.start_in_cgroup(), 40, 30)
         self.assertLess(unsent_bytes(self.node), 14 * MIB)
 
+    @long_test
     def test_clients_are_closed_when_their_sockets_fill_the_cgroup(self):
         client = self.start_in_cgroup()
         client.config_set("maxmemory-clients", "1gb")

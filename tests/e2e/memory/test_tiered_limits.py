@@ -6,7 +6,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, wait_until
+from harness import BINARY, ClusterTest, long_test, wait_until
 
 SMALL = ["--memory-limit", "128mb", "--fsync", "never"]  # a ceiling of 51 MiB
 TIERING = ["--tiering", "yes"]
@@ -44,9 +44,11 @@ class TieredLimits(ClusterTest):
     def test_a_cache_evicts_at_the_ceiling(self):
         self.evicts_at_the_ceiling(shards=0)
 
+    @long_test
     def test_the_groups_of_a_cache_evict_at_the_ceiling_of_their_node(self):
         self.evicts_at_the_ceiling(shards=2)
 
+    @long_test
     def test_monitors_see_the_nearer_limit(self):
         for shards in 2, 0:
             cluster, client = self.tiered("--maxmemory", "2gb", shards=shards)
@@ -60,6 +62,7 @@ class TieredLimits(ClusterTest):
         self.assertIn("what must stay in memory", report)
         self.assertNotIn("lower maxmemory", report)
 
+    @long_test
     def test_a_node_without_the_flag_follows_the_cluster_and_so_do_its_new_groups(self):
         cluster, client = self.tiered()
         second = cluster.join()
@@ -68,6 +71,7 @@ class TieredLimits(ClusterTest):
         add(client, range(1100), value_bytes=60_000)
         self.assertIn("was started without tiering", coterie("doctor", "--url", second.url()).stdout)
 
+    @long_test
     def test_more_than_memory_is_imported_and_restored(self):
         cluster, client = self.tiered()
         file = cluster.directory / "dump.rdb"

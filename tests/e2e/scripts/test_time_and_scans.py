@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness import ClusterTest, wait_until
+from harness import ClusterTest, long_test, wait_until
 
 NOW = "local time = redis.call('time') return time[1] * 1e6 + time[2]"
 
@@ -37,6 +37,7 @@ class OneGroup(ClusterTest):
         self.assertEqual((cursor, len(keys)), (0, 400))
 
 
+@long_test
 class ThreeGroups(OneGroup):
     shards = 3
 

@@ -7,7 +7,7 @@ import unittest
 import redis
 
 from beside_redis import RedisServer
-from harness import Background, ClusterTest, wait_until
+from harness import Background, ClusterTest, long_test, wait_until
 
 BAD_STARTS = ["", "a b", "METRICS 1", "METRICS 0 CPU", "METRICS 3 CPU NET x", "METRICS 2 CPU CPU", "METRICS 2 NET NET", "METRICS 1 x"] + [
     f"METRICS 1 CPU {option}" for option in ("COUNT 0", "COUNT 65", "COUNT", "DURATION 0", "SAMPLE 0", "SAMPLE 2147483648", "SLOTS", "x y")]
@@ -61,6 +61,7 @@ class HotKeys(ClusterTest):
             node.client().get("b")
         self.assertEqual(report_of(user)["by-net-bytes"], {"a": 3 * 27})
 
+    @long_test
     def test_busy_slots_are_listed_and_separated(self):
         nodes = self.cluster(3, shards=2)
         client = nodes[3].client()

@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 KEYS = {f"key:{i}": str(i) for i in range(50)}
 
@@ -26,6 +26,7 @@ class Recovery(ClusterTest):
         for node in cluster.nodes:
             self.assertEqual(node.client().mget(KEYS), list(KEYS.values()))
 
+    @long_test
     def test_keys_are_served_without_the_control_group_until_a_standby_recovers_it(self):
         cluster = self.cluster(3)
         cluster.join()
@@ -62,6 +63,7 @@ class Recovery(ClusterTest):
         self.assert_whole(cluster)
         self.assertEqual(lost[0].client(username="clerk", password="secret").get("{here}"), "1")
 
+    @long_test
     def test_all_groups_go_on_after_a_crash_of_all_nodes_without_fsync(self):
         cluster = self.cluster(3, ["--fsync", "never"], shards=2)
         cluster[1].client().mset(KEYS)

@@ -7,7 +7,7 @@ import unittest
 
 import redis
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, wait_until
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "python"))
 import coterie  # noqa: E402
@@ -48,6 +48,7 @@ class Names(ClusterTest):
         self.assertEqual(client.eval("redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', '{n2}news', 'alone')", 1, "{n1}count"), 1)
         self.assertEqual(listener.get_message(timeout=PATIENCE_S)["data"], "alone")
 
+    @long_test
     def test_the_client_goes_to_each_leader_and_past_a_group_that_is_down(self):
         def control_entries():
             return json.loads(self.nodes[1].client().execute_command("COTERIE STATUS"))["applied"]

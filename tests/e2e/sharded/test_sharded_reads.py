@@ -4,7 +4,7 @@ import socket
 import unittest
 
 import redis
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, wait_until
 
 
 def connect(node, *mode):
@@ -82,6 +82,7 @@ class ShardedReads(ClusterTest):
         writer = connect(cluster[1])
         self.assertEqual(transactions_of_a_pipeline("COTERIE", "ORDER"), ("group", 0))
 
+    @long_test
     def test_stale_reads_need_no_leader(self):
         cluster = self.cluster(5, ["--fsync", "never"], shards=2)
         healthy, lost = (set(group["members"]) for group in cluster[1].shard_list()["groups"])
@@ -111,6 +112,7 @@ class ShardedReads(ClusterTest):
                 self.assertRaisesRegex(redis.ResponseError, "STALE", reader.get, "{a}key")
                 self.assertRaisesRegex(redis.ResponseError, "STALE", reader.mget, "{a}key", "{b}key")
 
+    @long_test
     def test_what_a_follower_has_served_is_invalidated_when_a_leader_is_back(self):
         cluster = self.cluster(3)
         self.assertEqual(cluster.shard("add", 1, "--copies", 2).returncode, 0)

@@ -7,7 +7,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, Background, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_until
 from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 ACCOUNTS = [f"account:{number}" for number in range(20)]
@@ -36,6 +36,7 @@ class ShardedTransfers(ImportTest):
         new.start().wait_settled()
         return new, reports
 
+    @long_test
     def test_a_continuous_backup_undoes_a_flush_without_a_large_machine(self):
         old, key = self.cluster(3), self.folder / "key"
         key.write_text(random.randbytes(32).hex())
@@ -89,6 +90,7 @@ class ShardedTransfers(ImportTest):
         self.assertEqual(entries[:len(first)], first)
         self.assertEqual({fields["key"]: fields["value"] for _, fields in entries}, {key: client.get(key) for key in ACCOUNTS})
 
+    @long_test
     def test_a_backup_without_a_lost_group(self):
         old, place = self.cluster(3), self.folder / "backup"
         wait_until(lambda: old[1].client().execute_command("COTERIE SHARD ADD TOTAL 2 COPIES 1"), "the cluster to be sharded")
@@ -127,6 +129,7 @@ class ShardedTransfers(ImportTest):
         self.assertIn("group 3 was recovered", self.coterie(*backup)["snapshot_reason"])
         self.assertEqual(self.coterie(*backup)["snapshots"], 0)
 
+    @long_test
     def test_a_redis_moves_in_and_out(self):
         cluster, source, done = self.cluster(3, shards=2), self.redis(), []
         target = self.target(cluster[1], socket_timeout=PATIENCE_S)
@@ -153,6 +156,7 @@ class ShardedTransfers(ImportTest):
             one.delete(*ACCOUNTS)
         self.assertEqual(contents(copy), contents(source.client))
 
+    @long_test
     def test_a_redis_cluster_moves_in(self):
         node, buses = self.cluster(1, shards=3)[1], free_ports(2)
         low, high = (self.redis("--cluster-enabled", "yes", "--cluster-port", port) for port in buses)

@@ -5,7 +5,7 @@ import struct
 import unittest
 
 import redis
-from harness import PATIENCE_S, ClusterTest, in_threads, wait_until
+from harness import PATIENCE_S, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 class ShardedWrites(ClusterTest):
@@ -18,6 +18,8 @@ class ShardedWrites(ClusterTest):
         reader = node.client(socket_timeout=PATIENCE_S)
         wait_until(lambda: reader.mget("a", "b") == ["1", "1"], "the write behind the script")
 
+    @long_test
+    @usual_elections
     def test_writes_that_wait_for_locks_time_out_without_a_majority(self):
         cluster = self.cluster(3, ["--fsync", "never", "--request-timeout", "3s"], shards=2)
         writers = 16

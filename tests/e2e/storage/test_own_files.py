@@ -10,7 +10,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 SECTOR_BYTES = 4096
 
@@ -79,6 +79,7 @@ class OwnFiles(ClusterTest):
                 self.assertNotIn(b"key:", os.pread(file.fileno(), SECTOR_BYTES, offset - offset % SECTOR_BYTES))
             self.assertEqual(cluster.start()[1].client().dbsize(), count + 1)
 
+    @long_test
     def test_a_restored_node_stores_its_values_once(self):
         cluster = self.cluster(1, ["--tiering", "yes", "--memory-limit", "160mb"])
         node, backup = cluster[1], cluster.directory / "backup"
@@ -137,6 +138,7 @@ class OwnFiles(ClusterTest):
             self.assertEqual(client.delete("{a}lost"), 1)
 
     @unittest.skipUnless(shutil.which("mkfs.btrfs"), "needs btrfs-progs")
+    @long_test
     def test_keys_can_be_deleted_on_a_btrfs_that_another_program_has_filled(self):
         cluster = self.cluster(1, start=False)
         node, image = cluster[1], cluster.directory / "image"
