@@ -102,6 +102,7 @@ def shards(stack: ExitStack, binary: str) -> Loads:
         if load := ROWS[name].load:
             yield of_load(name, server, load)
     yield of_templates("across groups", server, "MSET {key} {value} {key} {value}", "MGET {key} {key} {key}")
+    yield of_templates("status", server, "COTERIE SHARD LIST", "CLUSTER SLOTS", "INFO")
 
 
 # The nodes of each family end with its ExitStack.

@@ -12,6 +12,11 @@ foreach(layer state node)
   list(TRANSFORM COTERIE_HEADERS_${layer} PREPEND ${PROJECT_SOURCE_DIR}/coterie/server/)
 endforeach()
 
+# CMake would also name the header's source, with a path that keeps clones from sharing the compiler's cache.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+endif()
+
 # coterie_precompile(target [SETS set...] [OPTIONS option...])   the standard headers, and further sets of those above. All targets with the same
 # sets share one precompiled header, so they must have the same options.
 function(coterie_precompile target)
@@ -36,6 +41,9 @@ function(coterie_precompile target)
     foreach(set standard ${WITH_SETS})
       target_precompile_headers(${shared} PRIVATE ${COTERIE_HEADERS_${set}})
     endforeach()
+    # ccache hashes this file instead of clang's header, whose bytes differ between clones. It sees the headers' text anyway, because clang's
+    # preprocessor reads their sources.
+    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${shared}.dir/cmake_pch.hxx.pch.sum CONTENT "${shared}\n")
   endif()
   target_precompile_headers(${target} REUSE_FROM ${shared})
 endfunction()
