@@ -15,6 +15,13 @@ set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions
 
 # What compiles fastest. At -O0, g++ takes longer, because it emits every small function of a template.
 set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
+# Clang's optimizer takes a third less time than at -O2. Small functions are still inlined, which is most of what the server gains from optimization.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(COTERIE_LIGHTLY_OPTIMIZED -O1 -mllvm -inline-threshold=45 -mllvm -inlinehint-threshold=100)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
+    list(APPEND COTERIE_LIGHTLY_OPTIMIZED -mllvm -instcombine-max-iterations=1)
+  endif()
+endif()
 
 # Only sources of one kind share a unit: `hot` or `cold`. All presets have the same units, so that local names which clash in one of them clash in
 # the everyday build too.
@@ -31,6 +38,8 @@ endfunction()
 function(coterie_optimize_if_hot source kind)
   if(COTERIE_QUICK AND kind STREQUAL cold)
     set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS ${COTERIE_UNOPTIMIZED})
+  elseif(COTERIE_QUICK)
+    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${COTERIE_LIGHTLY_OPTIMIZED}")
   endif()
 endfunction()
 
