@@ -64,6 +64,26 @@ class Clone(unittest.TestCase):
         in_threads(4, lambda _: codes.append(self.coterie("import").returncode))
         self.assertEqual(codes, [3] * 4)
 
+    def test_no_other_command_changes_the_options_of_a_build(self):
+        """Each call of CMake and of Ninja finds the folder locked, from the first to the last."""
+        tools, unlocked = self.elsewhere / "tools", self.elsewhere / "unlocked"
+        tools.mkdir()
+        for name in ("cmake", "ninja"):
+            (tools / name).write_text(f'#!/bin/sh\nflock -n "{self.build}" touch "{unlocked}"\nexec {shutil.which(name)} "$@"\n')
+            (tools / name).chmod(0o755)
+        self.assertEqual(self.coterie("lab", PATH=f"{tools}:{os.environ['PATH']}").returncode, 3)
+        self.assertFalse(unlocked.exists())
+        self.build_server()
+        self.assertRegex((self.build / "CMakeCache.txt").read_text(), r"COTERIE_LINK_COURSE:\w+=ON")
+
+    def test_the_full_build_gets_programs_of_its_own(self):
+        subprocess.run([self.root / "dev", "program", "--full", "coterie"], check=True, capture_output=True)
+        self.build = self.root / "build/full"
+        shutil.copy(BINARY, self.build)
+        self.assertEqual(self.coterie("backup").returncode, 3)
+        self.assertEqual(list(self.root.glob("build/*/coterie-transfer")), [self.build / "coterie-transfer"])
+        self.assertNotRegex((self.build / "CMakeCache.txt").read_text(), "COTERIE_(QUICK|MUTANTS)")
+
     def test_a_program_of_older_sources_is_not_used(self):
         self.coterie("backup")
         self.write_program("echo new")
