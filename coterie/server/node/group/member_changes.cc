@@ -54,13 +54,18 @@ Result<void> check_address_is_free(const Roster& roster, const MemberChange& cha
 // far as it knows the map and sees that node up. 0: each data group keeps a majority of its members.
 GroupId group_that_needs(NodeId node, const Roster& roster, const state::ShardMap* map) {
   if (map == nullptr || COTERIE_MUTANT("shard-removal-takes-majority")) return {};
-  const auto stays = [&](NodeId member) {
-    return member != node && roster.find(member) != nullptr;
-  };
   for (const state::GroupRecord& group : map->groups) {
-    if (std::ranges::count(group.members, node) > 0 &&
-        2 * std::ranges::count_if(group.members, stays) <= std::ssize(group.members))
-      return group.id;
+    if (std::ranges::count(group.members, node) == 0) continue;
+    // Members that the plan has no place for do not count: the group may have dropped them already.
+    int lost = 0, staying = 0;
+    for (const NodeId member : group.members) {
+      if (member == node || roster.find(member) == nullptr) {
+        ++lost;
+      } else if (std::ranges::count(group.nodes, member) > 0) {
+        ++staying;
+      }
+    }
+    if (staying <= lost) return group.id;
   }
   return {};
 }
