@@ -9,6 +9,7 @@
 
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::node {
 namespace {
@@ -310,11 +311,17 @@ TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
     CheckedCluster cluster(1, with_cold_values);
     cluster.make_files();
     cluster.damage(".values", "<7>");
+    const std::string loaded = cluster.request([](ControlGroup& node) {
+      const std::string_view words[] = {"script", "load", "return #redis.call('get', ARGV[1])"};
+      return node.write(*state::command_table().find(words), 0, std::span(words).last(1));
+    });
+    ASSERT_THAT(loaded, ::testing::StartsWith("$40"));
+    const std::string sha = loaded.substr(5, 40);
     const auto reply =
         writes ? cluster.ask(1, "eval", {"redis.call('append', KEYS[1], 1)", "1", "7"}).value_or("")
-               : cluster.read("eval_ro", {"return redis.call('get', 7)", "0"});
+               : cluster.read("evalsha_ro", {sha, "0", "7"});
     EXPECT_THAT(reply, HasSubstr("damaged"));
-    EXPECT_EQ(cluster.read("eval_ro", {"return #redis.call('get', 8)", "0"}), ":503\r\n");
+    EXPECT_EQ(cluster.read("evalsha_ro", {sha, "0", "8"}), ":503\r\n");
     EXPECT_EQ(cluster.ask(1, "del", {"7"}), ":1\r\n");
   }
 }
