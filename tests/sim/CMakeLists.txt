@@ -93,7 +93,8 @@ add_test(NAME sim.feeds_of_documents COMMAND coterie sim --seeds 1..10 --duratio
 set_tests_properties(sim.shards sim.quick sim.feeds sim.feeds_of_documents sim.documents sim.eventual sim.restricted PROPERTIES TIMEOUT 300)
 add_test(NAME sim.everything COMMAND coterie sim --everything --seeds 1..15)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
-# The tier `server` keeps sim.quick, and the campaigns that mix features.
+# The tier `server` keeps sim.quick, and the short campaigns that mix features.
+coterie_move_to_tier(long TESTS sim.leases_and_shards sim.tiering sim.members_and_features sim.search sim.feeds_of_documents)
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything sim.governor sim.governor_and_shards
                      sim.shards_and_features sim.pipelines_at_first_map sim.standbys sim.tiering_and_shards sim.witness_and_features)
