@@ -25,6 +25,14 @@ constexpr uint64_t retired_values_a_turn = 2'048;
 constexpr size_t entries_ahead_max = 64;
 constexpr uint64_t read_ahead_bytes_least = 1u << 20;
 
+// A replay fills the cache before memory pressure can shrink it. On a small node, an eighth would then
+// leave no room for the threads that read, and for a large reply.
+uint64_t cache_part_of(uint64_t room_bytes) {
+  constexpr uint64_t spare_bytes = 20u << 20;
+  return std::min(room_bytes / 8 * 7,
+                  std::max(room_bytes / 2, bytes_above(room_bytes, spare_bytes)));
+}
+
 TieringOptions with_memory(TieringOptions options) {
   if (options.memory == nullptr) options.memory = std::make_shared<TieredMemory>();
   return options;
@@ -123,7 +131,7 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   }
   const uint64_t room =
       std::min(options_.cache_bytes.value_or(UINT64_MAX),
-               std::max(bytes_above(ceiling_, all.fixed_bytes) / 8 * 7, ceiling_ / 16));
+               std::max(cache_part_of(bytes_above(ceiling_, all.fixed_bytes)), ceiling_ / 16));
   const double part =
       static_cast<double>(own.storable_bytes + 1) / static_cast<double>(all.storable_bytes + 1);
   const auto share = static_cast<uint64_t>(static_cast<double>(room) * part);
