@@ -1,6 +1,6 @@
 // COTERIE_MUTANT("name") is a planted bug, to prove that the tests would notice it: `if
-// (COTERIE_MUTANT("vote-not-persisted")) ...` is false in every ordinary build and costs nothing
-// there. In a build with -DCOTERIE_MUTANTS=ON it is true when that name has been chosen with
+// (COTERIE_MUTANT("vote-not-persisted")) ...` is false in the full build, and costs nothing
+// there. With -DCOTERIE_MUTANTS=ON, as in the quick build, it is true once that name is chosen with
 // choose_mutant(). Every one is in a catalogue from the start of the program; one bug may have
 // several places. Not in templates or inline functions.
 #pragma once
