@@ -351,12 +351,14 @@ class MemberRun {
   }
 
   // A node without a leader may list outdated members. Usually an election is just being held.
+  // The last question is asked after the wait, because this program may have been held up itself.
   Result<MemberList> list_after_election(MemberList list) {
-    while (list.leader == 0) {
-      if (Clock::now() - began_ >= std::chrono::nanoseconds(member_retry_patience.ns))
+    for (bool asked_late = false; list.leader == 0;) {
+      if (asked_late)
         return fail(Fault::timed_out,
                     "the node that was asked knows no leader: there is no majority");
       std::this_thread::sleep_for(member_poll_interval);
+      asked_late = Clock::now() - began_ >= std::chrono::nanoseconds(member_retry_patience.ns);
       COTERIE_TRY(newer, link_.list());
       list = std::move(newer);
     }

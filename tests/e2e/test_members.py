@@ -2,11 +2,11 @@
 
 import json
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 import redis
 
@@ -254,11 +254,16 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("set", cluster.addresses()), "there is no majority", 75)
         client = cluster[1].client()
         newest = client.client_id()
-        with ThreadPoolExecutor() as pool:
-            run = pool.submit(cluster.member, "set", cluster.addresses())
-            wait_until(lambda: run.done() or any(int(one["id"]) > newest and "coterie" in one["cmd"] for one in client.client_list()), "the first request")
-            cluster[2].resume()
-        self.assertEqual((run.result().returncode, run.result().stdout), (0, "the members are already these\n"), run.result().stderr)
+        command = [BINARY, "member", "set", cluster.addresses(), "--url", cluster[1].url()]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
+            wait_until(lambda: any(int(one["id"]) > newest and "coterie" in one["cmd"] for one in client.client_list()), "the first request")
+            run.send_signal(signal.SIGSTOP)  # so that the election may take any time
+            try:
+                cluster[2].resume()
+                wait_until(cluster[1].ready, "the election")
+            finally:
+                run.send_signal(signal.SIGCONT)
+            self.assertEqual((run.communicate()[0], run.returncode), ("the members are already these\n", 0))
 
     @long_test
     def test_set_before_a_restart_allows_only_the_highest_nodes_to_be_down(self):
