@@ -18,15 +18,11 @@ bool may_be_united(const std::string& path) {
                                          "coterie/operate/",     "coterie/data/",
                                          "coterie/tools/",       "coterie/course/algorithms/",
                                          "coterie/course/labs/", "cli/"};
-  constexpr std::string_view apart[] = {"coterie/tools/picture/plot/",
-                                        "coterie/course/labs/01-",
-                                        "coterie/course/labs/06-",
-                                        "coterie/course/labs/09-",
-                                        "coterie/course/labs/14-",
-                                        "coterie/course/labs/19-",
-                                        "coterie/course/labs/34-",
-                                        "cli/tools/",
-                                        "cli/course/"};
+  constexpr std::string_view apart[] = {"coterie/tools/picture/plot/", "coterie/course/labs/01-",
+                                        "coterie/course/labs/06-",     "coterie/course/labs/09-",
+                                        "coterie/course/labs/14-",     "coterie/course/labs/19-",
+                                        "coterie/course/labs/34-",     "cli/tools/check",
+                                        "cli/tools/torture",           "cli/course/"};
   const auto holds_it = [&](std::string_view folder) { return path.starts_with(folder); };
   return path.ends_with(".cc") && !path.ends_with("_test.cc") && !path.ends_with("_fuzz.cc") &&
          std::ranges::any_of(united, holds_it) && std::ranges::none_of(apart, holds_it);
@@ -36,7 +32,7 @@ bool may_be_united(const std::string& path) {
 std::string library_folder(const std::string& path) {
   static const std::regex with_subfolders(
       "^(coterie/server/[a-z_]+|coterie/data/pipe|coterie/tools/(checker|trial)|cli/"
-      "transfer|cli)/");
+      "(transfer|tools)|cli)/");
   std::smatch match;
   return std::regex_search(path, match, with_subfolders) ? match.str()
                                                          : path.substr(0, path.rfind('/') + 1);
