@@ -11,6 +11,8 @@ import urllib.request
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
+from harness import PATIENCE_S
+
 ISSUER, AUDIENCE = "https://login.example", "coterie"
 CURVES = {"P-256": ec.SECP256R1, "P-384": ec.SECP384R1, "P-521": ec.SECP521R1}
 
@@ -61,7 +63,7 @@ def get(node, path, authorization=None, context=None):
     url = f"{'https' if context else 'http'}://127.0.0.1:{node.http_port}{path}"
     request = urllib.request.Request(url, headers={"Authorization": authorization} if authorization else {})
     try:
-        with urllib.request.urlopen(request, timeout=15, context=context) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S, context=context) as answer:
             return answer.status, answer.read().decode(), answer.headers
     except urllib.error.HTTPError as error:
         with error:
@@ -72,7 +74,7 @@ class Wire:
     """One connection that shows replies as they were sent, and never connects again."""
 
     def __init__(self, test, node):
-        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=15)
+        self.socket = socket.create_connection(("127.0.0.1", node.resp_port), timeout=PATIENCE_S)
         self.lines = self.socket.makefile("rb")
         test.addCleanup(self.close)
 

@@ -6,7 +6,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, long_test, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, wait_until
 
 
 def connect(client):
@@ -92,7 +92,7 @@ class Administration(ClusterTest):
         cases = [("EXISTS", b":0"), ("DEL", b":0"), ("GET", b"-ERR wrong number"), ("nosuch", b"-ERR unknown command"), ("AUTH", b"-ERR syntax"),
                  ("HELLO 3", b"-ERR Syntax"), ("COMMAND DOCS", b"-ERR at most"), ("LATENCY HISTOGRAM", b"*0"), ("SHUTDOWN", b"-ERR syntax")]
         address = client.connection_pool.connection_kwargs
-        with socket.create_connection((address["host"], address["port"]), timeout=60) as raw, raw.makefile("rb") as replies:
+        with socket.create_connection((address["host"], address["port"]), timeout=PATIENCE_S) as raw, raw.makefile("rb") as replies:
             for command, wanted in cases:
                 words = command.encode().split()
                 raw.sendall(b"*%d\r\n" % (len(words) + count) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words) + b"$1\r\nx\r\n" * count)

@@ -94,7 +94,7 @@ class BadInput(ClusterTest):
         resp, http, peer = free_ports(3)
         addresses = cluster.addresses().replace(f"127.0.0.1:{cluster[2].peer_port}", f"127.0.0.1:{peer}")
         outcome = run("serve", "--node", "2", "--cluster", addresses, "--listen", f"127.0.0.1:{resp}",
-                      "--http", f"127.0.0.1:{http}", "--data", str(cluster.directory / "another"), timeout=40)
+                      "--http", f"127.0.0.1:{http}", "--data", str(cluster.directory / "another"), timeout=PATIENCE_S)
         self.assertEqual(outcome.returncode, 78, outcome.stderr)
         self.assertIn("coterie serve: node 2 is taken", outcome.stderr)
         self.assertIn("its own --node", outcome.stderr.splitlines()[-1])
@@ -195,7 +195,7 @@ class Files(unittest.TestCase):
     def outcomes(self, text, *words):
         for how, data in saved(text).items():
             self.path.write_bytes(data)
-            outcome = run(*words, str(self.path), timeout=60)
+            outcome = run(*words, str(self.path), timeout=PATIENCE_S)
             self.assertEqual("Windows-1252" in outcome.stderr, how == "Windows-1252", outcome.stderr)
             yield how, outcome
 
@@ -214,7 +214,7 @@ class Files(unittest.TestCase):
 
     def test_results_of_campaigns(self):
         self.assertEqual(run("sim", "--seeds", "1-2", "--nodes", "1", "--clients", "1", "--duration", "1", "--faults", "none",
-                             "--results", str(self.path), timeout=60).stderr, "")
+                             "--results", str(self.path), timeout=PATIENCE_S).stderr, "")
         results = self.path.read_text()
         # There the sample begins with a comment, which results have not.
         said = {outcome.stdout for how, outcome in self.outcomes(results, "sim", "merge") if how != "Windows-1252"}

@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, usual_elections, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
 
 SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 HOUR = 3_600
@@ -17,7 +17,7 @@ DAY = 24 * HOUR
 
 
 def coterie(*words):
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=60)
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def complaint(node, check):
@@ -183,7 +183,7 @@ class Clocks(ClusterTest):
     def test_a_leader_that_was_asleep_serves_nothing_old(self):
         cluster = self.cluster_with_clocks()
         leader = cluster.leader()
-        sleeper = leader.client(retry=None, socket_timeout=60)
+        sleeper = leader.client(retry=None, socket_timeout=PATIENCE_S)
         sleeper.set("x", "old")
         connection = sleeper.connection_pool.get_connection("GET")
         leader.pause()

@@ -12,7 +12,7 @@ import redis
 from harness import BINARY, PATIENCE_S, free_ports_for_up, long_test, wait_until
 
 
-def run(*arguments, timeout=60, folder=None):
+def run(*arguments, timeout=PATIENCE_S, folder=None):
     return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL, cwd=folder)
 
 

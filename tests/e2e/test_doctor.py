@@ -9,14 +9,14 @@ import tempfile
 import unittest
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 RELEASED_BINARY = os.environ.get("COTERIE_RELEASED_BINARY", "")
 
 
 def doctor(*flags, started_by=()):
-    return subprocess.run([*started_by, BINARY, "doctor", *map(str, flags)], capture_output=True, text=True, timeout=60)
+    return subprocess.run([*started_by, BINARY, "doctor", *map(str, flags)], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def findings(*flags, started_by=()):
@@ -190,7 +190,7 @@ class Cluster(ClusterTest):
         self.assertEqual(refused.returncode, 69)
         self.assertIn("--password-file", refused.stderr)
         for words in (["backup", f"--to={cluster.directory}/backup"], ["backup", "verify", f"--from={cluster.directory}/backup"]):
-            subprocess.run([BINARY, *words, *reach, login], check=True, capture_output=True, timeout=60)
+            subprocess.run([BINARY, *words, *reach, login], check=True, capture_output=True, timeout=PATIENCE_S)
         cluster[1].client().execute_command("ACL", "SETUSER", "doctor", "on", ">secret", "+coterie|status", "+info")
         found = findings(*reach, login, "--user=doctor")
         self.assertIn("for clients that expires in 3 days", found["problem", "certificates", 1]["text"])

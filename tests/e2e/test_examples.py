@@ -11,7 +11,7 @@ import unittest
 import redis
 
 from beside_redis import RedisServer
-from harness import ClusterTest, long_test
+from harness import PATIENCE_S, ClusterTest, long_test
 
 EXAMPLES = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "examples"
 COPY = EXAMPLES / "copy_from_redis.py"
@@ -27,7 +27,7 @@ class Examples(ClusterTest):
         for program in PROGRAMS:
             with self.subTest(program.name):
                 ran = subprocess.run(["/usr/bin/python3", str(program), *addresses], capture_output=True, text=True,
-                                     timeout=60)
+                                     timeout=PATIENCE_S)
                 self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
 
     def test_a_single_node_is_enough(self):
@@ -35,7 +35,7 @@ class Examples(ClusterTest):
         for program in PROGRAMS:
             with self.subTest(program.name):
                 ran = subprocess.run(["/usr/bin/python3", str(program), f"127.0.0.1:{cluster[1].resp_port}"],
-                                     capture_output=True, text=True, timeout=60)
+                                     capture_output=True, text=True, timeout=PATIENCE_S)
                 self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
 
     @long_test
@@ -74,7 +74,7 @@ class Examples(ClusterTest):
 
         def copy():
             return subprocess.run(["/usr/bin/python3", str(COPY), f"127.0.0.1:{server.port}",
-                                   f"127.0.0.1:{cluster[1].resp_port}"], capture_output=True, text=True, timeout=60)
+                                   f"127.0.0.1:{cluster[1].resp_port}"], capture_output=True, text=True, timeout=PATIENCE_S)
 
         self.assertEqual((copy().stdout, copy().returncode), ("6 keys copied, 0 left out\n", 0))
         self.assertEqual(target.get("text"), b"\x00\xff")

@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
+from harness import PATIENCE_S, Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 # How a client waits, how an element is added, and how those that are left are counted.
 KINDS = [
@@ -25,7 +25,7 @@ class GoneClients(ClusterTest):
     shards = 0
 
     def wait_at(self, node, command, **login):
-        connection = redis.Connection(host="127.0.0.1", port=node.resp_port, socket_timeout=30, decode_responses=True, **login)
+        connection = redis.Connection(host="127.0.0.1", port=node.resp_port, socket_timeout=PATIENCE_S, decode_responses=True, **login)
         self.addCleanup(connection.disconnect)
         connection.send_command(*command)
         return connection

@@ -8,7 +8,7 @@ import unittest
 import redis
 
 from beside_redis import RedisServer
-from harness import ClusterTest
+from harness import PATIENCE_S, ClusterTest
 
 CHECK = pathlib.Path(__file__).parents[2] / "examples" / "check_commands.py"
 
@@ -26,7 +26,7 @@ class CheckCommands(ClusterTest):
                 with contextlib.suppress(redis.ResponseError):  # Redis counts what it has refused, too
                     source.execute_command(*command.split())
             ran = subprocess.run(["/usr/bin/python3", CHECK, f"127.0.0.1:{server.port}", f"127.0.0.1:{node.resp_port}"],
-                                 capture_output=True, text=True, timeout=60)
+                                 capture_output=True, text=True, timeout=PATIENCE_S)
             return ran.returncode, [line[7:].partition(":")[0] for line in ran.stdout.splitlines() if line.startswith("fails")]
 
         self.assertEqual(check("SET k v", "SORT_RO l", "ACL WHOAMI", "CLIENT SETNAME me"), (0, []))

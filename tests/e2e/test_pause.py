@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, long_test, usual_elections, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
 
 
 @usual_elections
@@ -14,7 +14,7 @@ class Pause(ClusterTest):
     def test_no_stale_read_from_a_leader_that_wakes(self):
         cluster = self.cluster()
         leader = cluster.leader()
-        sleeper = leader.client(retry=None, socket_timeout=60)
+        sleeper = leader.client(retry=None, socket_timeout=PATIENCE_S)
         sleeper.set("x", "old")
         leader.pause()
         paused = time.monotonic()

@@ -3,7 +3,7 @@
 import threading
 import unittest
 
-from harness import Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
+from harness import PATIENCE_S, Background, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 class Queue(ClusterTest):
@@ -77,7 +77,7 @@ class Queue(ClusterTest):
         got = []
 
         def wait_for_item(_):
-            got.append(home.client(retry=None, socket_timeout=60).blpop("late", timeout=0))
+            got.append(home.client(retry=None, socket_timeout=PATIENCE_S).blpop("late", timeout=0))
 
         with Background(wait_for_item):
             wait_until(lambda: self.blocked(home), "the consumer to wait")

@@ -4,7 +4,7 @@ import os
 import subprocess
 import unittest
 
-from harness import ClusterTest
+from harness import PATIENCE_S, ClusterTest
 
 PYTHON = os.environ.get("COTERIE_PYTHON_REDIS_7")
 
@@ -29,7 +29,7 @@ class RedisPy7(ClusterTest):
     def test_its_cache_is_used_and_invalidated(self):
         cluster = self.cluster()
         ran = subprocess.run([PYTHON, "-c", CACHING, str(cluster[1].resp_port), str(cluster[2].resp_port)],
-                             capture_output=True, text=True, timeout=60)
+                             capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual(ran.returncode, 0, ran.stderr)
 
     def test_the_python_client_passes_its_tests(self):

@@ -78,14 +78,14 @@ def hears_again_after_its_connection_was_killed(client):
     """redis/redis-py 46: a subscriber that is cut off connects and subscribes again."""
     with client.pubsub() as subscriber:
         subscriber.subscribe("news")
-        heard = [subscriber.get_message(timeout=30)["type"]]
+        heard = [subscriber.get_message(timeout=PATIENCE_S)["type"]]
         client.client_kill_filter(_type="pubsub")
         with contextlib.suppress(redis.ConnectionError):
-            subscriber.get_message(timeout=30)
+            subscriber.get_message(timeout=PATIENCE_S)
         subscriber.ping()
-        heard += [subscriber.get_message(timeout=30)["type"] for _ in range(2)]
+        heard += [subscriber.get_message(timeout=PATIENCE_S)["type"] for _ in range(2)]
         client.publish("news", "hello")
-        return [*heard, subscriber.get_message(timeout=30)["data"]]
+        return [*heard, subscriber.get_message(timeout=PATIENCE_S)["data"]]
 
 
 def comes_and_goes_a_thousand_times(client):

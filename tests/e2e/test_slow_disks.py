@@ -4,7 +4,7 @@ import pathlib
 import re
 import unittest
 
-from harness import SANITIZER, SHIM, ClusterTest, in_threads, long_test, usual_elections, wait_until
+from harness import PATIENCE_S, SANITIZER, SHIM, ClusterTest, in_threads, long_test, usual_elections, wait_until
 
 
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
@@ -35,7 +35,7 @@ class SlowDisks(ClusterTest):
         self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
         leader, survivor = cluster.leader(), cluster.followers()[0]
         leader.kill()
-        self.assertEqual(survivor.client(retry=None, socket_timeout=30).incr("n"), 2)
+        self.assertEqual(survivor.client(retry=None, socket_timeout=PATIENCE_S).incr("n"), 2)
 
     def test_a_cluster_starts(self):
         cluster = self.slowed(3, 200)
@@ -70,7 +70,7 @@ class SlowDisks(ClusterTest):
 
     @long_test
     def test_a_transaction_across_groups_commits(self):
-        client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=60)
+        client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=PATIENCE_S)
         self.assertTrue(client.mset({key: "new" for key in "abcd"}))
         self.assertEqual([client.get(key) for key in "abcd"], ["new"] * 4)
 

@@ -6,7 +6,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, wait_until
 
 
 class BeforeTheCluster(ClusterTest):
@@ -17,7 +17,7 @@ class BeforeTheCluster(ClusterTest):
         replies = []
 
         def ask():
-            client = first.client(socket_timeout=30)
+            client = first.client(socket_timeout=PATIENCE_S)
             pipe = client.pipeline(transaction=False)
             replies.extend(pipe.set("early", "1").incr("early").get("early").execute())
 
@@ -30,7 +30,7 @@ class BeforeTheCluster(ClusterTest):
         self.assertEqual(first.client().info("persistence")["loading"], 1)
         cluster[2].start()
         cluster[3].start()
-        asking.join(timeout=30)
+        asking.join(timeout=PATIENCE_S)
         self.assertEqual(replies, [True, 2, "2"])
         self.assertEqual(first.client().info("persistence")["loading"], 0)
         cluster.wait_same_state()

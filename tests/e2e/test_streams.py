@@ -3,14 +3,14 @@
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import ClusterTest, wait_until
+from harness import PATIENCE_S, ClusterTest, wait_until
 
 
 class Streams(ClusterTest):
     def test_readers_wait_and_producers_repeat_across_a_failover(self):
         cluster = self.cluster()
         leader, followers = cluster.leader(), cluster.followers()
-        first, second = (node.client(socket_timeout=60, decode_responses=True) for node in followers)
+        first, second = (node.client(socket_timeout=PATIENCE_S, decode_responses=True) for node in followers)
         wait_until(lambda: first.xlen("events") == 0, "streams to be known")
         add_old = ("XADD", "events", "IDMP", "shop", "order-1", "*", "n", "old")
         old = leader.client(decode_responses=True).execute_command(*add_old)

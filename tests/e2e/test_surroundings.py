@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZER, ClusterTest, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, SANITIZER, ClusterTest, free_ports, long_test, wait_until
 
 # No name service is asked for it: a label has 63 characters at most.
 UNKNOWN_NAME = "x" * 64
@@ -24,7 +24,7 @@ class Surroundings(ClusterTest):
     def refused_start(self, *flags):
         data = self.cluster(1, start=False)[1].data
         return subprocess.run([BINARY, "serve", "--http", "off", "--data", str(data), *flags], capture_output=True,
-                              text=True, timeout=30, stdin=subprocess.DEVNULL)
+                              text=True, timeout=PATIENCE_S, stdin=subprocess.DEVNULL)
 
     def test_what_is_not_there_yet_is_worth_another_start(self):
         # 192.0.2.0/24 is for documentation: no machine has it.
@@ -120,7 +120,7 @@ class Surroundings(ClusterTest):
 class Output(unittest.TestCase):
     def run_into(self, path):
         with open(path, "w") as out:
-            return subprocess.run([BINARY, "--help"], stdout=out, stderr=subprocess.PIPE, text=True, timeout=30)
+            return subprocess.run([BINARY, "--help"], stdout=out, stderr=subprocess.PIPE, text=True, timeout=PATIENCE_S)
 
     def test_what_cannot_be_printed_is_a_failure(self):
         full = self.run_into("/dev/full")

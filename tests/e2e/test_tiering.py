@@ -11,7 +11,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, ClusterTest, long_test, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 LIMITED = ["prlimit", f"--data={160 * MIB}"]
@@ -158,7 +158,7 @@ class Tiering(ClusterTest):
             file = cluster.directory / "dump.rdb"
             export = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.resp_port), "--rdb", file]
             for _ in range(2):
-                self.without_blocking(node, lambda: subprocess.run(export, capture_output=True, check=True, timeout=60))
+                self.without_blocking(node, lambda: subprocess.run(export, capture_output=True, check=True, timeout=PATIENCE_S))
                 exported = file.read_bytes()
                 self.assertEqual([key for key in range(400) if value(key, 2000) not in exported], [])
 

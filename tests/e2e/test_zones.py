@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, Background, ClusterTest, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, long_test, wait_until
 from metrics_page import metrics
 from secured import use_tls
 
@@ -17,7 +17,7 @@ SOURCE = pathlib.Path(__file__).parents[2]
 
 
 def coterie(*words):
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=90)
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def frame_bytes(sender, receiver):

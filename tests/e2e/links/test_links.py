@@ -5,7 +5,7 @@ import threading
 import unittest
 
 from forwarder import Forwarder
-from harness import ClusterTest, long_test, usual_elections, wait_until
+from harness import PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
 
 
 class PeerPort(Forwarder):
@@ -53,7 +53,7 @@ class Links(ClusterTest):
         term = leader.status()["term"]
         for port in ports.values():
             port.bytes_per_second = 1_000_000
-        self.assertTrue(cluster.followers()[0].client(socket_timeout=40).set("large", value))
+        self.assertTrue(cluster.followers()[0].client(socket_timeout=PATIENCE_S).set("large", value))
         self.assertEqual(leader.status()["term"], term)
         self.assertLess(sum(port.carried_bytes for port in ports.values()), 4 * len(value))
 
@@ -61,7 +61,7 @@ class Links(ClusterTest):
         cluster, ports = self.linked_cluster(shards=3)
         ports[2].refused_node, ports[3].refused_node = 3, 2
         for count, node in enumerate(cluster.nodes, 1):
-            client = node.client(socket_timeout=40)
+            client = node.client(socket_timeout=PATIENCE_S)
             self.assertEqual([client.incr(key) for key in "abcdef"], [count] * 6)
         wait_until(lambda: "go through node 1" in cluster[2].log_text(), "the detour")
         self.assertEqual([member["connected"] for member in cluster[2].status()["members"]], [True, True, False])
