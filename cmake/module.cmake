@@ -35,8 +35,9 @@ function(coterie_test name)
     math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * 5")
   endif()
   # Property tests draw the same cases in every run; RC_PARAMS in the environment of the program itself chooses others.
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES TEST_FILTER -RarePaths.* PROPERTIES TIMEOUT ${TEST_TIMEOUT}
-                       FIXTURES_SETUP ${name} ENVIRONMENT "RC_PARAMS=seed=1985" LABELS "${name};${TEST_LABELS}")
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT ${TEST_TIMEOUT} NO_PRETTY_VALUES TEST_FILTER -RarePaths.*
+                       PROPERTIES TIMEOUT ${TEST_TIMEOUT} ENVIRONMENT "RC_PARAMS=seed=1985")
+  coterie_label_tests(${name} ${TEST_LABELS})
 endfunction()
 
 # coterie_test_helper(target [set])   a program or library for tests whose own code need not be fast.

@@ -1,6 +1,6 @@
 # The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/internals/testing/duration.md). The target tier_NAME builds
 # what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
-set(COTERIE_TIERS server bugs long soak recipes data course browser frameworks packages engines pairs machines redis-suite)
+set(COTERIE_TIERS server sweeps bugs long soak recipes data course browser frameworks packages engines pairs machines redis-suite)
 
 # Puts the targets and tests of this folder, and of those below it, into a tier.
 function(coterie_tier name)
@@ -12,6 +12,26 @@ function(coterie_move_to_tier name)
   cmake_parse_arguments(MOVED "" "" "TARGETS;TESTS" ${ARGN})
   set_property(TARGET ${MOVED_TARGETS} PROPERTY COTERIE_TIER ${name})
   set_property(TEST ${MOVED_TESTS} APPEND PROPERTY LABELS ${name})
+endfunction()
+
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sweeps.txt)
+
+# Gives the discovered tests of a GoogleTest program its name and the other arguments as labels, and puts those in sweeps.txt into their tier.
+# gtest_discover_tests can pass on only one label.
+function(coterie_label_tests name)
+  set(labels ${name} ${ARGN})
+  file(STRINGS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/sweeps.txt lines REGEX "^${name}( |$)")
+  set(sweep_pattern "^$")
+  if(name IN_LIST lines)
+    set(sweep_pattern ".")
+    set_property(TARGET ${name} PROPERTY COTERIE_TIER sweeps)
+  elseif(lines)
+    list(TRANSFORM lines REPLACE "^${name} " "^")
+    list(JOIN lines | sweep_pattern)
+    set_property(GLOBAL APPEND PROPERTY COTERIE_PROGRAMS_WITH_SWEEPS ${name})
+  endif()
+  configure_file(${CMAKE_CURRENT_FUNCTION_LIST_DIR}/label_tests.cmake.in ${name}_labels.cmake @ONLY)
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
 endfunction()
 
 function(coterie_add_folder_to_tiers folder)
@@ -44,9 +64,11 @@ function(coterie_define_tiers)
     add_dependencies(tier_${tier} coterie coterie-transfer)
   endforeach()
   coterie_add_folder_to_tiers(${PROJECT_SOURCE_DIR})
-  foreach(tier long soak recipes course browser packages machines)
+  foreach(tier sweeps long soak recipes course browser packages machines)
     add_dependencies(tier_${tier} coterie-tools)
   endforeach()
+  get_property(programs_with_sweeps GLOBAL PROPERTY COTERIE_PROGRAMS_WITH_SWEEPS)
+  add_dependencies(tier_sweeps ${programs_with_sweeps})
   add_dependencies(tier_soak clock_shim)
   add_dependencies(tier_long clock_shim replay)
   add_dependencies(tier_engines state_test connection_test object_store_test disk_shim)

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-GATE = ["lint --minutes 0", "test", "test --tier bugs", "test base resp --with asan", "test net --with tsan"]
+GATE = ["lint --minutes 0", "test", "test --tier sweeps", "test --tier bugs", "test base resp --with asan", "test net --with tsan"]
 DEV = """#!/usr/bin/env bash
 echo "$*" >>calls
 [[ $* =~ ^($FAILING)$ ]] || exit 0

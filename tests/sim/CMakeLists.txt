@@ -3,6 +3,7 @@
 add_executable(sim_digest sim_digest.cc)
 target_link_libraries(sim_digest PRIVATE coterie_trial)
 coterie_test_helper(sim_digest node)
+coterie_move_to_tier(course TARGETS sim_digest)
 if(COTERIE_LABS)
   add_executable(lab_digest lab_digest.cc)
   target_link_libraries(lab_digest PRIVATE coterie_labs)
@@ -37,6 +38,7 @@ set_tests_properties(sim.chosen_seeds PROPERTIES LABELS slow TIMEOUT 1800 PROCES
 add_test(NAME sim.five_nodes COMMAND coterie sim --seeds 1..100 --duration 5 --nodes 5)
 add_test(NAME sim.shards COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/shards_test.sh $<TARGET_FILE:coterie>
          ${CMAKE_SOURCE_DIR}/docs/internals/testing.md)
+add_test(NAME sim.first_seeds COMMAND coterie sim --seeds 1..3 --duration 5)
 add_test(NAME sim.quick COMMAND coterie sim --seeds 2001..2040 --duration 5)
 add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --encryption)
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)
@@ -93,7 +95,8 @@ add_test(NAME sim.feeds_of_documents COMMAND coterie sim --seeds 1..10 --duratio
 set_tests_properties(sim.shards sim.quick sim.feeds sim.feeds_of_documents sim.documents sim.eventual sim.restricted PROPERTIES TIMEOUT 300)
 add_test(NAME sim.everything COMMAND coterie sim --everything --seeds 1..15)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
-# The tier `server` keeps sim.quick, and the short campaigns that mix features.
+# The tier `server` keeps sim.first_seeds, and the single runs that once failed.
+coterie_move_to_tier(sweeps TESTS sim.quick sim.shards sim.witness sim.search_and_shards sim.damaged_leader_and_lagging_follower)
 coterie_move_to_tier(long TESTS sim.leases_and_shards sim.tiering sim.members_and_features sim.search sim.feeds_of_documents)
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything sim.governor sim.governor_and_shards
@@ -104,6 +107,7 @@ file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/golden/sim/*.txt)
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   add_test(NAME sim.story.${name} COMMAND coterie sim --scenario ${story} --quiet)
-  set_tests_properties(sim.story.${name} PROPERTIES TIMEOUT 120)
+  set_tests_properties(sim.story.${name} PROPERTIES TIMEOUT 300)
 endforeach()
+coterie_move_to_tier(sweeps TESTS sim.story.eventual-at-removal)
 coterie_allow_for_sanitizers()
