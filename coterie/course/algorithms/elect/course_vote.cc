@@ -44,21 +44,22 @@ void CourseElection::step(Input&& input, Now now, Effects& out) {
 }
 
 void CourseElection::receive(NodeId from, const Message& message, Now now, Effects& out) {
-  using Kind = Message::Kind;
   if (message.term > term_ && !options_.mistakes.one_vote_for_ever) {
     voter_.hear(message.term);
     term_ = message.term;
     if (leads()) follow(now);
     role_ = Role::follower;
   }
-  if (message.kind == Kind::request) {
+  if (message.kind == Message::Kind::request) {
     const bool granted = voter_.request_vote(message.term, from, message.log);
     if (granted && role_ == Role::follower) follow(now);
-    out.messages.push_back(
-        {from, {granted ? Kind::granted : Kind::refused, granted ? message.term : term_, {}}});
-  } else if (message.kind == Kind::granted) {
+    out.messages.push_back({from,
+                            {granted ? Message::Kind::granted : Message::Kind::refused,
+                             granted ? message.term : term_,
+                             {}}});
+  } else if (message.kind == Message::Kind::granted) {
     if (role_ == Role::candidate && message.term == term_) count(from, now, out);
-  } else if (message.kind == Kind::heartbeat) {
+  } else if (message.kind == Message::Kind::heartbeat) {
     if (!leads() && message.term >= term_) follow(now);
   }
 }
