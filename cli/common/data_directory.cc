@@ -8,11 +8,11 @@
 #include <string_view>
 
 #include <fcntl.h>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "coterie/os/utc_text.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/group/history_format.h"
@@ -74,8 +74,7 @@ Result<std::string> set_aside(const std::filesystem::path& folder) {
   std::error_code error;
   std::filesystem::path from = std::filesystem::absolute(folder, error).lexically_normal();
   if (!from.has_filename()) from = from.parent_path();
-  std::string to =
-      fmt::format("{}.removed-{:%Y%m%dT%H%M%SZ}", from.string(), fmt::gmtime(std::time(nullptr)));
+  std::string to = from.string() + os::utc_text(std::time(nullptr), ".removed-%Y%m%dT%H%M%SZ");
   // This replaces nothing but an empty folder. If a crash undoes it, the node learns of its removal
   // again.
   if (::rename(from.c_str(), to.c_str()) == 0) return to;

@@ -60,6 +60,10 @@ void check_line(const SourceFile& file, size_t i, bool test, std::vector<Finding
       continue;
     findings.push_back({file.path, i + 1, fmt::format("{} is a path of one machine", place)});
   }
+  if (line == "#include <fmt/chrono.h>") {
+    findings.push_back(
+        {file.path, i + 1, "Debian 13's clang cannot compile this header: use os::utc_text"});
+  }
   if (!test) return;
   const std::string& code = file.is_cpp() ? file.code[i] : line;
   for (const std::string& sleep : sleeps) {

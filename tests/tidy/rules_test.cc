@@ -289,6 +289,11 @@ TEST(Hygiene, UnfinishedWorkAndMachinesPathsAreFoundInAnyText) {
               IsEmpty());
 }
 
+TEST(Hygiene, TheHeaderThatNewerCompilersRefuseIsFound) {
+  EXPECT_EQ(check_hygiene({make_file("a.cc", "#include <fmt/chrono.h>\n")}).size(), 1u);
+  EXPECT_THAT(check_hygiene({make_file("a.cc", "#include <fmt/format.h>\n")}), IsEmpty());
+}
+
 TEST(Hygiene, TestsNeitherSleepNorChoosePorts) {
   const std::string sleeping = std::string("std::this_thread::sleep_") + "for(1s);\n";
   EXPECT_EQ(check_hygiene({make_file("coterie/node/a_test.cc", sleeping)}).size(), 1u);

@@ -7,12 +7,12 @@
 
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/trim_all.hpp>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/os/utc_text.h"
 #include "coterie/server/hashing/sha256.h"
 
 namespace coterie::object_store {
@@ -32,7 +32,7 @@ std::string hmac_sha256(std::string_view key, std::string_view text) {
 
 void sign_request(HttpRequest& request, const AwsCredentials& credentials, std::string_view region,
                   std::string_view service, std::time_t now) {
-  const std::string moment = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(now));
+  const std::string moment = os::utc_text(now, "%Y%m%dT%H%M%SZ");
   const std::string day = moment.substr(0, moment.find('T'));
   const std::string body_hash = hashing::sha256(request.body);
   request.headers.push_back(fmt::format("Host: {}", authority_of(request.url)));

@@ -8,11 +8,11 @@
 #include <set>
 #include <utility>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "coterie/operate/object_store/s3_client.h"
 #include "coterie/operate/object_store/s3_xml.h"
+#include "coterie/os/utc_text.h"
 
 namespace coterie::object_store {
 
@@ -252,7 +252,7 @@ class S3Store final : public ObjectStore {
     COTERIE_CHECK(response);
     COTERIE_TRY(uploads, parse_s3_uploads(response->body));
     const std::string too_old =
-        fmt::format("{:%Y-%m-%dT%H:%M:%S}", fmt::gmtime(std::time(nullptr) - upload_seconds_max));
+        os::utc_text(std::time(nullptr) - upload_seconds_max, "%Y-%m-%dT%H:%M:%S");
     for (const S3Upload& upload : uploads) {
       // Some servers state no time, or the year 1.
       if (!is_ours(upload.key) || upload.initiated < "2000" || upload.initiated >= too_old)
