@@ -89,12 +89,12 @@ class Users(ClusterTest):
         # The follower accepts a login without a majority, and then misses that the user is switched off.
         acl(leader, "SETUSER ben on nopass ~* +@all")
         earlier = Line(self, follower, "ben", "any")
-        leader.pause()
-        paused.pause()
+        self.assertEqual(earlier.ask("EXISTS k"), ":0")  # a read confirms the login
+        for node in leader, paused:
+            node.kill()  # a node that was only paused could still confirm the next login in time
         late = Line(self, follower, "ben", "any")
         follower.pause()
-        leader.resume()
-        paused.resume()
+        cluster.wait_ready([leader.start(), paused.start()])
         acl(leader, "SETUSER ben off")
         late.send("SET k v")
         follower.resume()
