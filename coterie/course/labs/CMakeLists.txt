@@ -72,6 +72,9 @@ pkg_check_modules(COMPRESSORS REQUIRED IMPORTED_TARGET liblz4 libzstd)  # gigaby
 target_link_libraries(coterie_labs PRIVATE PkgConfig::COMPRESSORS)
 coterie_precompile(coterie_labs)
 set_target_properties(coterie_labs PROPERTIES UNITY_BUILD ${COTERIE_UNITY} UNITY_BUILD_MODE GROUP)
+if(COTERIE_UNITY)  # clang would compare the names in a function with the local constants of the lab's other sources
+  target_compile_options(coterie_labs PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-shadow>)
+endif()
 if(COTERIE_TESTS)
   coterie_test(labs_test SOURCES ${tests} USES coterie_labs rapidcheck)
   add_dependencies(labs_test coterie)  # some labs measure real nodes
