@@ -40,7 +40,7 @@ class BuildBudget(unittest.TestCase):
         self.check(objects_of("coterie"), 600)
 
     def test_what_the_tests_add(self):
-        self.check(dict(objects_of("tier_server").items() - objects_of("coterie").items()), 930)
+        self.check(dict(objects_of("tier_server").items() - objects_of("coterie").items()), 870)
 
     def test_no_hot_source_has_been_moved_away(self):
         listed = (SOURCE / "cmake/hot_sources.txt").read_text().splitlines()[1:]
