@@ -1,5 +1,5 @@
-// A moment as text in UTC. <fmt/chrono.h> would do the same, but clang 20 and later cannot compile
-// that header of fmt 10, which Debian 13 has.
+// A moment as text in UTC. <fmt/chrono.h> would do the same, but clang 22 cannot compile that
+// header of fmt 10. Debian 13 has both.
 #pragma once
 
 #include <ctime>
