@@ -6,7 +6,7 @@ endif()
 coterie_shim(clock_shim)
 
 # These files run without COTERIE_TOLERATED_SILENCE.
-set(usual_elections test_torture test_long_work test_extreme_arguments test_stop test_sharded_long_work test_bounded_loads test_labs_for_real)
+set(usual_elections test_torture test_extreme_arguments test_stop test_bounded_loads test_labs_for_real)
 
 # The remaining arguments are for Python.
 function(coterie_e2e_test name)
@@ -40,8 +40,6 @@ coterie_move_to_tier(soak TESTS e2e.test_bounded_loads)
 coterie_move_to_tier(course TESTS e2e.test_labs_for_real)
 # These keep a core busy.
 set_tests_properties(e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop e2e.test_sharded_long_work PROPERTIES PROCESSORS 2)
-# These require that no election happens at the usual timeout, so little else runs beside them.
-set_tests_properties(e2e.test_peer_tls.long e2e.test_tls.long e2e.test_disk_full.long PROPERTIES PROCESSORS 4 COST 200)
 # The longest of each tier begin first.
 set_tests_properties(e2e.test_back_pressure e2e.test_defragmentation e2e.test_no_second_copy e2e.test_tiering.long e2e.test_pipelines.long PROPERTIES COST 100)
 set_tests_properties(e2e.test_members e2e.test_backup e2e.test_import e2e.test_script_kill e2e.test_drill e2e.test_tiering e2e.test_tutorial e2e.test_users

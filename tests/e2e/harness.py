@@ -31,6 +31,7 @@ SHIM = os.environ.get("COTERIE_DISK_SHIM", "")
 SANITIZER = os.environ.get("COTERIE_SANITIZER", "")
 # With this variable, a node that a busy machine holds up causes no election: docs/internals/testing/real-time.md.
 TOLERANT = "COTERIE_TOLERATED_SILENCE" in os.environ
+LONGER_THAN_SILENCE_S = 7  # a leader that is silent for so long is replaced, with or without the variable
 PATIENCE_S = 120.0 if SANITIZER else 90.0 if TOLERANT else 30.0
 EXIT_REMOVED = 77
 _SHARD_LIST_STEP_S = 0.3 if TOLERANT else 0.1  # each list goes through all slots, which holds a slow node up

@@ -1,15 +1,17 @@
 """Full disks, on small tmpfs mounts: one full node stops nothing; a full majority refuses writes, still reads, and heals; deleting leads out."""
 
 import contextlib
+import itertools
 import os
 import subprocess
+import time
 import unittest
 import urllib.error
 import urllib.request
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
+from harness import BINARY, LONGER_THAN_SILENCE_S, PATIENCE_S, ClusterTest, long_test, wait_until
 
 
 class DiskFull(ClusterTest):
@@ -114,7 +116,6 @@ class DiskFull(ClusterTest):
         self.crash_and_flush(cluster)
 
     @long_test
-    @usual_elections
     def test_full_disks_keep_their_leader_and_serve_all_reads(self):
         cluster = self.on_small_disks(3, 64).start()
         client = cluster[1].client(retry=None)
@@ -124,8 +125,9 @@ class DiskFull(ClusterTest):
         self.grow_until_refused(client)
         wait_until(lambda: all(node.status()["disk_full"] for node in cluster.nodes), "all disks to be full")
         term = cluster.leader().status()["term"]
-        for node in cluster.nodes * 20:
-            reader = node.client(retry=None)
+        nodes, end = itertools.cycle(cluster.nodes), time.monotonic() + LONGER_THAN_SILENCE_S
+        while time.monotonic() < end:
+            reader = next(nodes).client(retry=None)
             self.assertGreater(reader.time()[0], 0)
             self.assertEqual(reader.eval_ro("return redis.call('GET', KEYS[1])", 1, "price"), "5")
             self.assertEqual(reader.pipeline().exists("price").get("price").execute(), [1, "5"])

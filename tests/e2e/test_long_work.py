@@ -7,7 +7,7 @@ import unittest
 
 import redis
 
-from harness import Background, ClusterTest, wait_until
+from harness import LONGER_THAN_SILENCE_S, Background, ClusterTest, usual_elections, wait_until
 
 LOOP = "local n = 0 for i = 1, 2000000 do n = n + 1 end return n"
 SLOW_READ = ("LCS", "text", "text", "LEN")  # not a script: even those that only read go through the log, and keep every node busy
@@ -77,7 +77,7 @@ class LongWork(ClusterTest):
 
     def test_a_long_write_causes_no_election_and_no_error(self):
         cluster = self.cluster(flags=["--request-timeout", "2s"])
-        count = loops_for(cluster.leader(), 4)
+        count = loops_for(cluster.leader(), LONGER_THAN_SILENCE_S)
         self.assert_undisturbed(cluster, lambda: self.assertEqual(len(run_loops(cluster.followers()[0], "EVAL", count)), count))
 
     def test_a_long_read_at_the_leader_breaks_no_link(self):
@@ -102,6 +102,7 @@ class LongWork(ClusterTest):
         follower = next(n for n in cluster.nodes if n is not leader)
         wait_until(lambda: follower.status()["leader"] not in (None, 0, leader.number), "another leader")
 
+    @usual_elections
     def test_a_leader_that_is_blocked_is_replaced(self):
         cluster = self.cluster(flags=["--enable-debug-command", "yes"])
         leader = cluster.leader()
@@ -109,6 +110,7 @@ class LongWork(ClusterTest):
         connection.send_command("DEBUG", "SLEEP", "60")
         self.wait_for_another_leader(cluster, leader)
 
+    @usual_elections
     def test_a_leader_that_is_stopped_amid_long_work_is_replaced(self):
         cluster = self.cluster()
         leader = cluster.leader()
@@ -125,6 +127,7 @@ class LongWork(ClusterTest):
         leader.pause()
         self.wait_for_another_leader(cluster, leader)
 
+    @usual_elections
     def test_a_longer_election_timeout_outlasts_a_pause(self):
         cluster = self.cluster(flags=["--election-timeout", "4s", "--enable-debug-command", "yes"])
         leader = cluster.leader()
@@ -136,7 +139,7 @@ class LongWork(ClusterTest):
 
 class CatchingUp(ClusterTest):
     def test_a_slow_follower_catches_up_while_clients_write(self):
-        cluster = self.cluster(flags=["--election-timeout", "1s"])
+        cluster = self.cluster()
         leader, follower = cluster.leader(), cluster.followers()[0]
         follower.kill()
         written = threading.Semaphore(0)  # once for each MiB
@@ -173,8 +176,7 @@ class CatchingUp(ClusterTest):
             with Background(slow_down):
                 wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=240, step_s=0.2)
         self.assertLess(max(log_bytes), 40 * MIB)
-        # A snapshot that the leader had begun before the follower returned may replace the first one.
-        self.assertIn(follower.log_text().count("is installed"), (1, 2))
+        self.assertIn("is installed", follower.log_text())  # Returning.AFollowerCatchesUpWhateverTheLoad counts the snapshots
         cluster.wait_same_state()
 
 

@@ -16,7 +16,7 @@ import tempfile
 import unittest
 
 from certificates import Authority
-from harness import BINARY, PATIENCE_S, Background, ClusterTest, long_test, usual_elections, wait_until
+from harness import BINARY, LONGER_THAN_SILENCE_S, PATIENCE_S, Background, ClusterTest, long_test, wait_until
 from test_long_work import loops_for, run_loops
 
 WELCOME, UNKNOWN_NODE, TLS_REQUIRED, WRONG_CERTIFICATE = 0, 3, 5, 6
@@ -230,7 +230,6 @@ class PeerTlsTest(ClusterTest):
             self.assertEqual(code, expected_code, message)
 
     @long_test
-    @usual_elections
     def test_an_authority_is_replaced_without_a_restart_or_an_election(self):
         cluster = self.secure_cluster()
         before, new = terms(cluster), self.other_authority
@@ -266,20 +265,18 @@ class PeerTlsTest(ClusterTest):
         wait_until(lambda: links(cluster[1])["tls_peer_link2"] == {"outgoing": "down", "incoming": "down"}, "both links to close")
 
     @long_test
-    @usual_elections
     def test_a_long_command_causes_no_election(self):
         cluster = self.secure_cluster()
         leader, before = cluster.leader(), terms(cluster)
-        count = loops_for(leader, 1.2)
+        count = loops_for(leader, LONGER_THAN_SILENCE_S)
         self.assertEqual(len(run_loops(leader, "EVAL_RO", count)), count)
         leader.client().set("key", "value")
         self.assertEqual(terms(cluster), before)
         self.assertNotIn("lost the connection", leader.log_text())
 
     @long_test
-    @usual_elections
     def test_a_member_gets_a_large_snapshot_while_strangers_crowd_the_port(self):
-        cluster = self.secure_cluster("--election-timeout", "1s")  # other tests compete for the processor
+        cluster = self.secure_cluster()
         leader, follower = cluster.leader(), cluster.followers()[0]
         term = leader.status()["term"]
         follower.kill()
@@ -311,6 +308,7 @@ class PeerTlsTest(ClusterTest):
         cluster.wait_same_state()
         self.assertIn("is installed", follower.log_text())
         self.assertEqual(leader.status()["term"], term)
+        self.assertNotIn("the leader's connection closed", cluster.followers()[0].log_text() + cluster.followers()[1].log_text())
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import urllib.request
 
 import redis
 from certificates import Authority, Identity, openssl
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
+from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
 
 
 def receive_all(connection):
@@ -262,7 +262,6 @@ class TlsTest(ClusterTest):
         self.assertEqual(client.info("tls")["tls_handshakes_unfinished"], 32 + 128)
 
     @long_test
-    @usual_elections
     def test_costly_handshakes_do_not_hold_up_other_clients_or_the_leader(self):
         cluster = self.cluster(3, self.authority.issue("server", rsa_bits=3072).flags(), start=False)
         cluster.connect_with_tls(self.authority)

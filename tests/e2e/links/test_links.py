@@ -5,7 +5,7 @@ import threading
 import unittest
 
 from forwarder import Forwarder
-from harness import PATIENCE_S, ClusterTest, long_test, usual_elections, wait_until
+from harness import LONGER_THAN_SILENCE_S, PATIENCE_S, ClusterTest, long_test, wait_until
 
 
 class PeerPort(Forwarder):
@@ -35,10 +35,9 @@ class PeerPort(Forwarder):
         return carry
 
 
-@usual_elections
 class Links(ClusterTest):
     def linked_cluster(self, shards=0):
-        cluster = self.cluster(flags=["--election-timeout", "1s", "--request-timeout", "30s"], start=False, shards=shards)
+        cluster = self.cluster(flags=["--request-timeout", "60s"], start=False, shards=shards)
         ports = {node.number: PeerPort(node.peer_port) for node in cluster.nodes}
         for node in cluster.nodes:
             self.addCleanup(ports[node.number].close)
@@ -52,7 +51,7 @@ class Links(ClusterTest):
         leader, value = cluster.leader(), os.urandom(3_000_000)
         term = leader.status()["term"]
         for port in ports.values():
-            port.bytes_per_second = 1_000_000
+            port.bytes_per_second = len(value) / LONGER_THAN_SILENCE_S
         self.assertTrue(cluster.followers()[0].client(socket_timeout=PATIENCE_S).set("large", value))
         self.assertEqual(leader.status()["term"], term)
         self.assertLess(sum(port.carried_bytes for port in ports.values()), 4 * len(value))

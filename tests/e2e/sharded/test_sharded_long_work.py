@@ -3,7 +3,7 @@
 import contextlib
 import unittest
 
-from harness import Background, ClusterTest
+from harness import LONGER_THAN_SILENCE_S, Background, ClusterTest
 from test_long_work import asking, loops_for, patient, runs_for, slow_reads
 
 SCRIPT = "local n = 0 for i = 1, 2000000 * ARGV[1] do n = n + 1 end redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
@@ -27,8 +27,8 @@ class ShardedLongWork(ClusterTest):
         for node in cluster.nodes:
             patient(node).config_set("busy-reply-threshold", 0)
         client = patient(cluster[3])
-        loops, reads = loops_for(cluster[3], 4), client.pipeline(transaction=False)
-        for command in slow_reads(cluster[3], 3):
+        loops, reads = loops_for(cluster[3], LONGER_THAN_SILENCE_S), client.pipeline(transaction=False)
+        for command in slow_reads(cluster[3], LONGER_THAN_SILENCE_S):
             reads.execute_command(*command)
 
         def disturbances():
