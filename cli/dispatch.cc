@@ -33,6 +33,8 @@ constexpr Subcommand for_starting[] = {
 constexpr Subcommand for_trying[] = {
     {"demo", demo, "show replication, failover and recovery on a real cluster, each step checked"},
     {"kill", kill_node, "send a signal to a node started by `up`, to see how the cluster reacts"},
+    {"link", change_links,
+     "cut, delay, narrow or heal the links between the nodes of `up --relay`"},
     {"logs", logs, "print the logs of the nodes started by `up`"},
 };
 

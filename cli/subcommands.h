@@ -12,6 +12,7 @@ int up(Arguments arguments);
 int down(Arguments arguments);
 int logs(Arguments arguments);
 int kill_node(Arguments arguments);
+int change_links(Arguments arguments);
 int status(Arguments arguments);
 int drain(Arguments arguments);
 int manage_members(Arguments arguments);

@@ -6,7 +6,7 @@ _coterie() {
     words="$("$program" --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\)  .*/\1/p') --help --version"
   elif [[ $subcommand == @(lab|exercise|algorithm|certs|queue|service) && $COMP_CWORD == 2 ]]; then
     words=$("$program" "$subcommand" --help 2>/dev/null | sed -n 's/^[A-Za-z:]*  *coterie [a-z]* \([a-z]*\) .*/\1/p')
-  elif [[ $subcommand == @(backup|cron|member|recipes|shard) && $COMP_CWORD == 2 && $word != -* ]]; then
+  elif [[ $subcommand == @(backup|cron|link|member|recipes|shard) && $COMP_CWORD == 2 && $word != -* ]]; then
     words=$("$program" "$subcommand" --help 2>/dev/null |
       sed -n 's/.*coterie backup \([a-z][a-z]*\) .*/\1/p; /^Actions:/,$ s/^  \([a-z][a-z]*\) .*/\1/p')
   elif [[ $subcommand == @(lab|exercise|algorithm) && $COMP_CWORD == 3 && $word != -* && ${COMP_WORDS[2]} != @(mark|node) ]]; then

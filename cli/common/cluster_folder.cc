@@ -81,7 +81,7 @@ Result<void> ClusterFolder::open() {
 
 Result<void> ClusterFolder::remove_data() {
   std::error_code error;
-  std::vector<fs::path> ours{root_ / "up.json", kept_flags()};
+  std::vector<fs::path> ours{root_ / "up.json", kept_flags(), link_rules()};
   for (const auto& entry : fs::directory_iterator(root_, error)) {
     if (!is_node_number(entry.path().filename()) || !is_data_directory(entry.path())) continue;
     if (is_in_use(entry.path())) return node_still_runs(entry.path());
@@ -146,6 +146,8 @@ Result<ClusterRecord> ClusterFolder::read_as(uint32_t user) const {
                               .http = text_from(node, "http"),
                               .peer = text_from(node, "peer")});
     }
+    if (const json::value* rules = value.as_object().if_contains("link_rules"))
+      record.link_rules = rules->to_number<uint64_t>();
     if (const json::value* access = value.as_object().if_contains("access")) {
       record.access = {.tls = access->at("tls").as_bool(),
                        .ca_file = text_from(*access, "ca_file"),
@@ -179,6 +181,7 @@ Result<void> ClusterFolder::write(const ClusterRecord& record) const {
   json::object whole{{"supervisor", process_json(record.supervisor)},
                      {"detached", record.detached},
                      {"nodes", std::move(nodes)}};
+  if (record.link_rules) whole["link_rules"] = *record.link_rules;
   if (const ClusterAccess& access = record.access; access != ClusterAccess{}) {
     whole["access"] = json::object{{"tls", access.tls},
                                    {"ca_file", access.ca_file},

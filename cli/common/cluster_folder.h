@@ -6,12 +6,14 @@
 //   logs/up.log    what the supervisor has said, when it is detached
 //   certs/         authorities and certificates, with --tls
 //   up.flags       the flags that the next start keeps
+//   up.links       the rules that `coterie link` has given since the start, with --relay
 //   up.json        which processes there are, for the other subcommands
 //   up.lock        held by the supervisor while it runs
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -44,6 +46,7 @@ struct ClusterRecord {
   bool detached = false;
   std::vector<NodeRecord> nodes;
   ClusterAccess access{};
+  std::optional<uint64_t> link_rules{};  // how many are in force; none: there is no relay
 
   bool operator==(const ClusterRecord&) const = default;
 };
@@ -66,6 +69,7 @@ class ClusterFolder {
   }
   std::filesystem::path certificates() const { return root_ / "certs"; }
   std::string kept_flags() const { return (root_ / "up.flags").string(); }
+  std::string link_rules() const { return (root_ / "up.links").string(); }
   std::string supervisor_log() const { return (root_ / "logs" / "up.log").string(); }
 
   // Makes the folders and takes the lock, which is held as long as this object (and what was forked

@@ -10,6 +10,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
+#include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
@@ -144,14 +145,18 @@ Result<int> prepare_algorithm_group(Arguments arguments) {
 
 Result<int> run_algorithm_node(Arguments arguments) {
   Flags flags("coterie algorithm node", "Starts one node, which reads commands and prints events.");
-  std::string folder;
+  std::string folder, routes;
   bool trace = false;
   flags.argument("FOLDER", folder, "the node's folder, made by prepare or run", true);
   flags.on("--trace", trace, trace_flag_help);
+  flags.text("--peer-routes", "NODE=HOST:PORT,...", routes, "as for `coterie serve`");
   if (const auto code = flags.parse(arguments)) return *code;
+  COTERIE_TRY(parsed, parse_cluster(routes, "--peer-routes"));
+  std::map<NodeId, std::string> route_to;
+  for (const auto& [node, address] : parsed) route_to[node] = address.text();
   COTERIE_TRY(setup, runner::read_setup(folder));
   COTERIE_TRY(algorithm, runner::find_algorithm(setup.algorithm));
-  COTERIE_CHECK(run_node(*algorithm, setup, folder, trace));
+  COTERIE_CHECK(run_node(*algorithm, setup, folder, trace, route_to));
   return exit_done;
 }
 

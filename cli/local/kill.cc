@@ -1,5 +1,4 @@
 // coterie kill: sends a signal to a node, to see what happens.
-#include <algorithm>
 #include <csignal>
 #include <cstdio>
 
@@ -7,8 +6,8 @@
 
 #include "cli/common/cluster_folder.h"
 #include "cli/common/exit_codes.h"
-#include "cli/common/leader.h"
 #include "cli/common/login_flags.h"
+#include "cli/local/local_leader.h"
 #include "cli/subcommands.h"
 
 namespace coterie::cli {
@@ -18,21 +17,6 @@ namespace {
 int refuse_to_kill(const std::string& why, int code) {
   fmt::print(stderr, "coterie kill: {}\n", why);
   return code;
-}
-
-// The node's number as text, or that of the leader.
-Result<std::string> resolve(const std::string& target, const ClusterRecord& record,
-                            const std::string& password, const LoginFlags& login) {
-  if (target != "leader") return target;
-  std::vector<client::RedisUrl> nodes = urls_of(record, login);
-  for (client::RedisUrl& node : nodes) {
-    if (!password.empty() && login.password_file.empty()) node.password = password;
-  }
-  COTERIE_TRY(entries, login.apply(nodes));
-  const bool any_runs = std::ranges::any_of(
-      record.nodes, [](const NodeRecord& node) { return os::is_alive(node.process); });
-  COTERIE_TRY(leader, find_running_leader(entries, any_runs ? leader_search_time : Duration{}));
-  return std::to_string(leader.id);
 }
 
 }  // namespace
@@ -56,11 +40,15 @@ int kill_node(Arguments arguments) {
   if (!signal) return refuse_to_kill("--signal: " + signal.error().message, exit_usage);
   const Result<ClusterRecord> record = ClusterFolder(data).read();
   if (!record) return refuse_to_kill(record.error().message, exit_no_input);
-  const Result<std::string> node = resolve(target, *record, password, login);
-  if (!node)
-    return refuse_to_kill(node.error().message + login_advice(node.error()), exit_unavailable);
+  if (target == "leader") {
+    const Result<uint64_t> leader = find_local_leader(*record, login, password);
+    if (!leader)
+      return refuse_to_kill(leader.error().message + login_advice(leader.error()),
+                            exit_unavailable);
+    target = std::to_string(*leader);
+  }
   for (const NodeRecord& one : record->nodes) {
-    if (std::to_string(one.id) != *node) continue;
+    if (std::to_string(one.id) != target) continue;
     if (!os::send_signal(one.process, *signal))
       return refuse_to_kill(fmt::format("node {} is not running", one.id), exit_no);
     fmt::print("sent {} to node {} (pid {})\n",

@@ -15,6 +15,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/login_flags.h"
 #include "cli/common/terminal.h"
+#include "cli/local/link_journal.h"
 #include "cli/local/up_security.h"
 #include "cli/version.h"
 #include "coterie/operate/certs/layout.h"
@@ -40,7 +41,8 @@ bool port_is_free(uint16_t port) {
 int open_signals() {
   sigset_t signals;
   sigemptyset(&signals);
-  for (const int signal : {SIGCHLD, SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
+  for (const int signal : {SIGCHLD, SIGINT, SIGTERM, SIGHUP, link_rules_signal})
+    sigaddset(&signals, signal);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
@@ -50,7 +52,7 @@ bool take_signals(int signal_socket) {
   bool stop = false;
   signalfd_siginfo info{};
   while (::read(signal_socket, &info, sizeof info) == sizeof info)
-    stop |= info.ssi_signo != SIGCHLD;
+    stop |= info.ssi_signo != SIGCHLD && info.ssi_signo != link_rules_signal;
   return stop;
 }
 
@@ -100,6 +102,25 @@ Result<void> Supervisor::check_ports() const {
   return {};
 }
 
+Result<void> Supervisor::start_relay() {
+  std::vector<uint16_t> ports(children_.size());
+  for (size_t i = 0; i < ports.size(); ++i) ports[i] = port_of(i, peer_port_offset);
+  COTERIE_TRY(started, relay::Relay::start(ports));
+  relay_ = std::move(started);
+  ::unlink(folder_.link_rules().c_str());
+  return {};
+}
+
+void Supervisor::apply_new_link_rules() {
+  if (!relay_) return;
+  GivenLinkRules given = read_link_rules(folder_, children_.size());
+  if (given.count == link_rules_ && given.table == relay_->table()) return;
+  relay_->set(std::move(given.table));
+  link_rules_ = given.count;
+  write_record(true);
+  note(fmt::format("links: {}", fmt::join(relay_->table().describe(), "; ")));
+}
+
 std::vector<std::string> Supervisor::arguments_of(size_t child) const {
   std::string cluster;
   for (size_t i = 0; i < children_.size(); ++i) {
@@ -111,6 +132,7 @@ std::vector<std::string> Supervisor::arguments_of(size_t child) const {
                                      "--http",   address_of(child, http_port_offset),
                                      "--data",   folder_.data_of(child + 1)};
   if (children_.size() > 1) arguments.insert(arguments.end(), {"--cluster", cluster});
+  if (relay_) arguments.insert(arguments.end(), {"--peer-routes", relay_->routes_of(child + 1)});
   if (options_.tls)
     arguments.insert(arguments.end(),
                      {"--tls-dir", certs::node_folder(folder_.certificates(), child + 1).string()});
@@ -327,6 +349,7 @@ int Supervisor::run(const std::function<void()>& on_ready) {
     if (stop || failure_code_ != 0) break;
     start_what_is_due();
     renew_when_due();
+    apply_new_link_rules();
     const bool all_removed = std::ranges::all_of(children_, &Child::removed);
     if ((!options_.restart || all_removed) && !any_running()) {
       fmt::print(stderr, "coterie up: all nodes have died\n");
@@ -353,6 +376,8 @@ void Supervisor::print_table() const {
     note(fmt::format("Redis Cluster clients connect to {}. The other nodes have the next ports.",
                      address_of(0, cluster_port_offset)));
   }
+  if (relay_)
+    note("The nodes talk through a relay: `coterie link` cuts, delays and heals their links.");
   if (access_.tls) note("Connect with: " + redis_cli_command(port_of(0, 0), access_));
   note(fmt::format("The console is at {}://{}/console", access_.tls ? "https" : "http",
                    address_of(0, http_port_offset)));
@@ -363,6 +388,7 @@ ClusterRecord Supervisor::current_record(bool running) const {
   ClusterRecord record;
   record.detached = !options_.nodes_die_with_us;
   record.access = access_;
+  if (relay_) record.link_rules = link_rules_;
   if (running) record.supervisor = os::identify(getpid());
   for (size_t i = 0; i < children_.size(); ++i) {
     record.nodes.push_back({.id = i + 1,

@@ -12,6 +12,7 @@
 #include "cli/common/cluster_folder.h"
 #include "cli/local/restart_policy.h"
 #include "cli/operate/shard_link.h"
+#include "coterie/tools/relay/relay.h"
 
 namespace coterie::cli {
 
@@ -41,6 +42,9 @@ class Supervisor {
 
   // Checks before anything starts: Fault::refused when a port is in use.
   Result<void> check_ports() const;
+  // Leads the links between the nodes through a relay, which obeys `coterie link`. Fault::io: it
+  // cannot start. REQUIRES: before run()
+  Result<void> start_relay();
   // Starts the nodes, prints the table, calls on_ready once when all of them are, and watches over
   // them until INT, TERM or HUP; then stops them. Returns the exit code: 0 after a signal; a node's
   // own when it would not even start; 1 when all have ended and none is to be restarted. Blocks
@@ -71,6 +75,7 @@ class Supervisor {
   bool any_running() const;
   void note(const std::string& line) const;
   void renew_when_due();
+  void apply_new_link_rules();
   void print_table() const;
   ClusterRecord current_record(bool running) const;
   void write_record(bool running) const;
@@ -81,6 +86,8 @@ class Supervisor {
   ClusterAccess access_;
   std::vector<Child> children_;
   std::optional<ShardLink> shard_link_;
+  std::optional<relay::Relay> relay_;
+  uint64_t link_rules_ = 0;  // that are in force
   bool ready_ = false;
   bool stopping_ = false;
   Instant begun_;

@@ -28,7 +28,7 @@ struct UpOptions : NodeFlags {
   uint64_t shards = 0;
   uint64_t port = 7379;
   std::string data = "./coterie-data";
-  bool fresh = false, no_restart = false, detach = false;
+  bool fresh = false, no_restart = false, detach = false, relay = false;
   std::vector<std::string> forget;
   KeptFlags earlier;  // of the last start
 };
@@ -111,6 +111,8 @@ int supervise(const ClusterFolder& folder, const UpOptions& options,
                                  .shards = options.shards});
   if (const Result<void> free = supervisor.check_ports(); !free)
     return refuse(free.error().message, exit_unavailable);
+  if (const auto started = options.relay ? supervisor.start_relay() : Result<void>(); !started)
+    return refuse("--relay: " + started.error().message, exit_unavailable);
   if (const Result<void> kept = write_kept_flags(folder, flags_to_keep(options)); !kept)
     return refuse_folder(kept.error());
   bool was_ready = false;
@@ -194,6 +196,9 @@ void declare_up_flags(Flags& flags, UpOptions& options) {
   flags.on("--no-restart", options.no_restart, "do not restart nodes that exit");
   flags.on("--detach", options.detach,
            "return as soon as the cluster is ready, and leave it running; `coterie down` stops it");
+  flags.on(
+      "--relay", options.relay,
+      "lead the links between the nodes through a relay, so that `coterie link` can break them");
   flags.on("--tls", options.tls,
            "use TLS on all ports, with certificates that are made and renewed in FOLDER/certs; "
            "clients trust FOLDER/certs/ca.crt");
@@ -254,6 +259,8 @@ int up(Arguments arguments) {
   }
   if (const Result<void> free = folder.check_node_folders(options.nodes); !free)
     return refuse_folder(free.error());
+  if (options.relay && options.nodes == 1)
+    return refuse("--relay: a single node has no links; use 3 nodes or more", exit_usage);
   if (options.tls) {
     if (const Result<void> kept = keep_certificates(folder, options.nodes); !kept)
       return refuse(kept.error().message, exit_cannot_create);

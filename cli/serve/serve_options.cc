@@ -288,7 +288,8 @@ Result<std::string> parse_path(std::string_view flag, const std::string& text) {
 }
 
 // Commas part the nodes, or semicolons or blanks: no address has any of these.
-Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given) {
+Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given,
+                                                        const std::string& flag) {
   constexpr std::string_view blanks = " \t\n", between = ",; \t\n";
   std::string plain;  // without blanks around the equals signs
   for (const char c : given) {
@@ -305,30 +306,28 @@ Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given) 
     if (item.empty()) continue;
     const size_t equals = item.find('=');
     if (equals == std::string::npos) {
-      return fail(
-          Fault::invalid,
-          fmt::format("--cluster: '{}' is not NODE=HOST:PORT, as in 1=10.0.0.1:7579", item));
+      return fail(Fault::invalid,
+                  fmt::format("{}: '{}' is not NODE=HOST:PORT, as in 1=10.0.0.1:7579", flag, item));
     }
-    COTERIE_TRY(number, parse_number(item.substr(0, equals), "--cluster: node"));
-    COTERIE_TRY(address, parse_address("--cluster", item.substr(equals + 1)));
+    COTERIE_TRY(number, parse_number(item.substr(0, equals), flag + ": node"));
+    COTERIE_TRY(address, parse_address(flag, item.substr(equals + 1)));
     if (address.port == 0) {
-      return fail(
-          Fault::invalid,
-          fmt::format("--cluster: '{}' needs a port, so that the other nodes can connect to it",
-                      item));
+      return fail(Fault::invalid,
+                  fmt::format("{}: '{}' needs a port, so that the other nodes can connect to it",
+                              flag, item));
     }
     for (const auto& [other, taken] : nodes) {
       if (taken == address) {
         return fail(Fault::invalid,
-                    fmt::format("--cluster: nodes {} and {} have the same address", other, number));
+                    fmt::format("{}: nodes {} and {} have the same address", flag, other, number));
       }
     }
     if (!nodes.emplace(NodeId(number), address).second) {
-      return fail(Fault::invalid, fmt::format("--cluster names node {} twice", number));
+      return fail(Fault::invalid, fmt::format("{} names node {} twice", flag, number));
     }
   }
   if (nodes.size() > cluster_nodes_max) {
-    return fail(Fault::invalid, fmt::format("--cluster names {} nodes; {} at most", nodes.size(),
+    return fail(Fault::invalid, fmt::format("{} names {} nodes; {} at most", flag, nodes.size(),
                                             cluster_nodes_max));
   }
   return nodes;
@@ -365,6 +364,8 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
                                             node, node));
   }
   options.cluster = std::move(cluster);
+  COTERIE_TRY(routes, parse_cluster(settings.peer_routes, "--peer-routes"));
+  options.peer_routes = std::move(routes);
   COTERIE_CHECK(parse_peer_address(settings, options));
   COTERIE_CHECK(parse_addresses(settings, options));
   COTERIE_TRY(data, parse_path("--data", settings.data));

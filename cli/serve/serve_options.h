@@ -54,6 +54,7 @@ struct ServeSettings {
   std::string announce_http;
   std::string announce_cluster_port;
   std::string announce_peer;
+  std::string peer_routes;
   std::string zone;
   std::string prefer_zone;
   std::string peer_compression = "yes";
@@ -130,8 +131,9 @@ Result<std::string> parse_path(std::string_view flag, const std::string& text);
 // HOST:PORT, or HOST alone with the port `usual`.
 Result<world::HostPort> parse_host(std::string_view flag, std::string_view given, uint16_t usual);
 
-// The value of --cluster; empty text names no node.
-Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given);
+// The value of --cluster, or of another flag of that form; empty text names no node.
+Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given,
+                                                        const std::string& flag = "--cluster");
 
 // "10s", "500ms", "2m"; more than nothing, 1000 days at most.
 Result<Duration> parse_duration(std::string_view text);

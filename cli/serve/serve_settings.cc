@@ -60,6 +60,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"announce-peer", &ServeSettings::announce_peer, "HOST[:PORT]",
      "the address at which the other nodes reach this one [its address in --cluster, or "
      "--peer-listen]"},
+    {"peer-routes", &ServeSettings::peer_routes, "NODE=HOST:PORT,...",
+     "connect to these nodes through a tunnel or a relay at these addresses, instead of their own"},
     {"allow-clients", &ServeSettings::allow_clients, "NETWORKS",
      "the networks from which clients may connect, such as 10.0.0.0/8,::1 [any address]"},
     {"allow-http", &ServeSettings::allow_http, "NETWORKS", "the same for --http [any address]"},

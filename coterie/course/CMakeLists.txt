@@ -38,9 +38,9 @@ endif()
 
 coterie_module(lab DIR course/lab_runner USES coterie_raft_cluster coterie_sim coterie_plot coterie_picture coterie_trial Boost::json TEST_USES rapidcheck)
 add_subdirectory(lab_runner/page)
-coterie_module(real DIR course/lab_runner/real UNITY USES coterie_lab coterie_os coterie_client coterie_torture)
+coterie_module(real DIR course/lab_runner/real UNITY USES coterie_lab coterie_os coterie_client coterie_relay)
 add_subdirectory(labs)
 add_subdirectory(exercise_runner)
 coterie_module(algorithm_runner DIR course/algorithm_runner UNITY WITH_SUBFOLDERS
-               USES coterie_net coterie_hashing coterie_os coterie_paxos coterie_viewstamped coterie_pbft coterie_elect coterie_exclusion
+               USES coterie_net coterie_hashing coterie_os coterie_relay coterie_paxos coterie_viewstamped coterie_pbft coterie_elect coterie_exclusion
                     coterie_swarm coterie_gossip coterie_detect)

@@ -9,6 +9,8 @@ endif()
 
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)  # etcd speaks gRPC, which is HTTP/2
 coterie_module(load DIR tools/load UNITY USES coterie_os coterie_net coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)
+find_package(Threads REQUIRED)
+coterie_module(relay DIR tools/relay UNITY RARE_PATHS USES coterie_os Threads::Threads)
 add_subdirectory(picture/plot plot)
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)

@@ -29,6 +29,19 @@ class Processes(AlgorithmCase):
         self.assertEqual(group.wait(), 0)
         self.start(*self.arguments).see_at([1, 2, 3], "committed 2: pear")
 
+    def test_paxos_goes_on_without_a_leader_that_is_cut_off(self):
+        group = self.run_group("paxos", 3)
+        leader = int(group.see(r"node (\d)  leads")[1])
+        group.type("delay soon", "delay 20ms", f"cut {leader}")
+        group.see("'soon'")
+        group.see(": cut, 20 ms for a round trip")
+        successor = group.see(rf"node ([^{leader}])  leads")[1]
+        group.type(f"{successor} propose apple")
+        group.see_at({1, 2, 3} - {leader}, "committed 1: apple")
+        self.assertNotIn(f"node {leader}  committed", group.text)
+        group.type("heal")
+        group.see_at([leader], "committed 1: apple")
+
     def test_paxos_keeps_a_promise_across_a_kill_and_an_unfinished_write(self):
         folder = self.prepare("paxos", 3)[1]
         promised = 0

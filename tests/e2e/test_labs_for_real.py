@@ -76,8 +76,8 @@ class Commands(unittest.TestCase):
 
     def follow(self, section):
         lines = commands_in(section)
-        if "`coterie up`" in section:
-            lines.insert(0, "coterie up --detach --port 7379")
+        if started := re.search("`(coterie up(?: --relay)?)`", section):
+            lines.insert(0, f"{started[1]} --detach --port 7379")
         first = free_ports_for_up()
         ports = {"7379": first, "7380": first + 1, "7381": first + 2, "8379": first}
         for line in lines:

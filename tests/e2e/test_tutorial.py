@@ -78,7 +78,7 @@ class Pages(unittest.TestCase):
             self.assertIn(expected, commands)
 
     def test_the_tutorial(self):
-        self.follow("docs/start.md", "coterie kill leader", "coterie lock", "coterie backup", "coterie restore", "import coterie")
+        self.follow("docs/start.md", "coterie kill leader", "coterie link cut", "coterie lock", "coterie backup", "coterie restore", "import coterie")
 
     def leads(self, number):
         url = self.shell("coterie status --leader").strip()
@@ -94,6 +94,9 @@ class Pages(unittest.TestCase):
             wait_until(lambda: self.leads(number), f"node {number} to lead", step_s=0.1)
             self.follow("README.md", "coterie kill leader")
             self.shell("coterie down")
+
+    def test_the_network_faults(self):
+        self.follow("docs/develop/network-faults.md", "coterie link delay", "coterie link narrow")
 
     def test_the_choices_of_consistency(self):
         self.shell("coterie up --detach")

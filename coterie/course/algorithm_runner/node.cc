@@ -125,13 +125,14 @@ class NodeProcess final : public world::Process {
 }  // namespace
 
 Result<void> run_node(const Algorithm& algorithm, const Setup& setup, const std::string& folder,
-                      bool trace) {
+                      bool trace, const std::map<NodeId, std::string>& routes) {
   const size_t nodes = setup.addresses.size();
   COTERIE_CHECK(check_node_count(algorithm, nodes));
   world::NetOptions options;
   options.self = setup.self;
   for (size_t i = 0; i < nodes; ++i) options.nodes[NodeId(i + 1)] = setup.addresses[i];
   options.listen = options.nodes[setup.self];
+  options.routes = routes;
   options.data_dir = folder;
   options.peers.backoff_most = milliseconds(200);  // below the algorithms' timeouts
   options.log.level = world::LogLevel::warning;

@@ -14,6 +14,9 @@
 #include "coterie/course/algorithm_runner/lines.h"
 #include "coterie/os/process.h"
 #include "coterie/server/net/loop/signal_events.h"
+#include "coterie/server/net/sockets/address.h"
+#include "coterie/server/net/sockets/descriptors.h"
+#include "coterie/tools/relay/relay.h"
 
 namespace coterie::algorithm_runner {
 
@@ -24,6 +27,20 @@ std::string_view without_log_prefix(std::string_view line) {
   const auto [time, rest] = split_first_word(line);
   if (!time.ends_with('Z') || !rest.starts_with("node ")) return line;
   return split_first_word(split_first_word(rest).second).second;
+}
+
+Result<relay::Relay> start_relay(const Plan& plan) {
+  std::vector<uint16_t> ports;
+  for (const std::string& text : plan.addresses) {
+    COTERIE_TRY(address, world::parse_host_port(text));
+    if (address.host != "127.0.0.1")
+      return fail(Fault::invalid, "all --peers must be on 127.0.0.1");
+    ports.push_back(address.port);
+  }
+  // A link has a port and the two sockets of its connection, and more while it is cut.
+  if (world::raise_descriptor_limit() < 4 * ports.size() * ports.size() + 32)
+    return fail(Fault::io, "this process may open too few files (ulimit -n)");
+  return relay::Relay::start(ports);
 }
 
 class Supervisor {
@@ -65,6 +82,7 @@ class Supervisor {
 
   void print_help() const {
     print_line("Type kill N, start N, pause N, resume N, help or quit.");
+    print_line("For the links, type cut N, delay 80ms, narrow 10mbit or heal.");
     if (plan_.algorithm->commands.empty()) return;
     print_line(fmt::format("Type N COMMAND for node N, or COMMAND for all nodes: {}",
                            plan_.algorithm->commands));
@@ -84,6 +102,7 @@ class Supervisor {
     const world::Descriptor far_end(ends[1]);
     os::SpawnOptions options{.arguments = node_arguments_, .streams = far_end.fd()};
     options.arguments.insert(options.arguments.begin(), options.program);
+    if (relay_) options.arguments.push_back("--peer-routes=" + relay_->routes_of(child.node.value));
     options.arguments.push_back(folder_of(dir_, child.node));
     COTERIE_TRY(spawned, os::spawn(options));
     child.process = spawned;
@@ -124,6 +143,9 @@ class Supervisor {
       outcome_.emplace();
     } else if (first == "help") {
       print_help();
+      print_line(fmt::format("\n{}", relay::link_rules_help));
+    } else if (relay::is_link_verb(first)) {
+      change_links(line);
     } else if (first == "kill" || first == "start" || first == "pause" || first == "resume") {
       if (Child* child = find(rest)) control(*child, first);
     } else if (read_whole_number(first)) {
@@ -132,6 +154,16 @@ class Supervisor {
       for (const Child& child : children_)
         if (child.running) pass_on(child, line);
     }
+  }
+
+  void change_links(std::string_view line) {
+    if (!relay_) return print_line("these links cannot be changed: " + relay_.error().message);
+    const Result<relay::LinkRule> rule = relay::parse_link_rule(line, children_.size());
+    if (!rule) return print_line(rule.error().message);
+    relay::LinkTable table = relay_->table();
+    table.apply(*rule);
+    relay_->set(std::move(table));
+    for (const std::string& link : relay_->table().describe()) print_line(link);
   }
 
   Child* find(std::string_view number) {
@@ -168,6 +200,7 @@ class Supervisor {
   const Instant began_ = os::monotonic_now();
   world::Poller poller_;
   world::SignalEvents signals_{poller_};
+  Result<relay::Relay> relay_ = start_relay(plan_);
   std::vector<Child> children_;
   std::optional<Result<void>> outcome_;  // none while it runs
 };

@@ -89,6 +89,7 @@ world::NetOptions net_options(const ServeOptions& options, const world::Descript
   net.peers.silent_timeout = std::max(net.peers.silent_timeout, options.election_timeout * 4);
   net.self = options.node;
   for (const auto& [node, address] : options.cluster) net.nodes[node] = address.text();
+  for (const auto& [node, address] : options.peer_routes) net.routes[node] = address.text();
   if (options.peer_listen) net.listen = options.peer_listen->text();
   net.may_listen_beyond_loopback = options.peers_may_be_remote;
   net.peer_tls = {.credentials = options.peer_credentials, .optional = options.peer_tls_optional};

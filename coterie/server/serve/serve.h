@@ -42,10 +42,11 @@ struct ServeOptions {
   // Where the nodes hear each other, this one's own address included; empty: the node listens for
   // peers only when it is given some, at the address of its seat or else at the default.
   std::map<NodeId, world::HostPort> cluster;
-  std::string default_peer_address;  // empty: there is none
-  bool peers_may_be_remote = false;  // such an address need not be on loopback
-  std::shared_ptr<JoinTarget> join;  // null: no --join
-  bool read_replica = false;         // as which it adds itself
+  std::map<NodeId, world::HostPort> peer_routes;  // see NetOptions::routes
+  std::string default_peer_address;               // empty: there is none
+  bool peers_may_be_remote = false;               // such an address need not be on loopback
+  std::shared_ptr<JoinTarget> join;               // null: no --join
+  bool read_replica = false;                      // as which it adds itself
   bool witness = false;
   std::optional<world::HostPort> peer_listen;         // none: at this node's address in `cluster`
   std::shared_ptr<tls::Reloadable> peer_credentials;  // null: no TLS between the nodes

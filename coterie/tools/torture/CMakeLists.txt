@@ -1,6 +1,6 @@
 # Real processes under torture.
 find_package(Threads REQUIRED)
-coterie_module(torture DIR tools/torture UNITY RARE_PATHS USES coterie_os coterie_client coterie_http_client coterie_checker coterie_picture coterie_workload
+coterie_module(torture DIR tools/torture UNITY RARE_PATHS USES coterie_os coterie_relay coterie_client coterie_http_client coterie_checker coterie_picture coterie_workload
              Boost::json Threads::Threads)
 
 # Preloaded into nodes whose disk is to fail; it lies beside the program, which looks for it there.

@@ -8,11 +8,16 @@
 #include <unistd.h>
 
 #include "coterie/base/random.h"
-#include "coterie/tools/torture/proxy.h"
+#include "coterie/tools/relay/proxy.h"
 
 namespace coterie::torture {
 
 namespace {
+
+using relay::Cut;
+using relay::DirectionFaults;
+using relay::LinkFaults;
+using relay::Proxy;
 
 class ProxyNetwork final : public Network {
  public:
@@ -21,7 +26,7 @@ class ProxyNetwork final : public Network {
 
   Result<void> connect(uint64_t nodes) {
     // Two runs with one seed may be side by side: ports are not the seed's.
-    Ports ports(
+    relay::Ports ports(
         mix_seed(static_cast<uint64_t>(getpid()), static_cast<uint64_t>(os::monotonic_now().ns)));
     for (uint64_t to = 1; to <= nodes; ++to) {
       COTERIE_TRY(client_port, ports.free());
@@ -30,8 +35,9 @@ class ProxyNetwork final : public Network {
       peer_ports_[to] = peer_port;
       for (uint64_t from = 1; from <= nodes; ++from) {
         if (from == to) continue;
-        COTERIE_TRY(port, proxy_->add(ports, peer_port));
-        links_[{from, to}] = port;
+        COTERIE_TRY(listener, ports.listen());
+        proxy_->add(listener, peer_port);
+        links_[{from, to}] = listener.port;
       }
     }
     return {};

@@ -16,7 +16,7 @@
 #include "coterie/course/lab_runner/real/socket.h"
 #include "coterie/course/lab_runner/real/system_error.h"
 #include "coterie/os/own_files.h"
-#include "coterie/tools/torture/ports.h"
+#include "coterie/tools/relay/ports.h"
 
 namespace coterie::real {
 
@@ -59,7 +59,7 @@ Cluster::~Cluster() {
 Result<void> Cluster::launch(const std::string& program) {
   COTERIE_TRY(remover, Worker::start([this] { return remove_when_parent_dies(folder_); }));
   remover_.emplace(std::move(remover));
-  torture::Ports ports(static_cast<uint64_t>(os::monotonic_now().ns));
+  relay::Ports ports(static_cast<uint64_t>(os::monotonic_now().ns));
   std::string peers;
   for (size_t id = 1; id <= nodes; ++id) {
     COTERIE_TRY(port, ports.free());

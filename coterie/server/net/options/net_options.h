@@ -72,6 +72,8 @@ struct NetOptions {
   std::map<NodeId, std::string> nodes;
   // Where a node may be if it is not there; see Network::set_peers().
   std::map<NodeId, std::vector<std::string>> other_addresses;
+  // host:port of a tunnel or a relay that leads to a node. It is dialled whatever the node's address.
+  std::map<NodeId, std::string> routes;
   // Network::listen_at() may open a port that other machines can reach.
   bool may_listen_beyond_loopback = false;
   std::string data_dir;  // made if it is not there

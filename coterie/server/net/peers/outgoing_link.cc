@@ -79,7 +79,9 @@ void OutgoingLink::attempt() {
   use_address(next_address_);
   begin_attempt();
   if (address_.empty()) return give_up("a node that runs alone may need --peer-listen");
-  const Result<HostPort> target = parse_host_port(address_);
+  const auto route = options_.routes.find(peer_);
+  const Result<HostPort> target =
+      parse_host_port(route == options_.routes.end() ? address_ : route->second);
   if (!target) return give_up(target.error().message);
   if (const std::optional<Endpoint> numeric = Endpoint::numeric(*target)) {
     endpoints_ = {*numeric};

@@ -1,5 +1,5 @@
 // See proxied_connection.h.
-#include "coterie/tools/torture/proxied_connection.h"
+#include "coterie/tools/relay/proxied_connection.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 namespace {
 
@@ -105,4 +105,4 @@ Instant ProxiedConnection::next(Instant now) const {
   return std::min(forward_.next(now), backward_.next(now));
 }
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

@@ -1,4 +1,4 @@
-#include "coterie/tools/torture/proxy.h"
+#include "coterie/tools/relay/proxy.h"
 
 #include <cerrno>
 #include <set>
@@ -10,7 +10,7 @@
 #include "coterie/os/process.h"
 #include "coterie/os/socket_for_test.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 namespace {
 
 using os::monotonic_now;
@@ -26,7 +26,13 @@ class ProxyTest : public testing::Test {
     Result<std::unique_ptr<Proxy>> proxy = Proxy::start(1);
     ASSERT_TRUE(proxy) << proxy.error().message;
     proxy_ = *std::move(proxy);
-    port_ = proxy_->add(ports_, listener_.port()).value();
+    port_ = add_link();
+  }
+
+  uint16_t add_link() {
+    const Listener listener = ports_.listen().value();
+    proxy_->add(listener, listener_.port());
+    return listener.port;
   }
 
   Both connect() const {
@@ -168,7 +174,7 @@ TEST_F(ProxyTest, TakesSoManyConnectionsAndNoMore) {
 }
 
 TEST_F(ProxyTest, LinksAreApart) {
-  const uint16_t other_port = proxy_->add(ports_, listener_.port()).value();
+  const uint16_t other_port = add_link();
   ASSERT_NE(other_port, port_);
   const Both both = connect();
   proxy_->set(other_port, {.forward = {.cut = Cut::held}, .refuse = true});
@@ -183,4 +189,4 @@ TEST(Ports, AreGivenOnce) {
 }
 
 }  // namespace
-}  // namespace coterie::torture
+}  // namespace coterie::relay

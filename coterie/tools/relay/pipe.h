@@ -11,7 +11,7 @@
 #include "coterie/base/random.h"
 #include "coterie/base/time.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 enum class Cut : uint8_t {
   none,
@@ -29,7 +29,7 @@ struct DirectionFaults {
   bool operator==(const DirectionFaults&) const = default;
 };
 
-inline constexpr size_t pipe_bytes_max = 256u << 10;
+inline constexpr size_t pipe_bytes_max = 256u << 10;  // besides what a delay keeps under way
 
 class Pipe {
  public:
@@ -39,7 +39,7 @@ class Pipe {
   void set(const DirectionFaults& faults, Instant now);
 
   // How many bytes can be taken now.
-  size_t room() const { return pipe_bytes_max - held_bytes_; }
+  size_t room() const;
   // REQUIRES: bytes.size() <= room(), no end() before.
   void take(std::string_view bytes, Instant now);
   // No more bytes will come.
@@ -77,4 +77,4 @@ class Pipe {
   bool hole_ = false;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

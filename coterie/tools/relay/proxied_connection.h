@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "coterie/tools/torture/pipe.h"
+#include "coterie/tools/relay/pipe.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 // What is wrong with a link, seen from the side that dials: forward is what that side sends.
 struct LinkFaults {
@@ -51,4 +51,4 @@ class ProxiedConnection {
   bool reset_ = false;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

@@ -1,18 +1,29 @@
 // See pipe.h.
-#include "coterie/tools/torture/pipe.h"
+#include "coterie/tools/relay/pipe.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "coterie/base/assert.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 namespace {
 
-constexpr size_t slow_piece_bytes = 1u << 10;  // a slow wire hands on in pieces of that size
+// A slow wire hands on what it carries in a millisecond, and at least so much.
+constexpr size_t slow_piece_bytes = 1u << 10;
+constexpr double under_way_bytes_max = 32u << 20;
 
 }  // namespace
+
+// Without room for the bytes under way, a delay would also limit the rate.
+size_t Pipe::room() const {
+  const double rate =
+      faults_.bytes_per_second > 0 ? static_cast<double>(faults_.bytes_per_second) : 1e9;
+  const double under_way = std::min(rate * faults_.delay.seconds(), under_way_bytes_max);
+  const size_t most = pipe_bytes_max + static_cast<size_t>(under_way);
+  return most - std::min(most, held_bytes_);
+}
 
 Instant Pipe::arrival(size_t bytes, Instant now) {
   Instant left = now;
@@ -41,7 +52,10 @@ void Pipe::take(std::string_view bytes, Instant now) {
     hole_ |= !bytes.empty();
     return;
   }
-  const size_t piece_max = faults_.bytes_per_second > 0 ? slow_piece_bytes : bytes.size();
+  const size_t piece_max =
+      faults_.bytes_per_second > 0
+          ? std::max<size_t>(slow_piece_bytes, faults_.bytes_per_second / 1'000)
+          : bytes.size();
   while (!bytes.empty()) {
     const std::string_view piece = bytes.substr(0, piece_max);
     chunks_.push_back({.arrives = arrival(piece.size(), now), .bytes = std::string(piece)});
@@ -70,4 +84,4 @@ Instant Pipe::next(Instant now) const {
   return chunks_.front().arrives;
 }
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

@@ -1,8 +1,8 @@
-#include "coterie/tools/torture/pipe.h"
+#include "coterie/tools/relay/pipe.h"
 
 #include <gtest/gtest.h>
 
-namespace coterie::torture {
+namespace coterie::relay {
 namespace {
 
 constexpr Instant start{seconds(100).ns};
@@ -108,6 +108,15 @@ TEST(Pipe, HoldsSoMuchAndNoMore) {
   EXPECT_EQ(pipe.room(), pipe_bytes_max - 6);
 }
 
+TEST(Pipe, HasRoomForWhatADelayKeepsUnderWay) {
+  Pipe pipe(1);
+  pipe.set({.delay = milliseconds(500), .bytes_per_second = 4'000'000}, start);
+  ASSERT_EQ(pipe.room(), pipe_bytes_max + 2'000'000);
+  pipe.take(std::string(pipe.room(), 'x'), start);
+  pipe.set({}, start);
+  EXPECT_EQ(pipe.room(), 0u);
+}
+
 TEST(Pipe, WhatIsUnderWayFollowsTheNewFaults) {
   Pipe pipe(1);
   pipe.set({.delay = seconds(60)}, start);
@@ -117,4 +126,4 @@ TEST(Pipe, WhatIsUnderWayFollowsTheNewFaults) {
 }
 
 }  // namespace
-}  // namespace coterie::torture
+}  // namespace coterie::relay

@@ -1,14 +1,17 @@
 // See proxy.h. The thread waits in ppoll() for sockets, for the next byte that falls due and for
 // changes; a mutex guards all the rest.
-#include "coterie/tools/torture/proxy.h"
+#include "coterie/tools/relay/proxy.h"
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <list>
 #include <map>
 #include <mutex>
+#include <set>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <arpa/inet.h>
@@ -23,7 +26,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/os/process.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 namespace {
 
@@ -35,6 +38,7 @@ struct Link {
   int listener = -1;
   uint16_t target_port = 0;
   LinkFaults faults;
+  bool changed = false;  // the faults, since the thread has last looked
   std::list<ProxiedConnection> connections;
   uint64_t accepted = 0;
 };
@@ -61,7 +65,12 @@ void send_at_once(int socket) {
 class ThreadedProxy : public Proxy {
  public:
   ThreadedProxy(uint64_t seed, int wake) : random_(seed), wake_(wake) {
+    // The thread inherits this mask, so signals go to the threads that expect them.
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
     thread_ = std::thread([this] { run(); });
+    pthread_sigmask(SIG_SETMASK, &before, nullptr);
   }
 
   ~ThreadedProxy() override {
@@ -75,8 +84,7 @@ class ThreadedProxy : public Proxy {
     ::close(wake_);
   }
 
-  Result<uint16_t> add(Ports& ports, uint16_t target_port) override {
-    COTERIE_TRY(listener, ports.listen());
+  void add(const Listener& listener, uint16_t target_port) override {
     {
       const std::lock_guard lock(mutex_);
       Link& link = links_[listener.port];
@@ -84,7 +92,6 @@ class ThreadedProxy : public Proxy {
       link.target_port = target_port;
     }
     wake();
-    return listener.port;
   }
 
   void set(uint16_t port, const LinkFaults& faults) override {
@@ -99,6 +106,7 @@ class ThreadedProxy : public Proxy {
         COTERIE_ASSERT(::listen(link.listener, waiting_max) == 0);
       }
       link.faults = faults;
+      link.changed = true;
       for (ProxiedConnection& one : link.connections) one.set(faults, monotonic_now());
     }
     wake();
@@ -133,25 +141,39 @@ class ThreadedProxy : public Proxy {
     static_cast<void>(!::write(wake_, &one, sizeof one));
   }
 
+  // What the last wait has ended with. Only these sockets and the bytes that fell due need work.
+  struct Events {
+    std::set<int> sockets;
+    Instant since;
+  };
+
   void run() {
-    while (true) {
+    for (Events events;;) {
       std::vector<pollfd> waiting;
       Instant until = Instant::never();
       {
         const std::lock_guard lock(mutex_);
         if (stopping_) return;
         const Instant now = monotonic_now();
-        for (auto& [port, link] : links_) work(link, now);
+        for (auto& [port, link] : links_) work(link, events, now);
         collect(waiting, until, now);
+        events = {.sockets = {}, .since = now};
       }
       wait(waiting, until);
+      for (const pollfd& one : waiting) {
+        if (one.revents != 0) events.sockets.insert(one.fd);
+      }
     }
   }
 
-  void work(Link& link, Instant now) {
-    accept_all(link, now);
+  void work(Link& link, const Events& events, Instant now) {
+    const bool changed = std::exchange(link.changed, false);
+    if (events.sockets.contains(link.listener)) accept_all(link, now);
     for (auto one = link.connections.begin(); one != link.connections.end();) {
-      one = one->work(now) ? std::next(one) : link.connections.erase(one);
+      const bool is_due = changed || one->next(events.since) <= now ||
+                          events.sockets.contains(one->dialler()) ||
+                          events.sockets.contains(one->target());
+      one = !is_due || one->work(now) ? std::next(one) : link.connections.erase(one);
     }
   }
 
@@ -216,4 +238,4 @@ Result<std::unique_ptr<Proxy>> Proxy::start(uint64_t seed) {
   return std::unique_ptr<Proxy>(std::make_unique<ThreadedProxy>(seed, wake));
 }
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

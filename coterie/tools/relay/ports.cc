@@ -1,12 +1,14 @@
 // See ports.h.
-#include "coterie/tools/torture/ports.h"
+#include "coterie/tools/relay/ports.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "coterie/os/loopback.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 namespace {
 
@@ -15,6 +17,14 @@ constexpr int tries = 500;
 constexpr int listen_backlog = 64;  // connections that were not yet accepted
 
 }  // namespace
+
+Result<Listener> listen_at_any_port() {
+  COTERIE_TRY(socket, os::listen_on_loopback(0, listen_backlog));
+  sockaddr_in address{};
+  socklen_t size = sizeof address;
+  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return Listener{.socket = socket, .port = ntohs(address.sin_port)};
+}
 
 Result<Listener> Ports::listen() {
   for (int i = 0; i < tries; ++i) {
@@ -34,4 +44,4 @@ Result<uint16_t> Ports::free() {
   return listener.port;
 }
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

@@ -10,10 +10,10 @@
 #include <memory>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/torture/ports.h"
-#include "coterie/tools/torture/proxied_connection.h"
+#include "coterie/tools/relay/ports.h"
+#include "coterie/tools/relay/proxied_connection.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 // What has passed a link.
 struct LinkCounts {
@@ -28,8 +28,9 @@ class Proxy {
   static Result<std::unique_ptr<Proxy>> start(uint64_t seed);
   virtual ~Proxy() = default;  // closes all ports and connections
 
-  // A link to a port of this machine. Returns the port of the link. Fault::io: none is free.
-  virtual Result<uint16_t> add(Ports& ports, uint16_t target_port) = 0;
+  // A link from `listener`, whose socket it takes, to a port of this machine. A link that is to refuse
+  // connections needs a listener of `Ports`: a port that the kernel has chosen would be lost.
+  virtual void add(const Listener& listener, uint16_t target_port) = 0;
 
   // REQUIRES of all: `port` is of a link. Each holds from its return.
   virtual void set(uint16_t port, const LinkFaults& faults) = 0;
@@ -37,4 +38,4 @@ class Proxy {
   virtual LinkCounts counts(uint16_t port) const = 0;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay

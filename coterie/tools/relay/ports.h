@@ -8,13 +8,16 @@
 #include "coterie/base/random.h"
 #include "coterie/base/result.h"
 
-namespace coterie::torture {
+namespace coterie::relay {
 
 // A socket that listens on a loopback port and does not block.
 struct Listener {
   int socket = -1;
   uint16_t port = 0;
 };
+
+// At a port that the kernel chooses, for a socket that stays open. The caller owns it.
+Result<Listener> listen_at_any_port();
 
 // Gives no port twice.
 class Ports {
@@ -31,4 +34,4 @@ class Ports {
   std::set<uint16_t> given_;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::relay
