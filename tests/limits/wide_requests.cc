@@ -3,27 +3,18 @@
 
 #include <algorithm>
 #include <map>
-#include <regex>
 #include <set>
-#include <sstream>
 
 #include <fmt/format.h>
-
-#include "coterie/server/state/all_commands.h"
 
 namespace coterie::state::wide {
 
 namespace {
 
+using synopsis::split;
+
 constexpr int value_bytes = 32 << 10, usual_keys = family_bytes / value_bytes;
 constexpr int entry_bytes = 2'000;  // two fill a block
-
-Words split(const std::string& text) {
-  std::istringstream in(text);
-  Words words;
-  for (std::string word; in >> word;) words.push_back(word);
-  return words;
-}
 
 std::string key_of(int key) { return fmt::format("{{k}}:{}", key); }
 // Equal values would be stored only once.
@@ -94,82 +85,46 @@ std::string meaning_of(const std::string& word, std::string_view group) {
 }
 
 // Where the synopsis does not lead to a valid request, or not to the widest.
-std::vector<Words> written_forms(std::string_view command) {
-  static const std::multimap<std::string_view, std::string> written{
-      {"bf.reserve", "@new 0.01 100"},
-      {"bitfield", "@key INCRBY u8 0 1"},
-      {"eval eval_ro",
-       "for/i,k/in/ipairs(KEYS)/do/redis.call('bitcount',k)/end @keys @key @other-keys"},
-      {"once fence", "@new 1 rename @key @new"},
-      {"ft.create", "2 SCHEMA 2 NUMERIC"},
-      {"ft.alter", "1 SCHEMA ADD 2 NUMERIC"},
-      {"ft.aggregate", "1 * LOAD 1 2"},
-      {"ft.aggregate", "1 * LOAD *"},
-      {"ft.search", "1 * RETURN 1 2 LIMIT 0 10000"},
-      {"ft.search", "1 * LIMIT 0 10000"},
-      {"ft.aliasadd ft.aliasupdate", "other 1"},
-      {"ft.aliasdel", "alias"},
-      {"feed|create", "other PREFIX {k}"},
-      {"geosearch", "@key FROMLONLAT 1 1 BYRADIUS 100000 km"},
-      {"geosearchstore", "@new @key FROMLONLAT 1 1 BYRADIUS 100000 km"},
-      {"hdel", "@key body"},
-      {"json.mget", "@key @other-keys $.n"},
-      {"json.del json.forget json.clear", "@key $.n"},
-      {"json.strappend", R"(@key $.s "more")"},
-      {"json.mset", "@triples"},
-      {"lcs", "@key @new"},
-      {"msetex", "1 @key 1"},
-      {"sort sort_ro", "numbers BY {k}:*->1 GET {k}:*->2"},
-      {"sort sort_ro", "numbers BY {k}:* ALPHA"},
-      {"sort", "numbers GET {k}:*->body STORE sorted"},
-      {"vadd", "@key VALUES 2 1 1 3"},
-      {"vsim", "@key ELE 1 COUNT 100000"},
-      {"vrange", "@key - +"},
-      {"xadd", "@key ACKED MAXLEN ~ 1 * 1 1"},
-      {"xadd", "@key DELREF MAXLEN 1 * 1 1"},
-      {"xcfgset", "@key IDMP-DURATION 1"},
-      {"xgroup|create", "@key other 0"},
-      {"xpending", "@key g - + 100000"},
-      {"xread", "STREAMS @key @other-keys @each:0"},
-      {"xreadgroup", "GROUP g 1 STREAMS @key @other-keys @each:0"},
-      {"xreadgroup", "GROUP g 1 STREAMS @key @other-keys @each:>"},
-      {"xreadgroup", "GROUP g 2 CLAIM 0 NOACK STREAMS @key >"},
-      {"xsetid", "@key 100000"}};
-  std::vector<Words> forms;
-  for (const auto& [names, text] : written) {
-    if (std::ranges::count(split(std::string(names)), command) == 0) continue;
-    std::ranges::replace(forms.emplace_back(split(text))[0], '/', ' ');
-  }
-  return forms;
-}
-
-// The alternatives for one place of a synopsis. The first of an optional place is empty.
-using Choice = std::vector<Words>;
-
-std::vector<Choice> choices_in(std::string_view synopsis) {
-  static const std::regex repeated(R"(\[(\w+)[a-z ]* \.\.\.\])"), bracket(R"([\[\]])"),
-      angle("[<>]");
-  static const std::regex tuples(R"(\[key [a-z ]+ \.\.\.\])");
-  std::string text =
-      std::regex_replace(std::regex_replace(std::string(synopsis), angle, ""), tuples, "");
-  text = std::regex_replace(std::regex_replace(text, repeated, "$1..."), bracket, " $& ");
-  std::vector<Choice> choices;
-  int depth = 0;
-  bool is_alternative = false;
-  for (const std::string& word : split(text)) {
-    if (word == "[") {
-      if (depth++ == 0) choices.emplace_back(2);
-    } else if (word == "]") {
-      --depth;
-    } else if (word == "|") {
-      choices.back().emplace_back();
-    } else {
-      if (depth == 0 && !is_alternative) choices.emplace_back(1);
-      choices.back().back().push_back(word);
-    }
-    is_alternative = word == "|";
-  }
-  return choices;
+std::multimap<std::string_view, std::string> written_forms() {
+  return {{"bf.reserve", "@new 0.01 100"},
+          {"bitfield", "@key INCRBY u8 0 1"},
+          {"eval eval_ro",
+           "for/i,k/in/ipairs(KEYS)/do/redis.call('bitcount',k)/end @keys @key @other-keys"},
+          {"once fence", "@new 1 rename @key @new"},
+          {"ft.create", "2 SCHEMA 2 NUMERIC"},
+          {"ft.alter", "1 SCHEMA ADD 2 NUMERIC"},
+          {"ft.aggregate", "1 * LOAD 1 2"},
+          {"ft.aggregate", "1 * LOAD *"},
+          {"ft.search", "1 * RETURN 1 2 LIMIT 0 10000"},
+          {"ft.search", "1 * LIMIT 0 10000"},
+          {"ft.aliasadd ft.aliasupdate", "other 1"},
+          {"ft.aliasdel", "alias"},
+          {"feed|create", "other PREFIX {k}"},
+          {"geosearch", "@key FROMLONLAT 1 1 BYRADIUS 100000 km"},
+          {"geosearchstore", "@new @key FROMLONLAT 1 1 BYRADIUS 100000 km"},
+          {"hdel", "@key body"},
+          {"json.mget", "@key @other-keys $.n"},
+          {"json.del json.forget json.clear", "@key $.n"},
+          {"json.strappend", R"(@key $.s "more")"},
+          {"json.mset", "@triples"},
+          {"lcs", "@key @new"},
+          {"msetex", "1 @key 1"},
+          {"sort sort_ro", "numbers BY {k}:*->1 GET {k}:*->2"},
+          {"sort sort_ro", "numbers BY {k}:* ALPHA"},
+          {"sort", "numbers GET {k}:*->body STORE sorted"},
+          {"vadd", "@key VALUES 2 1 1 3"},
+          {"vsim", "@key ELE 1 COUNT 100000"},
+          {"vrange", "@key - +"},
+          {"xadd", "@key ACKED MAXLEN ~ 1 * 1 1"},
+          {"xadd", "@key DELREF MAXLEN 1 * 1 1"},
+          {"xcfgset", "@key IDMP-DURATION 1"},
+          {"xgroup|create", "@key other 0"},
+          {"xpending", "@key g - + 100000"},
+          {"xread", "STREAMS @key @other-keys @each:0"},
+          {"xreadgroup", "GROUP g 1 STREAMS @key @other-keys @each:0"},
+          {"xreadgroup", "GROUP g 1 STREAMS @key @other-keys @each:>"},
+          {"xreadgroup", "GROUP g 2 CLAIM 0 NOACK STREAMS @key >"},
+          {"xsetid", "@key 100000"}};
 }
 
 void expand(const std::string& word, const Family& family, int key, Words& out) {
@@ -192,17 +147,6 @@ void expand(const std::string& word, const Family& family, int key, Words& out) 
 }
 
 }  // namespace
-
-std::vector<const CommandDefinition*> swept_commands() {
-  std::vector<const CommandDefinition*> all;
-  for (uint16_t number = 1; number < UINT16_MAX; ++number) {
-    const CommandDefinition* command = command_by_number(number);
-    if (command != nullptr && command->kind != CommandClass::internal &&
-        (command->run != nullptr || command->nested_at != 0))
-      all.push_back(command);
-  }
-  return all;
-}
 
 bool always_fails(const CommandDefinition& command) {
   static const std::set<std::string_view> names{
@@ -277,26 +221,8 @@ bool works_on(const CommandDefinition& command, const Family& family) {
 }
 
 std::vector<Words> forms_of(const CommandDefinition& command) {
-  std::string name(command.name);
-  std::ranges::replace(name, '|', ' ');
-  const Words name_words = split(name);
-  const std::vector<Choice> choices = choices_in(command.arguments);
-  std::vector<Words> forms = written_forms(command.name);
-  const auto add = [&](const auto& pick) {
-    Words form;
-    for (const Choice& choice : choices) {
-      for (const std::string& word : choice[pick(choice)])
-        form.push_back(meaning_of(word, name_words[0]));
-    }
-    if (std::ranges::count(forms, form) == 0) forms.push_back(form);
-  };
-  add([](const Choice& choice) { return choice.size() - 1; });
-  for (const Choice& varied : choices) {
-    for (size_t i = 0; i < varied.size(); ++i)
-      add([&](const Choice& choice) { return &choice == &varied ? i : 0; });
-  }
-  for (Words& form : forms) form.insert(form.begin(), name_words.begin(), name_words.end());
-  return forms;
+  static const synopsis::Vocabulary vocabulary{meaning_of, written_forms()};
+  return synopsis::forms_of(command, vocabulary);
 }
 
 std::vector<Words> requests_of(const Words& form, const Family& family) {

@@ -6,11 +6,12 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/server/state/execution/command.h"
+#include "tests/limits/synopsis.h"
 
 namespace coterie::state::wide {
 
-using Words = std::vector<std::string>;
+using synopsis::swept_commands;
+using synopsis::Words;
 
 inline constexpr int family_bytes = 3 << 20;  // of the values, at least
 
@@ -22,15 +23,13 @@ struct Family {
   std::vector<Words> (*fill)(int key);
 };
 
-std::vector<const CommandDefinition*> swept_commands();
-// These run too, but no large value is a number, and no library, digest or dump is at hand.
+// These are swept too, but no large value is a number, and no library, digest or dump is at hand.
 bool always_fails(const CommandDefinition& command);
 
 const std::vector<Family>& families();
 std::vector<Words> requests_to_fill(const Family& family);
 bool works_on(const CommandDefinition& command, const Family& family);
 
-// Without options, with each of them, and with all. Some of these combinations are syntax errors.
 std::vector<Words> forms_of(const CommandDefinition& command);
 // One request for each key of the family, or a single one if the form names all of them or none.
 std::vector<Words> requests_of(const Words& form, const Family& family);

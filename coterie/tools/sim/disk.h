@@ -58,6 +58,7 @@ struct DiskCounters {
   uint64_t crashes = 0;
   uint64_t syncs = 0;  // write with Sync::yes included
   uint64_t written_bytes = 0;
+  uint64_t read_bytes = 0;
 };
 
 class SimDisk final : public world::Disk {

@@ -152,6 +152,7 @@ Result<Payload> SimDisk::read_range(std::string_view name, uint64_t offset, uint
       !file->readable(offset, size_bytes)) {
     return fail(fault, "cannot read " + std::string(name));
   }
+  counters_.read_bytes += size_bytes;
   PayloadBuilder out(size_bytes);
   if (size_bytes > 0) file->read(offset, size_bytes, out.extend(size_bytes));
   return out.take();
