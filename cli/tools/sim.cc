@@ -88,7 +88,7 @@ struct SimFlags {
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
-  bool governor = false, tiering = false, witness = false;
+  bool governor = false, tiering = false, witness = false, progress = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -101,8 +101,9 @@ struct SimFlags {
                "run a scenario file, such as one written by --write");
     flags.on(
         "--everything", everything,
-        "each seed draws its own mix of all features except shards, and adds those of other flags; "
-        "the defaults are then 3 or 5 nodes and 5 seconds");
+        "each seed draws its own mix of all features, and adds those of other flags; the defaults "
+        "are then 3 to 5 nodes and 5 seconds. With --shards, --tiering, --search, --witness or "
+        "--progress, it draws none of these five");
     flags.number("--nodes", "N", nodes, "nodes in the cluster, 1 to 9");
     flags.number("--clients", "N", clients, "simulated clients, 1 to 100");
     flags.number("--restricted", "N", restricted,
@@ -134,6 +135,9 @@ struct SimFlags {
              "nodes keep values on their disks, with caches of random size, and some are damaged");
     flags.on("--witness", witness,
              "the last node is a witness, and at times holds the only copy of entries");
+    flags.on("--progress", progress,
+             "after the faults, links become distant and thin, and clients share keys: nobody may "
+             "starve, and no election may happen");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
     flags.on("--search", search,
              "some clients create indexes, search them and change their keys, and the others send "
@@ -194,7 +198,7 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
        "--pause",     "--faults",         "--limits",      "--everything", "--quotas",
        "--documents", "--search",         "--members",     "--encryption", "--sites",
        "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering",
-       "--witness"},
+       "--witness",   "--progress"},
       "with --scenario");
 }
 
@@ -269,6 +273,8 @@ const char* plan_flags_error(const SimFlags& given) {
   if (given.witness && given.nodes < 3) return "--witness needs 3 nodes or more";
   if (given.witness && (given.shards > 0 || given.members || given.zones))
     return "--witness does not go with --shards, --members or --sites";
+  if (given.progress && (given.zones || given.governor || given.quotas))
+    return "--progress does not go with --sites, --governor or --quotas";
   if (given.shards > 16) return "--shards takes 0 to 16";
   if (!given.workload.empty() &&
       (given.everything || given.feeds > 0 || given.quotas || given.documents || given.search))
@@ -314,6 +320,9 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.governor = given.governor;
   plan.tiering = given.tiering;
   plan.witness = given.witness;
+  plan.progress = given.progress;
+  plan.draws_cluster = given.everything && !flags.given("--shards") && !given.tiering &&
+                       !given.search && !given.witness && !given.progress;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -376,6 +385,7 @@ int sim(Arguments arguments) {
   if (given.governor) campaign.flags += " --governor";
   if (given.tiering) campaign.flags += " --tiering";
   if (given.witness) campaign.flags += " --witness";
+  if (given.progress) campaign.flags += " --progress";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

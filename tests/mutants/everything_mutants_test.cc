@@ -18,7 +18,8 @@ using ::testing::HasSubstr;
 std::string found_with(std::string_view feature, const std::string& mutant) {
   use_cryptography(encryption::openssl_cryptography());
   PlanOptions options = everything_plan_options();
-  options.clients = 4;  // for speed
+  options.draws_cluster = false;  // this and the next for speed
+  options.clients = 4;
   std::vector<uint64_t> seeds;
   for (; seeds.size() < 100; ++options.seed) {
     if (std::ranges::count(features_of(draw_plan(options)), feature) > 0)
@@ -51,6 +52,21 @@ TEST(EverythingMutants, OfACrashWithinTheInstallOfASnapshot) {
 TEST(EverythingMutants, OfALeaderWhoseClockIsAhead) {
   EXPECT_THAT(found_with("five-nodes", "mixed-leader-trusts-own-clock"),
               HasSubstr("no two clocks"));
+}
+
+TEST(EverythingMutants, ThatOnlyHinderProgress) {
+  PlanOptions options;
+  options.clients = 2;
+  options.duration = seconds(1);
+  options.faults = false;
+  options.progress = true;
+  const std::vector<uint64_t> seeds{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12};
+  for (const auto& [mutant, reason] : {std::pair("flow-slow-link-is-silence", "holds an election"),
+                                       {"mixed-backup-stands-still", "a backup stands still"},
+                                       {"mixed-reads-wait-for-quiet", "starves"}}) {
+    const auto failure = hunt(mutant, seeds, options);
+    EXPECT_THAT(failure ? failure->reason : "", HasSubstr(reason)) << mutant;
+  }
 }
 
 TEST(EverythingMutants, OfAWaiterWhoseOfferIsGone) {

@@ -58,6 +58,7 @@ std::string in_words(const CampaignOptions& options) {
   if (options.plan.governor) text += ", memory pressure";
   if (options.plan.tiering) text += ", tiering";
   if (options.plan.witness) text += ", a witness";
+  if (options.plan.progress) text += ", progress";
   if (options.plan.pause_mean.ns != 0)
     text += fmt::format(", pause {} us", options.plan.pause_mean.ns / 1'000);
   for (FaultKind kind : options.plan.only) text += fmt::format(", {}", fault_kind_name(kind));

@@ -9,20 +9,23 @@
 namespace coterie::trial {
 namespace {
 
-TEST(Everything, AnyTwoFeaturesMeetUnlessEvictionWouldTakeTheirData) {
+TEST(Everything, AnyTwoFeaturesMeetUnlessTheyExcludeEachOther) {
   std::map<std::string_view, std::set<std::string_view>> met;
-  for (PlanOptions options = everything_plan_options(); options.seed <= 1'000; ++options.seed) {
+  for (PlanOptions options = everything_plan_options(); options.seed <= 5'000; ++options.seed) {
     const auto features = features_of(draw_plan(options));
     for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
   }
-  EXPECT_EQ(met.size(), 21u);
+  EXPECT_EQ(met.size(), 26u);
   std::string apart;
   for (const auto& [one, others] : met) {
     for (auto other = met.upper_bound(one); other != met.end(); ++other) {
       if (!others.contains(other->first)) apart.append(one).append("+").append(other->first) += ' ';
     }
   }
-  EXPECT_EQ(apart, "dependent-jobs+eviction eventual+eviction eviction+recipes ");
+  EXPECT_EQ(apart,
+            "dependent-jobs+eviction eventual+eviction eviction+progress eviction+recipes "
+            "governor+progress logins+witness members+witness progress+quotas progress+sites "
+            "shards+witness sites+witness ");
 }
 
 TEST(Everything, KeepsWhatWasAskedFor) {

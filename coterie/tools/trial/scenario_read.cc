@@ -291,6 +291,10 @@ class Reader {
   Result<void> finish_changes() {
     Plan& plan = scenario.plan;
     if (plan.spares >= plan.nodes) return bad("`spares` must be less than `nodes`");
+    if (plan.knobs.round_trip_ms > 10'000 || plan.knobs.link_kib > 1u << 30 ||
+        plan.knobs.large_kib > 32u << 10)
+      return bad(
+          "at most 10000 for `round-trip-ms`, 1073741824 for `link-kib` and 32768 for `large-kib`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.shards > 0 || plan.zones))
       return bad("`witness` needs three nodes or more, and no shards, zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

@@ -32,6 +32,7 @@
 #include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
+#include "coterie/tools/trial/progress_check.h"
 #include "coterie/tools/trial/recipe_clients.h"
 #include "coterie/tools/trial/replay_clients.h"
 #include "coterie/tools/trial/shards/sharding.h"
@@ -84,9 +85,7 @@ class Trial {
     for (auto& runner : runners_) runner->abandon();
     if (report_.passed()) watched_.finish_oracles();
     if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
-    if (report_.passed() && !plan_.changes_members()) check_long_work();
-    if (report_.passed()) check_zones();
-    if (report_.passed()) check_removed_nodes();
+    if (report_.passed()) check_healed_cluster();
     if (report_.passed() && shards_ && plan_.freeze) shards_->lose_a_majority();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
@@ -436,11 +435,6 @@ class Trial {
     return !reason || broken(Failure::not_live, *reason);
   }
 
-  void check_removed_nodes() {
-    if (auto reason = members_.check_removed(waiter(), options_.patience))
-      broken(Failure::not_live, *reason);
-  }
-
   MemberOperator::RunUntil waiter() {
     return
         [this](const auto& condition, Duration at_most) { return run_until(condition, at_most); };
@@ -515,15 +509,18 @@ class Trial {
       broken(Failure::not_live, "without any fault, a client gets no answer in time");
   }
 
-  void check_long_work() {
-    auto reason = end_maintenance(simulation_, plan_, members_.voters(), waiter());
-    if (!reason) reason = long_work_.check(waiter());
-    if (reason) broken(Failure::not_live, *reason);
-  }
-
-  void check_zones() {
-    const auto reason = check_maintenance(simulation_, plan_, members_.voters(), waiter());
-    if (reason) broken(Failure::not_live, *reason);
+  // Each of these gives the cluster further work, if the plan has its feature.
+  void check_healed_cluster() {
+    const auto goes_on = [&](const std::optional<std::string>& reason) {
+      return reason ? broken(Failure::not_live, *reason) : report_.passed();
+    };
+    if (!plan_.changes_members() &&
+        !(goes_on(end_maintenance(simulation_, plan_, members_.voters(), waiter())) &&
+          goes_on(long_work_.check(waiter()))))
+      return;
+    if (goes_on(check_maintenance(simulation_, plan_, members_.voters(), waiter())) &&
+        goes_on(progress_.check(serving(), waiter())))
+      goes_on(members_.check_removed(waiter(), options_.patience));
   }
 
   TrialReport report() {
@@ -564,6 +561,7 @@ class Trial {
   ClockCheck clocks_{simulation_};
   Seen seen_;
   GroupReplicas groups_{simulation_};
+  ProgressCheck progress_{simulation_, plan_, groups_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};
   Oracle& oracle_ = watched_.control().oracle;
   AccessClients access_{simulation_, plan_};

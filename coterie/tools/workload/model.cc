@@ -161,14 +161,20 @@ void Model::advance(int64_t now_ms) {
   if (std::exchange(now_ms_, now_ms) == now_ms) return;
   for (size_t db = 0; db < databases; ++db) {
     Command none{db, {}, {}};
+    std::set<std::string> lasting;
     for (const auto& [key, item] : data_.keys[db]) {
-      if (has_expired_part(*item, now_ms)) none.keys.push_back(key);
+      if (!has_expired_part(*item, now_ms)) continue;
+      none.keys.push_back(key);
+      if (item->deadline_ms > now_ms) lasting.insert(key);
     }
     if (none.keys.empty()) continue;
     const Reply no_reply;
     Call call(data_, learned_, reader_, none, now_ms_, no_reply);
     for (const std::string& key : none.keys) call.write(key, call.find(key)->type);
+    const size_t earlier = data_.changes.size();
     call.finish(Change::Cause::expiry);
+    for (size_t i = earlier; i < data_.changes.size(); ++i)
+      data_.changes[i].only_fields = lasting.contains(data_.changes[i].key.second);
   }
 }
 

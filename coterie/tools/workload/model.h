@@ -86,6 +86,7 @@ struct Change {
   Key key;
   Cause cause = Cause::command;
   std::string command = {};
+  bool only_fields = false;  // of expiry: the key's own deadline has not passed
 };
 
 struct Message {

@@ -190,6 +190,7 @@ bool BackupReaders::begin(Reader& reader) {
                        : fmt::format("{} {}", no_log_error, sharded_cluster_has_no_log));
     return false;
   }
+  if (COTERIE_MUTANT("mixed-backup-stands-still") && reader.piece.position.index) return true;
   const Entry* entry = raft_.entry_at(state_.applied());
   BackupPiece& piece = reader.piece;
   piece.position = {state_.applied(), state_.applied_term(),

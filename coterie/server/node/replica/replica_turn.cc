@@ -84,7 +84,8 @@ void Replica::answer_clients(Now now) {
   const bool loading = core_.state.keys_dropped();
   if (loading && !COTERIE_MUTANT("copy-read-while-loading")) {
     reads_.refuse_servable(core_.state.applied(), loading_snapshot_error);
-  } else if (!proposer_.holds_reads()) {
+  } else if (!proposer_.holds_reads() && !(COTERIE_MUTANT("mixed-reads-wait-for-quiet") &&
+                                           core_.state.applied() < core_.raft.last_index())) {
     watch_for_overdue_keys(now);
     reads_.serve(core_.state, levels_.known_to_all(), now);
   }

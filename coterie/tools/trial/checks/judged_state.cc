@@ -429,9 +429,11 @@ void JudgedState::report_changes() {
     if (change.command == "pfcount" || change.command == "pfdebug") continue;
     listener_.changed(change);
     if (is_compared_at_once(change.key.second)) named_.insert(change.key);
-    // While a group has locks, it puts off the removal of expired keys.
+    // While a group has locks, it puts off the removal of expired keys. With tiering, expired fields
+    // stay until the leader has read their hash.
+    const bool may_come_later = is_sharded() || (change.only_fields && state_.settings().tiering);
     if (change.cause == model::Change::Cause::command ||
-        (change.cause == model::Change::Cause::expiry && !is_sharded()))
+        (change.cause == model::Change::Cause::expiry && !may_come_later))
       announced_.push_back(std::move(change));
   }
   const auto classes = state::parse_event_classes("KA").value();

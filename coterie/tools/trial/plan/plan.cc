@@ -5,6 +5,7 @@
 
 #include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/trial/plan/plan_progress.h"
 #include "coterie/tools/trial/plan/plan_tiering.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
 
@@ -254,6 +255,8 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
+  if (options.draws_cluster) return draw_plan(with_drawn_cluster(options));
+  if (options.progress) return draw_with_progress(options);
   if (options.witness) return draw_with_witness(options);
   if (options.tiering) return draw_with_tiering(options);
   if (options.shards > 0) return draw_with_shards(options);

@@ -46,6 +46,10 @@ struct Knobs {
   uint64_t long_work_ms = 0;       // about what a long entry takes to apply; see long_work.h
   uint64_t catch_up_log_kib = 0;   // the leader's bound for a follower that catches up; the same
   uint64_t slow_apply_ms = 0;      // what each entry takes at one follower; see slow_apply.h
+  // After the faults; see progress_check.h.
+  uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
+  uint64_t link_kib = 0;       // a second, in each direction
+  uint64_t large_kib = 0;      // of one value
 
   bool operator==(const Knobs&) const = default;
 };
@@ -72,6 +76,9 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("slow-apply-ms", knobs.slow_apply_ms);
   visit("long-work-ms", knobs.long_work_ms);
   visit("catch-up-log-kib", knobs.catch_up_log_kib);
+  visit("round-trip-ms", knobs.round_trip_ms);
+  visit("link-kib", knobs.link_kib);
+  visit("large-kib", knobs.large_kib);
 }
 
 struct PlannedConversation {
@@ -169,6 +176,8 @@ struct PlanOptions {
   bool dependent_jobs = false;
   bool shard_first = false;
   bool witness = false;
+  bool progress = false;       // plan_progress.h
+  bool draws_cluster = false;  // the seed also adds shards, tiering, search, a witness or progress
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

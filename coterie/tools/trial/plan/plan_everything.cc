@@ -74,10 +74,29 @@ void fit_knobs_to_state(Plan& plan) {
 
 PlanOptions everything_plan_options() {
   PlanOptions options;
-  options.everything = true;
+  options.everything = options.draws_cluster = true;
   options.nodes = 0;
   options.clients = 16;
   options.duration = seconds(5);
+  return options;
+}
+
+PlanOptions with_drawn_cluster(PlanOptions options) {
+  Random random(mix_seed(options.seed, 4'002));
+  options.draws_cluster = false;
+  options.tiering |= random.chance(0.35);
+  options.search |= random.chance(0.2);
+  options.progress |= random.chance(0.15) && !options.zones && !options.governor && !options.quotas;
+  const bool has_three = options.nodes == 0 || options.nodes >= 3;
+  if (options.shards == 0 && random.chance(0.35) && has_three) {
+    options.shards = static_cast<uint32_t>(random.between(2, 3));
+    options.shard_first = random.chance(0.7);
+    if (options.nodes == 0) options.nodes = static_cast<uint32_t>(random.between(3, 5));
+    options.clients -= options.clients / 4;
+    options.duration = milliseconds(options.duration.ms() * 2 / 5);
+  }
+  options.witness |=
+      random.chance(0.2) && has_three && options.shards == 0 && !options.members && !options.zones;
   return options;
 }
 
@@ -116,12 +135,17 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"logins", plan.logins},
       {"many-names", plan.many_names},
       {"members", plan.changes_members()},
+      {"progress", plan.knobs.round_trip_ms != 0},
       {"quotas", has_client_of(plan, Kind::quotas)},
       {"readers", plan.readers},
       {"recipes", plan.recipes > 0},
       {"replays", plan.replays},
       {"restricted", plan.restricted > 0},
-      {"sites", plan.zones}};
+      {"search", has_client_of(plan, Kind::search)},
+      {"shards", plan.shards > 0},
+      {"sites", plan.zones},
+      {"tiering", plan.tiering},
+      {"witness", plan.witness}};
   std::vector<std::string_view> names;
   for (const auto& [name, present] : all) {
     if (present) names.push_back(name);

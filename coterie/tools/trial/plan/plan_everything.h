@@ -1,7 +1,6 @@
 // The plans of `coterie sim --everything`. The seed decides for each feature by itself whether a run
 // has it, so any two of them meet, and each also runs without the other (Groce et al., "Swarm
-// Testing", 2012). The one exception: eviction would remove the data by which recipes and eventual
-// writes are judged.
+// Testing", 2012). docs/internals/testing/everything.md names the pairs that cannot meet.
 #pragma once
 
 #include <string_view>
@@ -13,6 +12,8 @@ namespace coterie::trial {
 
 // The usual size of such a run. Its number of nodes is 0, which leaves it to the seed.
 PlanOptions everything_plan_options();
+// Carries out PlanOptions::draws_cluster. A sharded run is slower, so it gets fewer clients and less time.
+PlanOptions with_drawn_cluster(PlanOptions options);
 // A feature that `options` asks for is in every plan.
 // REQUIRES: options.shards == 0; draw_plan() adds the shards afterwards
 Plan draw_everything(const PlanOptions& options);

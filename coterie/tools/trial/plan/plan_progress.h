@@ -1,0 +1,12 @@
+// The plans of `coterie sim --progress`: after the faults, the cluster works over distant and thin links,
+// and must make progress (../progress_check.h).
+#pragma once
+
+#include "coterie/tools/trial/plan/plan.h"
+
+namespace coterie::trial {
+
+// Its limits are those of production, and it has nothing that moves leaders or refuses writes by design.
+Plan draw_with_progress(PlanOptions options);
+
+}  // namespace coterie::trial
