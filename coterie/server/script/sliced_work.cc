@@ -1,7 +1,11 @@
 // See sliced_work.h.
 #include "coterie/server/script/sliced_work.h"
 
+#include <utility>
+
 namespace coterie::script {
+
+SlicedWork::SlicedWork(std::function<void()> work) : work_(std::move(work)) {}
 
 SlicedWork::~SlicedWork() {
   given_up_ = true;

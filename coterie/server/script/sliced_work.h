@@ -13,7 +13,8 @@ namespace coterie::script {
 
 class SlicedWork final : private Pacer {
  public:
-  explicit SlicedWork(std::function<void()> work) : work_(std::move(work)) {}
+  // Not inline, because the labs in the browser are linked without this module.
+  explicit SlicedWork(std::function<void()> work);
   SlicedWork(const SlicedWork&) = delete;
   SlicedWork& operator=(const SlicedWork&) = delete;
   // Work that has begun runs to its end, and each of its scripts is killed at its next pause.

@@ -29,7 +29,7 @@ class Answer {
   const SearchRequest& request_;
   std::vector<Findings> findings_;
   std::vector<size_t> merged_;  // how many rows of each
-  const uint64_t bytes_max_;
+  const size_t bytes_max_;
   std::deque<Row> rows_;
   std::optional<RowPipeline> pipeline_;
   ReplyBuilder resp2_{256, bytes_max_}, resp3_{256, bytes_max_}, pages_{256, bytes_max_};
