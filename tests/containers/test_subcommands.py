@@ -91,10 +91,10 @@ class Subcommands(ImageTest):
         self.expect("certs create")
 
     def operate_a_local_cluster(self):
-        up = self.start("up")
+        up = self.start("up --relay")
         wait_until(lambda: "\nready\n" in up.output(), "the cluster to be ready")
         self.expect("doctor --data other --url 127.0.0.1", "majority", codes=[0, 1])  # 1: it dislikes this machine
-        for line in "member list", "drain 3", "drain 3 --undo", "shard list", "logs 1", "kill leader":
+        for line in "member list", "drain 3", "drain 3 --undo", "shard list", "logs 1", "link delay 1ms", "kill leader":
             self.expect(line, inside=up)
         self.expect("down", codes=[0, -9], inside=up)  # the container ends with its first process
         self.assertEqual(up.wait(), 0)
