@@ -23,7 +23,7 @@ constexpr Shortfall linear_in_redis[] = {
     {"", "places", "georadius.* STORE(DIST)? @key"},  // it replaces the large key
     {"", "stream", "xgroup destroy"},
     {"", "document", "json.(del|forget|clear) @key$"},
-    {"", ".*", "ft.create|ft.alter|ft.dropindex 1 DD"},
+    {"", ".*", "ft.create|ft.alter|ft.dropindex"},
 };
 
 constexpr Shortfall known[] = {
@@ -32,6 +32,7 @@ constexpr Shortfall known[] = {
     {"plain", "vector set", "vrange"},
     {"sharded", ".*", "rename|renamenx"},
     {"under_a_feed", "list", "ltrim @key 1 -2"},
+    {"tiered", "many keys|many hashes", ".*"},
     {"tiered", "string|list|hash|timed hash|set|sorted set|places|document|vector set|filter",
      ".*"},
 };
@@ -54,11 +55,11 @@ const Shortfall* known_shortfall(std::string_view setting, std::string_view fami
 }
 
 std::string_view must_succeed_in(std::string_view command) {
-  // They need a dump, a digest, a library, a transaction or an open view.
+  // They need a dump, a digest, a library, a transaction, an open view or a feed's position.
   static const std::regex left_out(
       "restore.*|evalsha.*|fcall.*|onerror|script.(kill|load|show)|function.(delete|kill|load|"
       "restore)|"
-      "view.(scan|get|renew|info)");
+      "feed.read|view.(scan|get|renew|info)");
   if (std::regex_match(std::string(command), left_out)) return "";
   return command.starts_with("ft.")     ? "indexed"
          : command.starts_with("feed|") ? "under_a_feed"

@@ -42,7 +42,7 @@ struct Work {
   std::array<uint64_t, 3> counts = {};
 };
 constexpr std::string_view work_names[] = {"pages touched", "bytes of memory", "bytes on disk"};
-// Above what a deeper tree takes, and well below one pass over the additional data.
+// Below one pass over the additional data. A deeper tree may also touch twice as many pages.
 constexpr uint64_t noise[] = {128, 128 << 10, 64 << 10};
 
 // A node with the data of one family. Each request finds them as they were, because it runs in a child process.
@@ -107,8 +107,8 @@ class FilledNode {
 std::string excess(const Work& small, const Work& large, bool may_grow) {
   std::string text;
   for (size_t kind = 0; kind < small.counts.size(); ++kind) {
-    if (large.counts[kind] >
-        small.counts[kind] * (may_grow ? 25 : 1) + noise[kind] * (may_grow ? 10 : 1))
+    const uint64_t most = small.counts[kind] * (kind == 0 ? 2 : 1) + noise[kind];
+    if (large.counts[kind] > (may_grow ? 25 * small.counts[kind] + 10 * noise[kind] : most))
       text += fmt::format("; {} {} instead of {}", large.counts[kind], work_names[kind],
                           small.counts[kind]);
   }

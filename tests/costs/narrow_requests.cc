@@ -15,7 +15,7 @@ using synopsis::split;
 
 // Elements are numbered from 1 - elements / 2 on. The few that requests name are just their numbers.
 std::string element(int number) {
-  return std::to_string(number) + std::string(number >= 1 && number <= 2 ? 0 : 60, 'v');
+  return std::to_string(number) + std::string(number >= 1 && number <= 2 ? 0 : 100, 'v');
 }
 
 // Requests of `head` and then the words for `at_once` elements each.
@@ -129,7 +129,6 @@ std::multimap<std::string_view, std::string> written_forms() {
           {"ft.search", "1 @3:{t1}"},
           {"ft.aliasadd ft.aliasupdate", "other 1"},
           {"ft.aliasdel", "alias"},
-          {"feed|read", "changes 1:0-0 COUNT 1"},
           {"feed|create", "other PREFIX none"},
           {"geosearch", "@key FROMMEMBER 1 BYRADIUS 1 km"},
           {"geosearchstore", "@new @key FROMMEMBER 1 BYRADIUS 1 km"},

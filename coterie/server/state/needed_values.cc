@@ -71,6 +71,18 @@ void visit_named_records(const StateData& state, const CommandDefinition& comman
   }
 }
 
+// What XREADGROUP delivers again if it is given an id instead of `>`.
+void want_history(const Stream& stream, const StreamConsumer* consumer, Result<StreamId> after,
+                  uint64_t count, WantedValues& wanted) {
+  constexpr uint64_t entries_max = 1'024;  // the rest is loaded when it is needed
+  if (consumer == nullptr || !after) return;
+  uint64_t left = std::min(count, entries_max);
+  consumer->pending.visit(consumer->pending.rank_of(*after), [&](StreamId id) {
+    if (id != *after) want_blocks(stream.entries, {id, id}, StreamOrder::rising, 1, wanted);
+    return left-- > 0;
+  });
+}
+
 // `id_at`: where XREAD and XREADGROUP have the id for this stream.
 void want_for_stream(const Stream& stream, std::string_view command,
                      std::span<const std::string_view> args, size_t id_at, WantedValues& wanted) {
@@ -90,6 +102,10 @@ void want_for_stream(const Stream& stream, std::string_view command,
   want_blocks(stream.entries, {}, falling, 1, wanted);
   if (!command.starts_with("xread") || id_at >= args.size()) return;
   const StreamGroup* group = command == "xread" ? nullptr : stream.groups.all().find(args[1]);
+  if (group != nullptr && args[id_at] != ">") {
+    return want_history(stream, group->consumers().find(args[2]), streams::parse_id(args[id_at]),
+                        count, wanted);
+  }
   const auto after =
       group != nullptr ? Result<StreamId>(group->last_delivered) : streams::parse_id(args[id_at]);
   if (after) want_blocks(stream.entries, StreamRange::after(*after), rising, count, wanted);
