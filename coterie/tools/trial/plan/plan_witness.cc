@@ -30,9 +30,16 @@ void draw_outages_in_turn(Plan& plan) {
 Plan draw_with_witness(PlanOptions options) {
   options.witness = false;
   Plan plan = draw_plan(options);
-  // With `everything`, the seed may have drawn these.
-  plan.spares = 0;
-  plan.changes.clear();
+  if (plan.changes_members()) {  // `everything` has drawn that, and with it further nodes
+    plan.nodes = plan.founders();
+    plan.spares = 0;
+    plan.changes.clear();
+    std::erase_if(plan.faults, [&](const PlannedFault& fault) {
+      return std::max(fault.node.value, fault.peer.value) > plan.nodes ||
+             fault.side >> plan.nodes != 0;
+    });
+  }
+  // The seed may have drawn these too.
   plan.zones = plan.logins = false;
   // Their checks expect every node to apply entries.
   plan.knobs.long_work_ms = plan.knobs.catch_up_log_kib = 0;
