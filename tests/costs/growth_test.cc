@@ -131,6 +131,7 @@ class Growth : public ::testing::TestWithParam<GrowthSetting> {
     }
     if (requests.empty()) return;
     std::vector<Work> on_few;
+    on_few.reserve(requests.size());
     auto node = std::make_unique<FilledNode>(GetParam(), family, few);
     for (const auto& [command, form] : requests) on_few.push_back(node->work_of(form));
     node.reset();

@@ -45,8 +45,8 @@ Pipeline timed_hash(const std::string& key, int elements) {
 
 Pipeline places(const std::string& key, int elements) {
   return filling({"geoadd", key}, elements, [](int number) {
-    return Words{std::to_string(number % 80), std::to_string(1 + number / 80 * 0.5),
-                 element(number)};
+    const int row = number / 80;
+    return Words{std::to_string(number % 80), std::to_string(1 + row * 0.5), element(number)};
   });
 }
 

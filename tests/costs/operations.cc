@@ -115,8 +115,8 @@ void measure_shared_keys(Meter& meter) {
   meter.measure(
       "30 pipelined scripts with two keys each", meter.leader,
       repeated(30, [](const auto& number) { return script_on("a" + number, "b" + number); }));
-  std::vector<Meter::Client> clients;
-  for (uint32_t i = 0; i < 30; ++i) clients.push_back(meter.cluster.connect(1 + i % 3));
+  std::vector<Meter::Client> clients(30);
+  for (uint32_t i = 0; i < clients.size(); ++i) clients[i] = meter.cluster.connect(1 + i % 3);
   meter.measure("30 clients each send a `MULTI` with one shared key", [&] {
     for (const Meter::Client client : clients) {
       meter.cluster.send(
