@@ -255,7 +255,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
-  if (options.draws_cluster) return draw_plan(with_drawn_cluster(options));
+  if (options.draws_cluster) return draw_with_any_cluster(options);
   if (options.progress) return draw_with_progress(options);
   if (options.witness) return draw_with_witness(options);
   if (options.tiering) return draw_with_tiering(options);

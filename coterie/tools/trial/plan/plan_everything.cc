@@ -81,7 +81,7 @@ PlanOptions everything_plan_options() {
   return options;
 }
 
-PlanOptions with_drawn_cluster(PlanOptions options) {
+Plan draw_with_any_cluster(PlanOptions options) {
   Random random(mix_seed(options.seed, 4'002));
   options.draws_cluster = false;
   options.tiering |= random.chance(0.35);
@@ -97,7 +97,11 @@ PlanOptions with_drawn_cluster(PlanOptions options) {
   }
   options.witness |=
       random.chance(0.2) && has_three && options.shards == 0 && !options.members && !options.zones;
-  return options;
+  Plan plan = draw_plan(options);
+  // With all faults, these two kinds are too often down for the whole run.
+  if ((plan.shards > 0 || plan.witness) && options.only.empty())
+    std::erase_if(plan.faults, [&](const PlannedFault&) { return random.chance(0.4); });
+  return plan;
 }
 
 Plan draw_everything(const PlanOptions& options) {

@@ -13,7 +13,7 @@ namespace coterie::trial {
 // The usual size of such a run. Its number of nodes is 0, which leaves it to the seed.
 PlanOptions everything_plan_options();
 // Carries out PlanOptions::draws_cluster. A sharded run is slower, so it gets fewer clients and less time.
-PlanOptions with_drawn_cluster(PlanOptions options);
+Plan draw_with_any_cluster(PlanOptions options);
 // A feature that `options` asks for is in every plan.
 // REQUIRES: options.shards == 0; draw_plan() adds the shards afterwards
 Plan draw_everything(const PlanOptions& options);
