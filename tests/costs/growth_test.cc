@@ -166,7 +166,8 @@ TEST_P(Growth, IsNoFasterThanInRedis) {
   if (only != nullptr) return;
   for (const Shortfall& shortfall : shortfalls()) {
     EXPECT_TRUE(shortfall.setting != GetParam().name || met_.contains(&shortfall))
-        << "no longer grows, so remove it here and from the manual: " << shortfall.requests;
+        << "this exception is not needed; remove it from growth_rules.cc and the manual: "
+        << shortfall.requests;
   }
   for (const state::CommandDefinition* command : state::synopsis::swept_commands()) {
     EXPECT_TRUE(succeeded_.contains(command->name) ||
