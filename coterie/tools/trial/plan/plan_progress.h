@@ -1,5 +1,5 @@
 // The plans of `coterie sim --progress`: after the faults, the cluster works over distant and thin links,
-// and must make progress (../progress_check.h).
+// and must make progress (cluster/progress_check.h).
 #pragma once
 
 #include "coterie/tools/trial/plan/plan.h"

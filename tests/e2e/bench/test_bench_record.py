@@ -10,7 +10,7 @@ import unittest
 
 from harness import BINARY, SANITIZER, long_test, usual_elections
 
-SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2]))
+SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[3]))
 
 
 def check(path):

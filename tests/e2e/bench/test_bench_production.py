@@ -11,7 +11,7 @@ import unittest
 
 from harness import BINARY, PATIENCE_S, ClusterTest
 
-BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
+BENCH = pathlib.Path(__file__).resolve().parents[3] / "bench"
 sys.path.insert(0, str(BENCH))
 
 from production import LOADS  # noqa: E402

@@ -1,5 +1,5 @@
 // See progress_check.h.
-#include "coterie/tools/trial/progress_check.h"
+#include "coterie/tools/trial/cluster/progress_check.h"
 
 #include <algorithm>
 #include <utility>
