@@ -131,6 +131,8 @@ enum class Feature : uint16_t {
   whole_scans = 18,
   wide_sectors = 18,
   detours = 18,
+  ordered_vector_sets =
+      18,  // a script pays for what VRANGE and VINFO answer, not for the whole set
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

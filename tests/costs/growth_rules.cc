@@ -28,11 +28,8 @@ constexpr Shortfall linear_in_redis[] = {
 
 constexpr Shortfall known[] = {
     {"plain", "vector set", "vsim"},
-    {"plain", "vector set", "vinfo"},
-    {"plain", "vector set", "vrange"},
     {"sharded", ".*", "rename|renamenx"},
     {"under_a_feed", "list", "ltrim @key 1 -2"},
-    {"tiered", "many keys|many hashes", ".*"},
     {"tiered", "string|list|hash|timed hash|set|sorted set|places|document|vector set|filter",
      ".*"},
 };

@@ -193,17 +193,17 @@ bool apply_set_element(FrameReader& in, Value& value) {
   }
   const std::string_view text = in.get_bytes();
   const auto deadline_ms = in.get<int64_t>();
-  const bool possible =
-      deadline_ms == no_deadline ||
-      (value.is(ValueType::hash) && deadline_ms > 0 && deadline_ms <= HashValue::deadline_ms_max);
-  return value.has_fields() && possible && (value.fields().set(name, text, deadline_ms), true);
+  if (deadline_ms == no_deadline) return value.has_fields() && (value.set_field(name, text), true);
+  return value.is(ValueType::hash) && deadline_ms > 0 &&
+         deadline_ms <= HashValue::deadline_ms_max &&
+         (value.hash().set(name, text, deadline_ms), true);
 }
 
 bool apply_remove_element(FrameReader& in, Value& value) {
   const std::string_view name = in.get_bytes();
   if (value.is(ValueType::set)) return value.set().erase(name);
   if (value.is(ValueType::sorted_set)) return value.sorted_set().erase(name);
-  return value.has_fields() && value.fields().erase(name);
+  return value.has_fields() && value.erase_field(name);
 }
 
 }  // namespace

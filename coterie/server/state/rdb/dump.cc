@@ -386,7 +386,7 @@ bool Dump::advance(uint64_t elements) {
       break;
     case ValueType::vector_set:
     case ValueType::bloom_filter:
-      std::as_const(value_).fields().visit(first, count, [&](const FieldText& one) {
+      value_.fields().visit(first, count, [&](const FieldText& one) {
         for (const ElementText* text : {&one.field, &one.value})
           out_.length(module_string_mark), write(*text);
       });

@@ -58,7 +58,7 @@ std::optional<search::Vector> vector_of_redis(std::string_view raw, size_t dimen
 }
 
 // As Redis 8.8 was seen to write it. The numbers behind each vector are its links, and at last its factors.
-void read_vector_set_of_redis(Reader& in, HashValue& fields) {
+void read_vector_set_of_redis(Reader& in, VectorSetValue& fields) {
   constexpr uint64_t has_attributes = 2;  // the other flag is for REDUCE
   const uint64_t dimensions = module_number(in), count = module_number(in);
   const auto quantization = static_cast<search::Quantization>(module_number(in) % 256);
@@ -100,14 +100,14 @@ uint64_t module_id_of(ValueType type) {
 Value read_module_of_fields(Reader& in, uint64_t module_id) {
   const bool is_filter = module_id == own_bloom_filters;
   Value value(is_filter ? ValueType::bloom_filter : ValueType::vector_set);
-  HashValue& fields = value.fields();
-  if (module_id == vector_sets_of_redis) read_vector_set_of_redis(in, fields);
+  if (module_id == vector_sets_of_redis) read_vector_set_of_redis(in, value.as<VectorSetValue>());
   for (uint64_t left = module_id == vector_sets_of_redis ? 0 : module_number(in);
        left > 0 && in.ok(); --left) {
     const std::string name = module_string(in), text = module_string(in);
-    in.require((is_filter || is_like_the_others(fields, text)) && fields.set(name, text));
+    in.require((is_filter || is_like_the_others(value.fields(), text)) &&
+               value.set_field(name, text));
   }
-  in.require(in.length() == module_end_mark && (!is_filter || BloomFilter::read(fields)));
+  in.require(in.length() == module_end_mark && (!is_filter || BloomFilter::read(value.fields())));
   return value;
 }
 

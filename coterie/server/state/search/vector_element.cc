@@ -9,9 +9,7 @@
 
 namespace coterie::state::search {
 
-namespace {
-constexpr size_t element_header_bytes = 3;
-}
+static_assert(limits::dimensions == VectorParts::dimensions_max);
 
 Vector signs_of(Vector vector) {
   for (double& number : vector) number = number > 0 ? 1 : -1;
@@ -20,7 +18,7 @@ Vector signs_of(Vector vector) {
 
 std::string VectorElement::encode(const Vector& vector, Quantization quantization,
                                   std::string_view attributes) {
-  std::string bytes(element_header_bytes, static_cast<char>(quantization));
+  std::string bytes(header_bytes, static_cast<char>(quantization));
   store_le(&bytes[1], static_cast<uint16_t>(vector.size()));
   if (quantization == Quantization::none) {
     bytes.append(sketch_of(vector)).append(encode_vector(vector, NumberType::float32));
@@ -31,17 +29,9 @@ std::string VectorElement::encode(const Vector& vector, Quantization quantizatio
   return bytes.append(attributes);
 }
 
-VectorElement::VectorElement(std::string_view bytes) {
-  if (bytes.size() < element_header_bytes) return;
-  quantization = std::min(static_cast<Quantization>(bytes[0]), Quantization::signs);
-  const size_t count = load_le<uint16_t>(&bytes[1]),
-               exact_bytes = quantization == Quantization::none ? 4 * count : 0;
-  bytes.remove_prefix(element_header_bytes);
-  if (count > limits::dimensions || bytes.size() < sketch_bytes(count) + exact_bytes) return;
-  dimensions = count;
-  sketch = bytes.substr(0, sketch_bytes(count));
-  exact = bytes.substr(sketch.size(), exact_bytes);
-  attributes = bytes.substr(sketch.size() + exact_bytes);
+VectorElement::VectorElement(std::string_view bytes) : VectorParts(bytes) {
+  if (bytes.size() >= header_bytes)
+    quantization = std::min(static_cast<Quantization>(bytes[0]), Quantization::signs);
 }
 
 Vector VectorElement::vector() const {

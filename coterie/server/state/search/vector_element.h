@@ -16,19 +16,16 @@ inline constexpr std::string_view quantization_options[] = {"NOQUANT", "Q8", "BI
 
 Vector signs_of(Vector vector);
 
-struct VectorElement {
+struct VectorElement : VectorParts {
   // REQUIRES: the numbers are floats
   static std::string encode(const Vector& vector, Quantization quantization,
                             std::string_view attributes);
-  // Of malformed bytes it has no dimensions. It refers to them.
   explicit VectorElement(std::string_view bytes);
 
   Vector vector() const;
   bool is_sound() const;  // for bytes from a client: its numbers are finite
 
   Quantization quantization = Quantization::none;
-  size_t dimensions = 0;
-  std::string_view sketch, exact, attributes;
 };
 
 }  // namespace coterie::state::search

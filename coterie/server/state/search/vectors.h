@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/state/values/field_types.h"
+
 namespace coterie::state::search {
 
 // 1 - cosine, the square of L2, 1 - product.
@@ -23,7 +25,7 @@ std::optional<Vector> decode_vector(std::string_view bytes, NumberType type);
 std::string encode_vector(const Vector& vector, NumberType type);
 
 double length_of(const Vector& vector);
-constexpr size_t sketch_bytes(size_t dimensions) { return 3 * sizeof(double) + dimensions; }
+constexpr size_t sketch_bytes(size_t dimensions) { return VectorParts::sketch_bytes(dimensions); }
 std::string sketch_of(const Vector& vector);
 Vector vector_of_sketch(std::string_view sketch);  // close to the one that it was made of
 

@@ -66,8 +66,18 @@ void Value::take_content() {
 }
 
 const HashValue& Value::fields() const {
-  if (is(ValueType::vector_set)) return as<VectorSetValue>();
+  if (is(ValueType::vector_set)) return as<VectorSetValue>().fields();
   return is(ValueType::bloom_filter) ? as<BloomFilterValue>() : hash();
+}
+
+bool Value::set_field(std::string_view name, std::string_view text) {
+  if (is(ValueType::vector_set)) return as<VectorSetValue>().set(name, text);
+  return (is(ValueType::bloom_filter) ? as<BloomFilterValue>() : hash()).set(name, text);
+}
+
+bool Value::erase_field(std::string_view name) {
+  if (is(ValueType::vector_set)) return as<VectorSetValue>().erase(name);
+  return (is(ValueType::bloom_filter) ? as<BloomFilterValue>() : hash()).erase(name);
 }
 
 FieldDeadlines Value::field_deadlines() const {

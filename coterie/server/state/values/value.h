@@ -103,7 +103,8 @@ class Value {
   // Of a hash, or of one of field_types.h.
   bool has_fields() const { return is(ValueType::hash) || type() >= ValueType::vector_set; }
   const HashValue& fields() const;
-  HashValue& fields() { return load(), const_cast<HashValue&>(std::as_const(*this).fields()); }
+  bool set_field(std::string_view name, std::string_view text);  // true: it is new
+  bool erase_field(std::string_view name);                       // false: it is not there
   // Neither reads a stored value.
   bool has_field_deadlines() const {
     return is(ValueType::hash) && (stored_ ? stored().has_deadlines != 0 : hash().has_deadlines());

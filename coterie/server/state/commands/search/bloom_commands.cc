@@ -53,7 +53,7 @@ Result<void> bf_reserve(Execution& x) {
   COTERIE_TRY(old, find_filter(x));
   if (old) return refusal("ERR item exists");
   Edit edit = x.edit_or_create(x.arg(0), ValueType::bloom_filter);
-  BloomFilter(shape).write(edit.change().fields());
+  BloomFilter(shape).write(edit.change().as<BloomFilterValue>());
   edit.notify(x.command().name);
   x.reply().simple("OK");
   return {};
@@ -76,7 +76,7 @@ Result<void> add_items(Execution& x, Words items, std::optional<BloomFilter::Sha
     if (filter->contains(edit.record().value.fields(), item)) {
       x.reply().boolean(false);
     } else if (filter->make_room()) {
-      filter->add(edit.change().fields(), item);
+      filter->add(edit.change().as<BloomFilterValue>(), item);
       x.reply().boolean(true);
     } else {
       x.reply().error(filter->shape().expansion == 0
@@ -84,7 +84,7 @@ Result<void> add_items(Execution& x, Words items, std::optional<BloomFilter::Sha
                           : "ERR the filter has all its layers: reserve a larger one");
     }
   }
-  if (filter->items() != before) filter->write(edit.change().fields());
+  if (filter->items() != before) filter->write(edit.change().as<BloomFilterValue>());
   edit.notify(x.command().name);
   return {};
 }

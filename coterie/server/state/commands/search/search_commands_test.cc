@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/random.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/long_read.h"
@@ -182,6 +183,45 @@ TEST_F(Search, VectorFiltersHaveTheRulesOfRedis) {
     for (const ReplyValue& one : ask("vsim s ELE a FILTER", {filter}).elements) passed += one.text;
     EXPECT_EQ(passed, names) << filter;
   }
+}
+
+TEST_F(Search, VectorSetsKeepTheirOrderAndCountAttributes) {
+  Random random(7);
+  const auto some_name = [&] {
+    std::string name = random.chance(0.5) ? "a long common prefix:" : "";
+    for (uint64_t left = random.below(6); left > 0; --left) name += "\0az\xff"[random.below(4)];
+    return name;
+  };
+  std::map<std::string, bool> has_attributes;
+  const auto compare = [&](const std::string& key) {
+    const std::string from = some_name(), to = some_name();
+    std::vector<std::string> expected, names;
+    for (auto at = has_attributes.upper_bound(from);
+         at != has_attributes.end() && at->first <= to && expected.size() < 20; ++at)
+      expected.push_back(at->first);
+    for (const ReplyValue& one : ask("vrange " + key, {"(" + from, "[" + to, "20"}).elements)
+      names.push_back(one.text);
+    EXPECT_EQ(names, expected);
+    const auto count = std::ranges::count_if(has_attributes, [](auto one) { return one.second; });
+    EXPECT_EQ(ask("vinfo " + key).elements.at(13).shown(), ":" + std::to_string(count));
+  };
+  for (int step = 0; step < 800; ++step) {
+    const std::string name = some_name();
+    if (step % 4 == 3) {
+      run("vrem s", {name});
+      has_attributes.erase(name);
+      compare("s");
+    } else {
+      has_attributes[name] = random.chance(0.5);
+      run("vadd s VALUES 1 1", {name, "SETATTR", has_attributes[name] ? "{}" : ""});
+    }
+  }
+  run("restore restored 0", {ask("dump s").text});
+  run("copy s copied");
+  for (const auto& [name, has] : has_attributes) run("vrem s", {name});
+  for (int i = 0; i < 20; ++i) compare(i % 2 == 0 ? "restored" : "copied");
+  EXPECT_EQ(ask("vrange copied - +").elements.size(), has_attributes.size());
+  EXPECT_TRUE(ask("vrange s - +").elements.empty());
 }
 
 TEST_F(Search, ErrorsSayWhatIsWrongAndWhere) {

@@ -1,10 +1,11 @@
-// VSIM and VRANGE (vector_sets.h), which look at every element, in slices.
+// VSIM, which looks at every element in slices, and VRANGE (vector_sets.h).
 #include <algorithm>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/search/vector_sets.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/search/query/expression.h"
@@ -18,14 +19,10 @@ namespace {
 
 struct ElementChoice {
   uint64_t count = 10;
-  // Of VSIM.
   std::optional<Probe> probe = {};
   float distance_most = 2;
   std::optional<Expression> filter = {};
   bool with_scores = false, with_attributes = false;
-  // Of VRANGE. None: there is no end.
-  std::string from = {};
-  std::optional<std::string> below = {};
 };
 
 // None: the filter cannot use it.
@@ -85,24 +82,19 @@ class ElementScan final : public LargeReply {
 
  private:
   void examine(std::string_view name, std::string_view bytes) {
-    if (name < choice_.from || (choice_.below && name >= *choice_.below) || choice_.count == 0)
+    const Probe& probe = *choice_.probe;
+    const VectorElement element(bytes);
+    if (element.dimensions != probe.dimensions() ||
+        probe.distance_least(element.sketch) > choice_.distance_most ||
+        (choice_.filter && !passes_filter(*choice_.filter, element.attributes)))
       return;
-    float distance = 0;
-    if (const auto& probe = choice_.probe) {
-      const VectorElement element(bytes);
-      if (element.dimensions != probe->dimensions() ||
-          probe->distance_least(element.sketch) > choice_.distance_most ||
-          (choice_.filter && !passes_filter(*choice_.filter, element.attributes)))
-        return;
-      distance = probe->distance(element.vector());
-    }
+    const float distance = probe.distance(element.vector());
     if (!(distance <= choice_.distance_most)) return;
     best_.emplace(distance, name);
     if (best_.size() > choice_.count) best_.erase(std::prev(best_.end()));
     if (best_.size() < choice_.count) return;
     choice_.distance_most = best_.rbegin()->first;
     if (COTERIE_MUTANT("search-bounds-by-nearest")) choice_.distance_most = best_.begin()->first;
-    if (!choice_.probe) choice_.below = best_.rbegin()->second;
   }
 
   void write_best(ReplyBuilder& reply) const {
@@ -131,12 +123,18 @@ class ElementScan final : public LargeReply {
   std::set<std::pair<float, std::string>> best_;
 };
 
-Result<void> scan_vector_set(Execution& x, const HashValue& set, ElementChoice choice) {
+// False: the error has been answered.
+bool pay_for_scan(Execution& x, const HashValue& set, const ElementChoice& choice) {
   constexpr uint64_t bytes_of_any_result = 96;
-  if (!x.may_use(std::min(choice.count, set.size()) * bytes_of_any_result)) return {};
+  if (!x.may_use(std::min(choice.count, set.size()) * bytes_of_any_result)) return false;
   x.note_work(16 * set.size() * ElementScan::work_of_each(set, choice));
-  x.reply_large<ElementScan>(set, std::move(choice));
-  return {};
+  return true;
+}
+
+void write_element_names(const Value& set, const Range& range, ReplyBuilder& reply) {
+  uint64_t left = range.count;
+  set.as<VectorSetValue>().names().visit(
+      range.first, [&](const Bytes& name) { return reply.bulk(name.view()), --left > 0; });
 }
 
 void take_similarity_option(Arguments& in, ElementChoice& choice, bool is_strict) {
@@ -188,7 +186,8 @@ Result<void> vsim(Execution& x) {
   const bool has_signs =
       set->size() > 0 && VectorElement(set->at(0).value.view()).quantization == Quantization::signs;
   choice.probe.emplace(has_signs ? signs_of(vector) : vector, Metric::cosine);
-  return scan_vector_set(x, *set, std::move(choice));
+  if (pay_for_scan(x, *set, choice)) x.reply_large<ElementScan>(*set, std::move(choice));
+  return {};
 }
 
 Result<void> vrange(Execution& x) {
@@ -197,11 +196,17 @@ Result<void> vrange(Execution& x) {
   const std::optional<int64_t> count = x.argc() > 3 ? parse_integer(x.arg(3)) : -1;
   if (!count || x.argc() > 4)
     return refusal(std::string(count ? errors::syntax : errors::not_an_integer));
-  COTERIE_TRY(set, find_vector_set(x));
-  return scan_vector_set(x, *set,
-                         {.count = from ? static_cast<uint64_t>(*count) : 0,
-                          .from = from.value_or(""),
-                          .below = below});
+  COTERIE_TRY(value, find_vector_value(x));
+  const uint64_t most = from ? static_cast<uint64_t>(*count) : 0;
+  if (!x.has(Feature::ordered_vector_sets) && !pay_for_scan(x, value->fields(), {.count = most}))
+    return {};
+  if (most == 0) return x.reply().array(0), Result<void>();
+  const auto& names = value->as<VectorSetValue>().names();
+  const uint64_t first = names.rank_of(std::string_view(*from)),
+                 end = below ? names.rank_of(std::string_view(*below)) : names.size();
+  reply_elements(x, *value, {first, std::min(most, std::max(first, end) - first)},
+                 &ReplyBuilder::array, write_element_names);
+  return {};
 }
 
 }  // namespace coterie::state::search

@@ -18,7 +18,7 @@ constexpr std::string_view quantization_names[] = {"f32", "int8", "bin"};
 
 void set_vector_element(Execution& x, std::string_view name, std::string_view bytes) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::vector_set);
-  edit.change().fields().set(name, bytes);
+  edit.change().set_field(name, bytes);
   edit.notify(x.command().name);
 }
 
@@ -71,7 +71,7 @@ Result<void> vrem(Execution& x) {
   x.reply().boolean(element.has_value());
   if (!element) return {};
   Edit edit = x.edit(x.arg(0));
-  edit.change().fields().erase(x.arg(1));
+  edit.change().erase_field(x.arg(1));
   edit.notify(x.command().name);
   return {};
 }
@@ -155,13 +155,11 @@ Result<void> vdim(Execution& x) {
 }
 
 Result<void> vinfo(Execution& x) {
-  COTERIE_TRY(set, find_vector_set(x));
+  COTERIE_TRY(value, find_vector_value(x));
+  const HashValue* set = &value->fields();
   if (set->size() == 0) return x.reply().null_array(), Result<void>();
-  uint64_t with_attributes = 0;
-  set->visit(0, set->size(), [&](const FieldText& one) {
-    with_attributes += VectorElement(one.value.view()).attributes.empty() ? 0u : 1u;
-  });
-  x.note_work(8 * set->size());
+  const uint64_t with_attributes = value->as<VectorSetValue>().with_attributes();
+  if (!x.has(Feature::ordered_vector_sets)) x.note_work(8 * set->size());
   const VectorElement first(set->at(0).value.view());
   const std::pair<std::string_view, uint64_t> figures[] = {{"hnsw-m", 16},
                                                            {"vector-dim", first.dimensions},
@@ -297,12 +295,17 @@ constexpr CommandDefinition vector_set_definitions[] = {
 
 std::span<const CommandDefinition> vector_set_commands() { return vector_set_definitions; }
 
-Result<const HashValue*> find_vector_set(const Execution& x) {
-  static const HashValue empty;
+Result<const Value*> find_vector_value(const Execution& x) {
+  static const Value empty(ValueType::vector_set);
   const Record* record = x.find(x.arg(0));
   if (record != nullptr && !record->value.is(ValueType::vector_set))
     return refusal(std::string(errors::wrong_type));
-  return record != nullptr ? &record->value.fields() : &empty;
+  return record != nullptr ? &record->value : &empty;
+}
+
+Result<const HashValue*> find_vector_set(const Execution& x) {
+  COTERIE_TRY(value, find_vector_value(x));
+  return &value->fields();
 }
 
 Vector take_vector(Arguments& in) {

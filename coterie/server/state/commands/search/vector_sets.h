@@ -7,8 +7,9 @@
 namespace coterie::state::search {
 
 // The key of the first argument; an empty set if it is absent. Valid until the next change.
-Result<const HashValue*> find_vector_set(const Execution& x);
-Vector take_vector(Arguments& in);  // FP32 or VALUES
+Result<const Value*> find_vector_value(const Execution& x);
+Result<const HashValue*> find_vector_set(const Execution& x);  // its fields
+Vector take_vector(Arguments& in);                             // FP32 or VALUES
 Result<void> check_dimensions(const HashValue& set, const Vector& vector);
 
 // vector_set_scans.cc
