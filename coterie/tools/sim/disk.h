@@ -110,6 +110,9 @@ class SimDisk final : public world::Disk {
   void crash(Random& random, const CrashOptions& options = {});
   void crash(const CrashOptions& options = {}) { crash(random_, options); }
   void wipe();  // all files are gone; as crash otherwise
+  // Replaces the chosen files, or all, by those of `other`. What is not durable there is not durable here.
+  // REQUIRES: nothing is pending here
+  void copy_files(const SimDisk& other, const std::function<bool(const std::string&)>& chosen = {});
 
   // Faults. The next `count` operations of that kind fail; `sync` means writes with Sync::yes too.
   void fail_next(DiskOperation operation, Fault fault = Fault::io, unsigned count = 1);

@@ -112,6 +112,22 @@ void SimDisk::crash(Random& random, const CrashOptions& options) {
   }
 }
 
+void SimDisk::copy_files(const SimDisk& other,
+                         const std::function<bool(const std::string&)>& chosen) {
+  const auto is_chosen = [&](const auto& file) { return !chosen || chosen(file.first); };
+  const auto replace = [&](auto& own, const auto& others) {
+    std::erase_if(own, is_chosen);
+    for (const auto& file : others) {
+      if (is_chosen(file))
+        own.insert(own.end(), {file.first, std::make_shared<FileImage>(*file.second)});
+    }
+  };
+  replace(files_, other.files_);
+  replace(removed_, other.removed_);
+  used_bytes_ = 0;
+  for (const auto& [name, file] : files_) used_bytes_ += file->size_bytes();
+}
+
 void SimDisk::wipe() {
   drop_pending();
   files_.clear();

@@ -15,6 +15,16 @@ FileImage::FileImage(uint64_t size_bytes)
   pages_.resize((size_bytes + page_bytes - 1) / page_bytes);
 }
 
+FileImage::FileImage(const FileImage& other)
+    : size_bytes_(other.size_bytes_),
+      durable_size_bytes_(other.durable_size_bytes_),
+      unsynced_(other.unsynced_),
+      unreadable_(other.unreadable_) {
+  pages_.reserve(other.pages_.size());
+  for (const auto& page : other.pages_)
+    pages_.push_back(page ? std::make_unique<Page>(*page) : nullptr);
+}
+
 FileImage::Page& FileImage::page_at(uint64_t offset) {
   const uint64_t number = offset / page_bytes;
   if (number >= pages_.size()) pages_.resize(number + 1);

@@ -31,6 +31,8 @@ class FileImage {
  public:
   // `size_bytes` zeros, all durable.
   explicit FileImage(uint64_t size_bytes);
+  FileImage(const FileImage& other);
+  FileImage& operator=(const FileImage&) = delete;
 
   uint64_t size_bytes() const { return size_bytes_; }
   size_t unsynced_sectors() const { return unsynced_.size(); }

@@ -29,8 +29,9 @@ ClusterBackups::ClusterBackups(Groups& groups, Coordinator& coordinator,
 std::string ClusterBackups::refusal_of(const node::BackupRequest& request) const {
   using enum node::BackupRequest::Kind;
   if ((request.kind != snapshot || !request.left_out.empty()) && !has_sharded_backups(groups_)) {
-    return "ERR a sharded cluster needs feature level 13 for this: upgrade all nodes, and do not "
-           "hold the level back";
+    return groups_.level_error(
+        "ERR a sharded cluster needs feature level 13 for this: upgrade all nodes, and do not "
+        "hold the level back");
   }
   for (const GroupId group : request.left_out) {
     if (group == state::control_group || groups_.map()->find(group) == nullptr)

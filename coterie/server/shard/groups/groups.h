@@ -92,6 +92,14 @@ class Groups {
   virtual const state::ShardMap* map() const = 0;
   // This node's replica, as far as it has been applied. nullptr: it has none. Valid within the turn.
   virtual const state::State* local_state(GroupId group) const = 0;
+  // False after a start, while this node may know only an older feature level of the control group.
+  virtual bool has_caught_up() const { return true; }
+  // For a request that needs a higher feature level than this node knows of.
+  std::string level_error(const std::string& error) const {
+    return has_caught_up()
+               ? error
+               : "LOADING not executed: this node has just started. Try again, or use another node";
+  }
   // Those of a majority, as this node has last heard. The group's data must not grow then.
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
   // The state::RoomReport that the group's leader has last announced. Empty: none.

@@ -61,6 +61,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
   Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
   void tell_of_work() override;
+  bool has_caught_up() const override { return control_.freshness().complete_at.has_value(); }
   node::MemoryPressure memory_pressure() const override;
   node::ApplyPace::Handle add_frozen_copy(GroupId group) override;
   void send(NodeId to, Topic topic, Payload message) override;

@@ -169,10 +169,10 @@ node::Ticket Placement::change(const node::ShardChange& change) {
   } else if (level_has(level, Feature::shards)) {
     store(ticket, {}, {});  // it is refused, and then this node knows the newest map
   } else {
-    answer(ticket, reply_error(fmt::format(
+    answer(ticket, reply_error(groups_.level_error(fmt::format(
                        "ERR a cluster can be sharded from feature level {} on, and this one is at "
                        "level {}: run this version on all nodes, without feature-level-max",
-                       first_level_of(Feature::shards), level)));
+                       first_level_of(Feature::shards), level))));
   }
   world_.want_turn();
   return ticket;

@@ -50,8 +50,8 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
     if (!routing_.has(Feature::sharded_imports)) {
       return answer(
           request.ticket,
-          reply_error(
-              "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes"));
+          reply_error(routing_.groups.level_error(
+              "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes")));
     }
     if (!state::same_word(args[0], "step")) imports_.expect(request.ticket);
   }
