@@ -38,7 +38,7 @@ target_link_libraries(coterie_cli_tools PUBLIC coterie_cli coterie_torture coter
 coterie_precompile(coterie_cli_tools)
 # Each of these three would spend most of its time on the simulator's headers.
 set_target_properties(coterie_cli_tools PROPERTIES UNITY_BUILD ${COTERIE_UNITY} UNITY_BUILD_MODE GROUP)
-set_source_files_properties(tools/sim.cc tools/sim_campaign.cc tools/sim_run.cc PROPERTIES UNITY_GROUP sim)
+set_source_files_properties(tools/seed_processes.cc tools/sim.cc tools/sim_campaign.cc tools/sim_run.cc PROPERTIES UNITY_GROUP sim)
 if(COTERIE_QUICK)
   target_compile_options(coterie_cli_tools PRIVATE ${COTERIE_UNOPTIMIZED})
 endif()

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <set>
 #include <string>
+#include <thread>
 
 #include <fmt/format.h>
 
@@ -20,6 +21,7 @@
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
+#include "coterie/tools/trial/plan/plan_focus.h"
 #include "coterie/tools/trial/trial.h"
 
 namespace coterie::cli {
@@ -73,7 +75,7 @@ int refuse(const std::string& why) {
 
 struct SimFlags {
   std::string seeds = "1..100", seed, scenario, shard = "1/1", faults = "all", limits = "hostile",
-              mutant, workload;
+              mutant, workload, focus;
   uint64_t nodes = 3, clients = 16, restricted = 0, duration_s = 10, pause_us = 0,
            shrink_runs = 2'000;
   bool shrink = false, reached = false, all_reached = false;
@@ -83,6 +85,7 @@ struct SimFlags {
   bool dependent_jobs = false;
   uint64_t feeds = 0;
   uint64_t shards = 0;
+  uint64_t jobs = 0;
   bool quotas = false;
   bool documents = false, search = false;
   bool zones = false;
@@ -101,9 +104,12 @@ struct SimFlags {
                "run a scenario file, such as one written by --write");
     flags.on(
         "--everything", everything,
-        "each seed draws its own mix of all features, and adds those of other flags; the defaults "
+        "try all features: most seeds focus on one mechanism, and the others mix features. With "
+        "further flags for the run, each seed mixes features, and adds those of the flags; the "
+        "defaults "
         "are then 3 to 5 nodes and 5 seconds. With --shards, --tiering, --search, --witness or "
         "--progress, it draws none of these five");
+    flags.text("--focus", "NAME", focus, "with --everything: all seeds focus on this mechanism");
     flags.number("--nodes", "N", nodes, "nodes in the cluster, 1 to 9");
     flags.number("--clients", "N", clients, "simulated clients, 1 to 100");
     flags.number("--restricted", "N", restricted,
@@ -174,11 +180,15 @@ struct SimFlags {
     flags.on("--all-reached", many.all_reached,
              "like --reached, and fail if a rare path was never taken");
     flags.number("--failures", "N", many.failures_max, "stop after this many failures; 0: never");
+    flags.number("--jobs", "N", jobs,
+                 "run so many seeds at once, up to 256; 0: one for each core with --everything and "
+                 "no --shard, otherwise one");
     flags.text("--shard", "I/N", shard, "run only every N-th seed, starting with the I-th");
     flags.text("--results", "FILE", many.results_path,
                "write the results, for `coterie sim merge`");
     flags.epilogue("coterie sim merge FILE...  combines the results of shards.\nFaults: " +
-                   all_kinds() + "\nWorkloads: " + trial::all_shard_clients());
+                   all_kinds() + "\nWorkloads: " + trial::all_shard_clients() +
+                   fmt::format("\nFocus: {}", fmt::join(trial::focus_names(), ", ")));
   }
 };
 
@@ -189,8 +199,9 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
         {"--shrink", "--write", "--html", "--from", "--to", "--picture", "--history"},
         "without --seed");
   }
-  flags.warn_unused({"--seeds", "--reached", "--all-reached", "--failures", "--shard", "--results"},
-                    "on a single run");
+  flags.warn_unused(
+      {"--seeds", "--reached", "--all-reached", "--failures", "--jobs", "--shard", "--results"},
+      "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
       {"--seed",      "--nodes",          "--clients",     "--restricted", "--eventual",
@@ -198,7 +209,7 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
        "--pause",     "--faults",         "--limits",      "--everything", "--quotas",
        "--documents", "--search",         "--members",     "--encryption", "--sites",
        "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering",
-       "--witness",   "--progress"},
+       "--witness",   "--progress",       "--focus"},
       "with --scenario");
 }
 
@@ -285,8 +296,36 @@ const char* plan_flags_error(const SimFlags& given) {
   if (!given.workload.empty() && !trial::shard_client_of(given.workload))
     return "there is no such workload: --help lists them";
   if (given.duration_s < 1 || given.duration_s > 3'600) return "--duration takes 1 to 3600 seconds";
+  if (given.jobs > 256) return "--jobs takes 0 to 256";
+  if (!given.focus.empty() && std::ranges::count(trial::focus_names(), given.focus) == 0)
+    return "there is no such focus: --help lists them";
   if (given.pause_us > 60'000'000) return "--pause takes 0 to 60000000 microseconds";
   return nullptr;
+}
+
+// What to add to --seed for the same run.
+std::string flags_of_run(const SimFlags& given, const Flags& flags) {
+  std::string text;
+  if (given.everything) text += " --everything";
+  if (given.quotas) text += " --quotas";
+  if (given.search) text += " --search";
+  if (given.documents) text += " --documents";
+  if (given.dependent_jobs) text += " --dependent-jobs";
+  if (given.members) text += " --members";
+  for (const char* name :
+       {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--shards",
+        "--workload", "--duration", "--pause", "--faults", "--limits", "--mutant"}) {
+    if (flags.given(name)) text += fmt::format(" {} {}", name, flags.value(name));
+  }
+  if (given.encryption) text += " --encryption";
+  if (given.zones) text += " --sites";
+  if (given.shard_first) text += " --shard-first";
+  if (given.leases) text += " --leases";
+  if (given.governor) text += " --governor";
+  if (given.tiering) text += " --tiering";
+  if (given.witness) text += " --witness";
+  if (given.progress) text += " --progress";
+  return text;
 }
 
 // Without the seed and the kinds of faults.
@@ -366,26 +405,18 @@ int sim(Arguments arguments) {
   if (given.faults != "none" && given.faults != "all" && !parse_kinds(given.faults, plan.only))
     return refuse("there is no such kind of fault; they are: " + all_kinds());
 
-  // What to add to --seed for the same run.
-  if (given.everything) campaign.flags += " --everything";
-  if (given.quotas) campaign.flags += " --quotas";
-  if (given.search) campaign.flags += " --search";
-  if (given.documents) campaign.flags += " --documents";
-  if (given.dependent_jobs) campaign.flags += " --dependent-jobs";
-  if (given.members) campaign.flags += " --members";
-  for (const char* name :
-       {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--shards",
-        "--workload", "--duration", "--pause", "--faults", "--limits", "--mutant"}) {
-    if (flags.given(name)) campaign.flags += fmt::format(" {} {}", name, flags.value(name));
+  campaign.flags = flags_of_run(given, flags);
+  plan.draws_focus =
+      campaign.flags == " --everything" + (given.mutant.empty() ? "" : " --mutant " + given.mutant);
+  if (!given.focus.empty()) {
+    if (!plan.draws_focus)
+      return refuse("--focus needs --everything, and goes with no other flag that shapes the run");
+    plan.focus = given.focus;
+    campaign.flags += " --focus " + given.focus;
   }
-  if (given.encryption) campaign.flags += " --encryption";
-  if (given.zones) campaign.flags += " --sites";
-  if (given.shard_first) campaign.flags += " --shard-first";
-  if (given.leases) campaign.flags += " --leases";
-  if (given.governor) campaign.flags += " --governor";
-  if (given.tiering) campaign.flags += " --tiering";
-  if (given.witness) campaign.flags += " --witness";
-  if (given.progress) campaign.flags += " --progress";
+  if (given.everything && !flags.given("--shard"))
+    given.many.jobs = std::max(std::thread::hardware_concurrency(), 1u);
+  if (given.jobs > 0) given.many.jobs = given.jobs;
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

@@ -1,16 +1,14 @@
 // Many seeds, and the results of shards put together. See sim_run.h.
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <cstdio>
-#include <ctime>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
 #include "cli/common/terminal.h"
+#include "cli/tools/seed_processes.h"
 #include "cli/tools/sim_run.h"
 #include "coterie/tools/checker/timeline.h"
 
@@ -22,12 +20,6 @@ namespace {
 constexpr uint64_t vacuous_percent_max = 10;
 // A million seeds that failed.
 constexpr size_t results_bytes_max = 1u << 30;
-
-double core_seconds() {
-  timespec now{};
-  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
-  return static_cast<double>(now.tv_sec) + static_cast<double>(now.tv_nsec) * 1e-9;
-}
 
 bool all_paths_reached(const trial::CampaignResults& results) {
   return std::all_of(results.reached.begin(), results.reached.end(),
@@ -70,46 +62,6 @@ void tell_features(const trial::CampaignResults& results) {
   if (!text.empty()) fmt::print("runs with each feature: {}\n", text);
 }
 
-// A failed assertion or a crash in a simulated node ends the whole campaign. This then says which
-// seed it was.
-class AbortNotice {
- public:
-  explicit AbortNotice(const trial::CampaignOptions& options) : options_(options) {
-    next_is(options.first_seed + options.shard - 1);
-    struct sigaction action = {};
-    action.sa_handler = print;
-    for (size_t i = 0; i < std::size(signals); ++i) ::sigaction(signals[i], &action, &before[i]);
-  }
-  AbortNotice(const AbortNotice&) = delete;
-  AbortNotice& operator=(const AbortNotice&) = delete;
-  ~AbortNotice() { restore(); }
-
-  void next_is(uint64_t seed) const {
-    const auto line = [&](std::string_view cause) {
-      return fmt::format("seed {0} FAILED ({2})\n  replay: coterie sim --seed {0}{1}\n", seed,
-                         options_.flags, cause);
-    };
-    assertion_text = line("assertion");
-    crash_text = line("crash");
-  }
-
- private:
-  static void restore() {
-    for (size_t i = 0; i < std::size(signals); ++i) ::sigaction(signals[i], &before[i], nullptr);
-  }
-  static void print(int signal) {
-    const std::string& text = signal == SIGABRT ? assertion_text : crash_text;
-    [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
-    restore();
-    std::raise(signal);
-  }
-
-  static constexpr int signals[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL};
-  static inline struct sigaction before[std::size(signals)];
-  static inline std::string assertion_text, crash_text;
-  const trial::CampaignOptions& options_;
-};
-
 }  // namespace
 
 int tell(const trial::CampaignResults& results, const ManyRuns& what) {
@@ -150,30 +102,25 @@ int tell(const trial::CampaignResults& results, const ManyRuns& what) {
 int run_many(const trial::CampaignOptions& options, const ManyRuns& what) {
   const auto start = std::chrono::steady_clock::now();
   const uint64_t all = (options.last_seed - options.first_seed) / options.shards + 1;
-  uint64_t runs = 0, failed = 0;
   double said = 0;
-  const double before = core_seconds();
-  const AbortNotice notice(options);
-  trial::CampaignResults results =
-      trial::run_campaign(options, [&](uint64_t seed, const trial::TrialReport& report) {
-        ++runs;
-        notice.next_is(seed + options.shards);
-        if (!report.passed()) {
-          ++failed;
-          tell_failure({seed, std::string(failure_word(report.failure)), report.reason,
-                        report.faults, trial::drawn_features(options, seed)},
-                       fmt::format("coterie sim --seed {}{}", seed, options.flags));
-        }
-        const double now =
-            std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
-        if (is_terminal(stderr) && now - said > 0.5) {
-          said = now;
-          fmt::print(stderr, "\r{} of {} seeds, {} failed", runs, all, failed);
-        }
-        return what.failures_max == 0 || failed < what.failures_max;
-      });
-  results.seconds = core_seconds() - before;
+  trial::CampaignResults results = trial::empty_results(options);
+  const auto ran = run_seeds_apart(options, what.jobs, [&](const trial::CampaignResults& of_seed) {
+    trial::add_runs(results, of_seed);
+    for (const trial::SeedOutcome& failed : of_seed.failed)
+      tell_failure(failed, fmt::format("coterie sim --seed {}{}", failed.seed, options.flags));
+    const double now =
+        std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
+    if (is_terminal(stderr) && now - said > 0.5) {
+      said = now;
+      fmt::print(stderr, "\r{} of {} seeds, {} failed", results.runs, all, results.failed.size());
+    }
+    return what.failures_max == 0 || results.failed.size() < what.failures_max;
+  });
   if (said > 0) fmt::print(stderr, "\r{:60}\r", "");
+  if (!ran) {
+    fmt::print(stderr, "coterie sim: {}\n", ran.error().message);
+    return exit_no;
+  }
   if (!what.results_path.empty() &&
       !write_file("coterie sim", what.results_path, trial::write_results(results)))
     return exit_cannot_create;

@@ -34,6 +34,7 @@ struct ManyRuns {
   bool all_reached = false;   // and fail when one was not
   std::string results_path;   // for merging
   uint64_t failures_max = 0;  // end after so many; 0: never
+  uint64_t jobs = 1;          // seeds that run at once
 };
 
 int run_many(const trial::CampaignOptions& options, const ManyRuns& what);

@@ -55,5 +55,21 @@ TEST_F(SimFiles, MergedResultsNameTheFeaturesOfAFailure) {
   EXPECT_THAT(typed.out, HasSubstr("runs with each feature: feeds 2 (1 failed)\n"));
 }
 
+TEST(SimCampaign, HasTheSameResultsInAnyNumberOfProcesses) {
+  const auto results = [](const char* jobs) {
+    const Typed typed = type({"sim", "--seeds", "1..5", "--duration", "1", "--clients", "2",
+                              "--faults", "kill", "--jobs", jobs});
+    return typed.out.substr(0, typed.out.find("speed:"));
+  };
+  EXPECT_THAT(results("1"),
+              testing::AllOf(HasSubstr(": 5 runs"), HasSubstr("0 failed"), results("3")));
+}
+
+TEST(SimCampaign, RefusesAFocusThatCannotApply) {
+  EXPECT_THAT(type({"sim", "--everything", "--focus", "cats"}).error, HasSubstr("no such focus"));
+  EXPECT_THAT(type({"sim", "--focus", "log"}).error, HasSubstr("needs --everything"));
+  EXPECT_EQ(type({"sim", "--everything", "--focus", "log", "--nodes", "5"}).code, exit_usage);
+}
+
 }  // namespace
 }  // namespace coterie::cli

@@ -1,7 +1,6 @@
 """Bad input: one line that says what to do, a code as in sysexits, and nothing damaged. Files as people save them: the same as clean ones."""
 
 import os
-import re
 import signal
 import socket
 import subprocess
@@ -51,16 +50,15 @@ class BadInput(ClusterTest):
 
     @unittest.skipIf(os.environ.get("COTERIE_SANITIZER"), "a sanitizer would report the crash")
     def test_a_campaign_that_crashes_names_its_seed(self):
-        def catches_crashes():
-            caught = re.search(r"SigCgt:\s*(\w+)", Path(f"/proc/{campaign.pid}/status").read_text())[1]
-            return int(caught, 16) >> (signal.SIGSEGV - 1) & 1
+        def runs():
+            return Path(f"/proc/{campaign.pid}/task/{campaign.pid}/children").read_text().split()
 
-        campaign = subprocess.Popen([BINARY, "sim", "--seeds", "1..1000"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        campaign = subprocess.Popen([BINARY, "sim", "--seeds", "7..1000", "--duration", "3600", "--failures", "1"], stdout=subprocess.PIPE, text=True)
         self.addCleanup(campaign.kill)
-        wait_until(catches_crashes, "the campaign to begin")
-        campaign.send_signal(signal.SIGSEGV)
-        self.assertRegex(campaign.communicate(timeout=PATIENCE_S)[1], r"seed (\d+) FAILED \(crash\)\n  replay: coterie sim --seed \1")
-        self.assertEqual(campaign.returncode, -signal.SIGSEGV)
+        wait_until(runs, "the campaign to begin")
+        os.kill(int(runs()[0]), signal.SIGSEGV)
+        self.assertRegex(campaign.communicate(timeout=PATIENCE_S)[0], r"(?s)seed 7 FAILED \(crash\).*replay: coterie sim --seed 7 ")
+        self.assertEqual(campaign.returncode, 1)
 
     def test_a_cluster_that_does_not_name_the_node(self):
         one, two = free_ports(2)

@@ -85,7 +85,7 @@ add_test(NAME sim.search_before_index_arrives COMMAND coterie sim --seed 880280 
 add_test(NAME sim.two_nodes_of_a_group_removed COMMAND coterie sim --seed 880292 ${tiered_search})
 coterie_move_to_tier(soak TESTS sim.search_while_keys_expire sim.slots_arrive_at_maxmemory sim.index_dropped_during_transaction
                      sim.search_before_index_arrives sim.two_nodes_of_a_group_removed)
-add_test(NAME sim.fields_of_a_cold_hash_expire COMMAND coterie sim --seed 20 --everything --quiet)
+add_test(NAME sim.fields_of_a_cold_hash_expire COMMAND coterie sim --seed 20 --everything --focus mix --quiet)
 coterie_move_to_tier(sweeps TESTS sim.fields_of_a_cold_hash_expire)
 add_test(NAME sim.witness COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --witness)
 add_test(NAME sim.witness_and_features COMMAND coterie sim --seeds 1..12 --everything --witness)
@@ -98,7 +98,10 @@ set_tests_properties(sim.shards sim.quick sim.feeds sim.feeds_of_documents sim.d
 add_test(NAME sim.progress COMMAND coterie sim --progress --seeds 1..12 --duration 1 --clients 4)
 add_test(NAME sim.progress_and_shards COMMAND coterie sim --progress --seeds 1..5 --duration 1 --clients 4 --shards 3 --nodes 3 --shard-first)
 coterie_move_to_tier(sweeps TESTS sim.progress sim.progress_and_shards)
-add_test(NAME sim.everything COMMAND coterie sim --everything --seeds 1..15)
+add_test(NAME sim.everything COMMAND coterie sim --everything --focus mix --seeds 1..15 --jobs 1)
+add_test(NAME sim.each_focus COMMAND coterie sim --everything --seeds 1..61)
+set_tests_properties(sim.each_focus PROPERTIES PROCESSORS 2 TIMEOUT 900)
+coterie_move_to_tier(sweeps TESTS sim.each_focus)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.first_seeds, and the single runs that once failed.
 coterie_move_to_tier(sweeps TESTS sim.quick sim.shards sim.witness sim.search_and_shards sim.damaged_leader_and_lagging_follower)

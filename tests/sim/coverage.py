@@ -17,12 +17,11 @@ NEVER_MEANT = re.compile(r"COTERIE_(MUTANT|UNREACHABLE)")
 def run_campaign(program, folder, flags):
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
-    cores = len(os.sched_getaffinity(0))
-    parts = [subprocess.Popen([program, "sim", *flags, "--shard", f"{part}/{cores}", "--results", folder / f"{part}.jsonl"], stdout=subprocess.DEVNULL,
-                              env={**os.environ, "LLVM_PROFILE_FILE": str(folder / f"{part}.profraw")}) for part in range(1, cores + 1)]
-    if any([part.wait() not in (0, 1) for part in parts]):
+    jobs = [] if {"--jobs", "--seed", "--scenario"} & set(flags) else ["--jobs", str(len(os.sched_getaffinity(0)))]
+    code = subprocess.run([program, "sim", *flags, *jobs], env={**os.environ, "LLVM_PROFILE_FILE": str(folder / "%m.profraw")}).returncode
+    if code not in (0, 1):
         sys.exit("the campaign has not ended normally, see above")
-    return subprocess.run([program, "sim", "merge", *folder.glob("*.jsonl")], env={**os.environ, "LLVM_PROFILE_FILE": os.devnull}).returncode
+    return code
 
 
 def executed_lines(lcov):
@@ -30,7 +29,7 @@ def executed_lines(lcov):
     sources = collections.defaultdict(dict)
     for record in lcov.split("end_of_record"):
         if name := re.search(rf"^SF:.*(coterie/server/({'|'.join(MODULES)})/.*)", record, re.M):
-            if not re.search(r"/testing/|_for_test|lone_machine|/planted_bugs/", name[0]):
+            if not re.search(r"/testing/|_for_test|lone_machine", name[0]):
                 sources[name[1]].update((int(line), count != "0") for line, count in re.findall(r"^DA:(\d+),(\d+)", record, re.M))
     return sources
 

@@ -42,7 +42,9 @@ std::string in_words(const CampaignOptions& options) {
   std::string text =
       fmt::format("seeds {}..{}, {} nodes, {} clients, {} s", options.first_seed, options.last_seed,
                   nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
+  if (options.plan.draws_focus) text.resize(text.find(','));  // each focus has a size of its own
   if (options.plan.everything) text += ", everything";
+  if (!options.plan.focus.empty()) text += ", focus on " + options.plan.focus;
   if (options.plan.shards > 0) text += fmt::format(", {} groups", options.plan.shards);
   if (options.plan.shard_first) text += ", sharded first";
   if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
@@ -106,12 +108,17 @@ std::string drawn_features(const CampaignOptions& options, uint64_t seed) {
   return names.empty() ? "none" : fmt::format("{}", fmt::join(names, " "));
 }
 
-CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& after) {
+CampaignResults empty_results(const CampaignOptions& options) {
   CampaignResults results;
   results.what = in_words(options);
   results.flags = options.flags;
   results.shards = options.shards;
   results.merged = {options.shard};
+  return results;
+}
+
+CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& after) {
+  CampaignResults results = empty_results(options);
   auto before = reached_now(options.plan);
   const auto at_start = before;
   for (uint64_t seed = options.first_seed; seed <= options.last_seed; ++seed) {
@@ -327,6 +334,32 @@ Result<CampaignResults> read_results(std::string_view text) {
   return results;
 }
 
+void add_runs(CampaignResults& all, const CampaignResults& part) {
+  all.runs += part.runs;
+  all.vacuous += part.vacuous;
+  all.events += part.events;
+  all.acknowledged += part.acknowledged;
+  all.unknown += part.unknown;
+  all.refused += part.refused;
+  all.leaders += part.leaders;
+  all.digest += part.digest;
+  all.virtual_ns += part.virtual_ns;
+  all.seconds += part.seconds;
+  all.failed.insert(all.failed.end(), part.failed.begin(), part.failed.end());
+  all.vacuous_seeds.insert(all.vacuous_seeds.end(), part.vacuous_seeds.begin(),
+                           part.vacuous_seeds.end());
+  for (const auto& [kind, injections] : part.injections) {
+    all.injections[kind].planned += injections.planned;
+    all.injections[kind].injected += injections.injected;
+  }
+  for (const auto& [name, count] : part.reached) all.reached[name] += count;
+  for (const auto& [name, count] : part.in_seeds) all.in_seeds[name] += count;
+  for (const auto& [name, count] : part.features) {
+    all.features[name].first += count.first;
+    all.features[name].second += count.second;
+  }
+}
+
 Result<CampaignResults> merge(std::vector<CampaignResults> parts) {
   if (parts.empty()) return fail(Fault::invalid, "there is nothing to merge");
   CampaignResults all;
@@ -340,29 +373,7 @@ Result<CampaignResults> merge(std::vector<CampaignResults> parts) {
                               all.what, all.shards, part.what, part.shards));
     }
     all.merged.insert(all.merged.end(), part.merged.begin(), part.merged.end());
-    all.runs += part.runs;
-    all.vacuous += part.vacuous;
-    all.events += part.events;
-    all.acknowledged += part.acknowledged;
-    all.unknown += part.unknown;
-    all.refused += part.refused;
-    all.leaders += part.leaders;
-    all.digest += part.digest;
-    all.virtual_ns += part.virtual_ns;
-    all.seconds += part.seconds;
-    all.failed.insert(all.failed.end(), part.failed.begin(), part.failed.end());
-    all.vacuous_seeds.insert(all.vacuous_seeds.end(), part.vacuous_seeds.begin(),
-                             part.vacuous_seeds.end());
-    for (const auto& [kind, injections] : part.injections) {
-      all.injections[kind].planned += injections.planned;
-      all.injections[kind].injected += injections.injected;
-    }
-    for (const auto& [name, count] : part.reached) all.reached[name] += count;
-    for (const auto& [name, count] : part.in_seeds) all.in_seeds[name] += count;
-    for (const auto& [name, count] : part.features) {
-      all.features[name].first += count.first;
-      all.features[name].second += count.second;
-    }
+    add_runs(all, part);
   }
   std::sort(all.merged.begin(), all.merged.end());
   const auto twice = std::adjacent_find(all.merged.begin(), all.merged.end());

@@ -61,6 +61,10 @@ std::string drawn_features(const CampaignOptions& options, uint64_t seed);
 using AfterSeed = std::function<bool(uint64_t seed, const TrialReport&)>;
 CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& after);
 
+// For a caller that runs the seeds apart: the results before the first, and the addition of later ones.
+CampaignResults empty_results(const CampaignOptions& options);
+void add_runs(CampaignResults& all, const CampaignResults& part);
+
 std::string write_results(const CampaignResults& results);
 // Fault::invalid with the reason.
 Result<CampaignResults> read_results(std::string_view text);

@@ -133,6 +133,9 @@ void ConnectionCheck::arrived(Index applied) {
   const Index before = std::exchange(applied_, applied);
   settled_ = settling_;
   if (oracle_.is_sharded()) return awaited_.clear();
+  for (Index index = before.next(); tracking_ && index <= applied; index = index.next()) {
+    if (oracle_.skipped(node_, index)) owed_at_snapshot_ = requests_.size();
+  }
   if (subscriptions_changing_ > 0 || subscriptions_.empty()) return;
   awaits_ = true;
   for (const auto& [index, message] : oracle_.published_after(before)) {
@@ -215,6 +218,7 @@ void ConnectionCheck::answered(const resp::Value& value) {
   requests_.pop_front();
   ++oracle_.answers_checked;
   look_at_backlog();
+  if (owed_at_snapshot_ > 0) --owed_at_snapshot_;
   settling_ = applied_;
   const bool is_denied = logged_in_ && value.text.starts_with("NOPERM");
   const bool from_state = !value.is_error() || !(is_denied || may_come_from_node(value.text));
@@ -266,6 +270,7 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
   };
   consider(oracle_.outcomes(request.name), oracle_.is_sharded() ? after : after + 1);
   if (request.read != nullptr) consider(request.read->outcomes, after);
+  if (request.read != nullptr && !span) consider(request.read->when_overdue, after);
   return span;
 }
 
@@ -343,7 +348,7 @@ void ConnectionCheck::look_at_backlog() {
     fail(fmt::format("has not received the message on {} that its node applied in entry {}",
                      awaited_.front().message[1], awaited_.front().index));
   }
-  if (oracle_.is_sharded()) return;
+  if (oracle_.is_sharded() || owed_at_snapshot_ > 0) return;
   for (const auto& [key, read_at] : cache_) {
     if (oracle_.changed(key, read_at, oracle_.end_of(settled_)))
       fail(fmt::format("still caches {}, which has changed by entry {}", key.second, settled_));

@@ -95,6 +95,7 @@ class ConnectionCheck final : public Wiretap {
   Index settled_;      // likewise when it sent an earlier reply: all that it had to tell has come
   Index settling_;
   std::map<workload::model::Key, Position> watched_, cache_;
+  size_t owed_at_snapshot_ = 0;  // replies that come before the invalidation that a snapshot causes
   std::map<std::string, std::set<std::string>> subscriptions_;  // by the kind of message
   bool awaits_ = false;                                         // `awaited_` is complete
   std::deque<Awaited> awaited_;

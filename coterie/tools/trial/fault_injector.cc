@@ -29,7 +29,19 @@ void FaultInjector::start() {
   }
 }
 
-void FaultInjector::inject(const PlannedFault& fault) {
+void FaultInjector::on_step(const ProtocolStep& step) {
+  for (auto& [planned, strikes] : strikes_) {
+    for (const PlannedFault& single : strikes.after(step, simulation_.now())) {
+      simulation_.after(single.at, [this, of = planned, single] {
+        if (generation_ != 0) return;
+        by_kind_[single.kind].planned += 1;
+        if (inject(single)) decided_now(*of, single);
+      });
+    }
+  }
+}
+
+bool FaultInjector::inject(const PlannedFault& fault) {
   const bool network = fault.kind >= FaultKind::partition && fault.kind <= FaultKind::fragile;
   const bool single = fault.kind >= FaultKind::lose_frame;
   const bool disk = fault.kind >= FaultKind::wipe && fault.kind <= FaultKind::stall;
@@ -37,11 +49,12 @@ void FaultInjector::inject(const PlannedFault& fault) {
                         : single ? inject_link(fault)
                         : disk   ? inject_disk(fault)
                                  : inject_node(fault);
-  if (!injected) return;
+  if (!injected) return false;
   ++injected_;
   by_kind_[fault.kind].injected += 1;
   Instant& until = until_[fault.kind];
   until = std::max(until, simulation_.now() + fault.length + milliseconds(100));
+  return true;
 }
 
 uint64_t FaultInjector::under_way() const {

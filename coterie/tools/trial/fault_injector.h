@@ -19,6 +19,7 @@
 #include "coterie/base/random.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
+#include "coterie/tools/trial/cluster/strikes.h"
 #include "coterie/tools/trial/plan/decisions.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -71,6 +72,7 @@ class FaultInjector {
   uint64_t under_way() const;
   // Called with all that takes effect on a disk.
   void took_effect(NodeId node, const sim::DiskEffect& effect);
+  void on_step(const ProtocolStep& step);
   // Called after every event; cheap.
   void look();
 
@@ -114,7 +116,7 @@ class FaultInjector {
     uint64_t before = 0;  // frames before that millisecond
   };
 
-  void inject(const PlannedFault& fault);
+  bool inject(const PlannedFault& fault);  // false: it found nothing to strike
   bool inject_node(const PlannedFault& fault);
   bool inject_disk(const PlannedFault& fault);
   bool inject_network(const PlannedFault& fault);
@@ -199,6 +201,7 @@ class FaultInjector {
   Random storm_random_{0};
   const PlannedFault* storm_ = nullptr;  // the last
   std::map<NodeId, Promised> promised_;
+  std::vector<std::pair<const PlannedFault*, Strikes>> strikes_;
   std::optional<Lagging> lagging_;
   std::optional<HangingLog> hanging_log_;
   std::vector<std::shared_ptr<SimClient>>

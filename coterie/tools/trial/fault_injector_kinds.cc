@@ -132,6 +132,9 @@ bool FaultInjector::inject_node(const PlannedFault& fault) {
       return true;
     case FaultKind::suspend:
       return suspend(fault);
+    case FaultKind::strikes:
+      strikes_.emplace_back(&fault, Strikes(fault, plan_.nodes, simulation_.now()));
+      return true;
     default:
       COTERIE_ASSERT(false);
       return false;

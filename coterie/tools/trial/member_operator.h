@@ -4,6 +4,7 @@
 //
 // - A change that is acknowledged was committed, or the cluster was as asked, while it was under way.
 // - No node is added or removed once every request for that has been acknowledged or refused.
+// - A node's committed roster never goes back to an older one while it runs.
 // - All nodes with data belong to one cluster, and the data of a removed node never get a place in it.
 // - A node stops as removed only if its removal is committed. When all is healed, a removed node that
 //   can reach a member stops, and from then on it stops even if it reaches nobody.
@@ -108,6 +109,7 @@ class MemberOperator {
   std::set<NodeId> emptied_;       // they have been given --join in place of --cluster
   std::set<NodeId> removed_data_;  // they still have the disk with which they were removed
   std::multiset<NodeId> removals_;
+  std::map<std::pair<NodeId, uint64_t>, uint64_t> roster_versions_;  // by incarnation
   uint64_t moves_ = 0;
   uint64_t acknowledged_ = 0;
   bool finished_ = false;

@@ -19,6 +19,9 @@ std::optional<std::string> MemberOperator::look(const std::vector<const raft::Ra
     const ClusterId cluster = node_of(simulation_, node)->belongs_to();
     if (!cluster_) cluster_ = cluster;
     if (cluster != cluster_) return fmt::format("node {} belongs to a second cluster", node);
+    const uint64_t version = node_of(simulation_, node)->roster().version;
+    if (std::exchange(roster_versions_[{node, machine->incarnation()}], version) > version)
+      return fmt::format("node {} goes back to version {} of the roster", node, version);
     if (!holds_removed_data(node)) newest_term_ = std::max(newest_term_, machine->term());
     if (auto held = invariants_.observe(*machine); !held) return held.error().message;
     if (invariants_.committed() != committed_) follow_committed();

@@ -28,6 +28,15 @@ TEST(Everything, AnyTwoFeaturesMeetUnlessTheyExcludeEachOther) {
             "shards+witness sites+witness ");
 }
 
+TEST(Everything, AShortCampaignHasEveryFeature) {
+  std::set<std::string_view> drawn;
+  PlanOptions options = everything_plan_options();
+  for (options.draws_focus = true; options.seed <= 200; ++options.seed) {
+    for (const std::string_view feature : features_of(draw_plan(options))) drawn.insert(feature);
+  }
+  EXPECT_EQ(drawn.size(), 34u) << testing::PrintToString(drawn);
+}
+
 TEST(Everything, KeepsWhatWasAskedFor) {
   PlanOptions options = everything_plan_options();
   options.nodes = 3;
@@ -44,7 +53,8 @@ TEST(Everything, KeepsWhatWasAskedFor) {
 }
 
 TEST(Everything, IsWrittenDownAndReadBack) {
-  for (PlanOptions options = everything_plan_options(); options.seed <= 100; ++options.seed) {
+  for (PlanOptions options = everything_plan_options(); options.seed <= 400; ++options.seed) {
+    options.draws_focus = options.seed > 100;
     Scenario scenario;
     scenario.plan = draw_plan(options);
     const auto read = read_scenario(write_scenario(scenario));

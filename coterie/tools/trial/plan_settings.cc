@@ -9,6 +9,7 @@
 
 #include "coterie/tools/sim/run_length_codec.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
+#include "coterie/tools/trial/cluster/strikes.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/zone_clients.h"
@@ -38,6 +39,8 @@ int64_t delay_ms(const PlannedFault& fault) {
     case FaultKind::narrow:
     case FaultKind::suspend:
       return fault.length.ms();
+    case FaultKind::strikes:
+      return Strikes::length_max.ms();
     default:
       return 0;
   }
@@ -74,6 +77,15 @@ sim::SimOptions simulation_options(const Plan& plan) {
   set(options.link.queue_bytes_max, plan.knobs.queue_kib << 10);
   set(options.link.window_bytes, plan.knobs.window_kib << 10);
   set(options.turn.items_max, plan.knobs.turn_items);
+  if (const Duration least = microseconds(static_cast<int64_t>(plan.knobs.link_delay_us));
+      least.ns != 0)
+    options.link.delay = sim::Delay::uniform(least, least * 3);
+  if (const Duration least = microseconds(static_cast<int64_t>(plan.knobs.sync_delay_us));
+      least.ns != 0) {
+    options.disk.sync_delay = sim::Delay::pareto(least, 0.9, least * 60);
+    options.disk.read_delay = sim::Delay::pareto(least / 4, 0.6, least * 60);
+    options.disk.syncs_overlap = true;
+  }
   if (plan.knobs.silence_ms != 0) {
     const Duration silence = milliseconds(static_cast<int64_t>(plan.knobs.silence_ms));
     options.link.silence_timeout = sim::Delay::uniform(silence, silence * 2);
@@ -96,6 +108,8 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
   if (plan.reuse)
     options.log.reuse_secret = static_cast<uint32_t>(mix_seed(plan.seed, node.value)) | 1;
+  options.asks_for_detours = plan.self_repair;
+  if (plan.self_repair) options.replica.scrub_pause = milliseconds(500);
   options.replica.raft.witness = node == witness_of(plan);
   set(options.replica.snapshot_log_bytes, knobs.snapshot_log_kib << 10);
   // The next snapshot is always due, whatever the size of the data.

@@ -124,6 +124,13 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.ambushes) text += "ambushes yes\n";
   if (plan.witness) text += "witness yes\n";
   if (plan.reuse) text += "reuse yes\n";
+  if (plan.self_repair) text += "self-repair yes\n";
+  if (plan.copy_starts) text += "copy-starts yes\n";
+  if (plan.backups) text += "backups yes\n";
+  if (plan.chores) text += "chores yes\n";
+  if (plan.imports) text += "imports yes\n";
+  if (plan.absence) text += "absence yes\n";
+  if (plan.recovery) text += "recovery yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

@@ -157,6 +157,13 @@ const std::vector<Setting>& scenario_settings() {
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
+      {"self-repair", "yes or no", read_plan_switch<&Plan::self_repair>},
+      {"copy-starts", "yes or no", read_plan_switch<&Plan::copy_starts>},
+      {"backups", "yes or no", read_plan_switch<&Plan::backups>},
+      {"chores", "yes or no", read_plan_switch<&Plan::chores>},
+      {"imports", "yes or no", read_plan_switch<&Plan::imports>},
+      {"absence", "yes or no", read_plan_switch<&Plan::absence>},
+      {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},
       {"shard-first", "yes or no", read_plan_switch<&Plan::shard_first>},
       {"sites", "yes or no", read_plan_switch<&Plan::zones>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
@@ -295,6 +302,10 @@ class Reader {
         plan.knobs.large_kib > 32u << 10)
       return bad(
           "at most 10000 for `round-trip-ms`, 1073741824 for `link-kib` and 32768 for `large-kib`");
+    if (std::max({plan.knobs.link_delay_us, plan.knobs.sync_delay_us, plan.knobs.cold_keys,
+                  plan.knobs.healing_ms}) > 50'000)
+      return bad(
+          "at most 50000 for `link-delay-us`, `sync-delay-us`, `cold-keys` and `healing-ms`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.shards > 0 || plan.zones))
       return bad("`witness` needs three nodes or more, and no shards, zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

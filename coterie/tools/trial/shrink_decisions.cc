@@ -18,6 +18,7 @@ size_t worth(const PlannedFault& fault, uint32_t nodes) {
     case FaultKind::kill_all:
       return nodes - 1;
     case FaultKind::storm:
+    case FaultKind::strikes:
       return 8;
     case FaultKind::depose:
     case FaultKind::lag:

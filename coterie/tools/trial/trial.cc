@@ -15,6 +15,7 @@
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
 #include "coterie/tools/trial/cluster/at_rest.h"
+#include "coterie/tools/trial/cluster/copy_starts.h"
 #include "coterie/tools/trial/cluster/progress_check.h"
 #include "coterie/tools/trial/cluster/script_runner.h"
 #include "coterie/tools/trial/cluster/served_node.h"
@@ -26,9 +27,12 @@
 #include "coterie/tools/trial/feed_clients.h"
 #include "coterie/tools/trial/judge_history.h"
 #include "coterie/tools/trial/key_changes.h"
+#include "coterie/tools/trial/late_clients.h"
 #include "coterie/tools/trial/login_clients.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
+#include "coterie/tools/trial/operations/drills.h"
+#include "coterie/tools/trial/operations/operations.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/plan_scripts.h"
@@ -46,8 +50,6 @@ namespace coterie::trial {
 namespace {
 
 constexpr Duration bootstrap_patience = seconds(20);
-constexpr uint32_t closing_client = 900;  // who reads at the end
-constexpr uint32_t probing_client = 901;  // who asks whether a healed majority serves
 
 class Trial {
  public:
@@ -74,6 +76,15 @@ class Trial {
     for (const auto& [number, client] : plan.clients) add_runner(number, client);
     if (plan.recipes > 0) recipes_.emplace(simulation_, plan_, oracle_, options_.edit_recipe);
     if (plan.feeds > 0) feeds_.emplace(simulation_, plan_, oracle_);
+    if (Operations::are_in(plan))
+      operations_.emplace(talk_setting(), groups_, watched_, awaiter(), runners_);
+    if (!plan.copy_starts &&
+        std::ranges::count(plan.faults, FaultKind::strikes, &PlannedFault::kind) == 0)
+      return;
+    watched_.follow_steps([this](const ProtocolStep& step) {
+      copies_.on_step(step);
+      faults_->on_step(step);
+    });
   }
 
   TrialReport run() {
@@ -86,7 +97,7 @@ class Trial {
     if (report_.passed()) watched_.finish_oracles();
     if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
     if (report_.passed()) check_healed_cluster();
-    if (report_.passed() && shards_ && plan_.freeze) shards_->lose_a_majority();
+    if (report_.passed()) stage_emergencies();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
     return result;
@@ -95,12 +106,16 @@ class Trial {
  private:
   void add_sharding() {
     faults_->follow(groups_);
-    const auto connect_to_any = [this](uint32_t number) {
-      return connect(number, nodes_, mix_seed(plan_.seed, 3'000 + number));
-    };
-    shards_.emplace(TalkSetting{simulation_, plan_, seen_, connect_to_any}, groups_, watched_,
-                    [this](const Sharding::Missing& missing) { return await(missing); });
+    shards_.emplace(talk_setting(), groups_, watched_, awaiter());
   }
+
+  TalkSetting talk_setting() {
+    return {simulation_, plan_, seen_, [this](uint32_t number) {
+              return connect(number, serving(), mix_seed(plan_.seed, 3'000 + number));
+            }};
+  }
+
+  Sharding::Await awaiter() { return std::bind_front(&Trial::await, this); }
 
   void add_runner(uint32_t number, const PlannedClient& client) {
     const bool talks = client.across && client.across != ShardClientKind::lists;
@@ -133,18 +148,6 @@ class Trial {
     return client;
   }
 
-  // One that begins when the others have ended.
-  std::vector<std::unique_ptr<Runner>> late_runner(std::unique_ptr<workload::Script> script,
-                                                   uint32_t number,
-                                                   const std::vector<NodeId>& nodes,
-                                                   uint64_t seed) {
-    std::vector<std::unique_ptr<Runner>> runners;
-    runners.push_back(std::make_unique<ScriptRunner>(simulation_, seen_, std::move(script), number,
-                                                     connect(number, nodes, seed)));
-    runners[0]->start();
-    return runners;
-  }
-
   // One event, and the invariants after it.
   bool step() {
     if (!simulation_.step()) return false;
@@ -157,6 +160,9 @@ class Trial {
   bool oracle_holds() {
     if (access_.broken()) return broken(Failure::judged, *access_.broken());
     if (zones_.broken()) return broken(Failure::judged, *zones_.broken());
+    if (copies_.broken()) return promise_broken(*copies_.broken());
+    if (operations_ && !operations_->wrong().empty())
+      return broken(Failure::judged, operations_->wrong());
     if (!holds(watched_.oracles())) return false;
     return !shards_ || shards_->wrong().empty() || broken(Failure::judged, shards_->wrong());
   }
@@ -196,6 +202,10 @@ class Trial {
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
     if (auto reason = clocks_.look(touched_)) return promise_broken(*std::move(reason));
     return holds(watched_.look());
+  }
+
+  bool goes_on(const std::optional<std::string>& obstacle) {
+    return obstacle ? broken(Failure::not_live, *obstacle) : report_.passed();
   }
 
   bool promise_broken(std::string reason) {
@@ -263,7 +273,8 @@ class Trial {
 
   bool begin() {
     const auto ready = [&] { return somebody_leads() && all_features_are_there(); };
-    if (plan_.early || run_until(ready, bootstrap_patience)) return !shards_ || shards_->set_up();
+    if (plan_.early || run_until(ready, bootstrap_patience))
+      return (!shards_ || shards_->set_up()) && (!operations_ || operations_->set_up(serving()));
     return broken(
         Failure::not_bootstrapped,
         fmt::format("the cluster was not founded within {:.0f} s: {}", bootstrap_patience.seconds(),
@@ -326,9 +337,10 @@ class Trial {
     zones_.finish();
     if (recipes_) recipes_->finish();
     if (feeds_) feeds_->move_to(healed);
-    if (!all_end(runners_, healed) || !feed_readers_end()) return false;
+    if (!goes_on(late_.await_end(runners_, healed)) || !feed_readers_end()) return false;
     // They may all have been refused in time: one more must get what it asks for.
-    return ask_until_served(healed) && time_goes_on(healed) && go_on_without_the_rest(healed);
+    return goes_on(late_.ask_until_served(healed)) && goes_on(late_.await_timeout(healed)) &&
+           goes_on(late_.go_on_without_the_rest(healed));
   }
 
   // If the faults have kept them from comparing a mirror, they get some time for it now.
@@ -339,75 +351,10 @@ class Trial {
     return report_.passed();
   }
 
-  // Who waits for a moment is told when it is over, though nobody else writes anything.
-  bool time_goes_on(const std::vector<NodeId>& healed) {
-    constexpr Duration most = milliseconds(1'500);
-    workload::Step wait;
-    wait.words = {"BLPOP", "nobody-pushes", "0.05"};
-    wait.patience = most;
-    const auto client = connect(probing_client, healed, plan_.seed);
-    waiting_.push_back(client);
-    // An election may come between.
-    for (int attempt = 0; attempt < 3; ++attempt) {
-      std::optional<workload::Answer> came;
-      client->command(wait, [&](workload::Answer answer) { came = std::move(answer); });
-      if (!run_until([&] { return came.has_value(); }, most + seconds(1))) break;
-      if (came->value && !came->value->is_error()) return true;
-    }
-    return broken(Failure::not_live,
-                  fmt::format("a BLPOP of 50 ms is not answered within {} ms in an idle cluster{}",
-                              most.ms(), standing(simulation_, nodes_)));
-  }
-
-  // Long enough for sessions to be closed, and for the log to leave behind who is frozen.
-  bool go_on_without_the_rest(const std::vector<NodeId>& healed) {
-    if (plan_.frozen_ms == 0) return true;
-    const Instant end = simulation_.now() + milliseconds(static_cast<int64_t>(plan_.frozen_ms));
-    workload::ScriptOptions script = script_options(plan_, probing_client);
-    script.seed += 1'000'000;
-    script.pause_mean = milliseconds(20);
-    auto working = late_runner(workload::make_script(script), probing_client, healed, script.seed);
-    run_until([&] { return simulation_.now() >= end; }, end - simulation_.now());
-    working[0]->finish();
-    const bool ended = report_.passed() && all_end(working, healed);
-    probers_.push_back(std::move(working[0]));
-    return ended;
-  }
-
-  bool all_end(const std::vector<std::unique_ptr<Runner>>& runners,
-               const std::vector<NodeId>& healed) {
-    const auto waiting = [&] { return std::ranges::find_if_not(runners, &Runner::done); };
-    if (run_until([&] { return waiting() == runners.end(); }, options_.patience)) return true;
-    if (!report_.passed()) return false;
-    const auto who = waiting();
-    return broken(Failure::not_live,
-                  fmt::format("{}; {} waits{}", diagnose(simulation_, healed, nodes_.size()),
-                              who == runners.end() ? "nobody" : (*who)->describe(),
-                              standing(simulation_, nodes_)));
-  }
-
-  bool ask_until_served(const std::vector<NodeId>& healed) {
-    const Instant end = simulation_.now() + options_.patience;
-    for (uint64_t round = 0; simulation_.now() <= end; ++round) {
-      const uint64_t before = seen_.acknowledged;
-      workload::ScriptOptions script = script_options(plan_, probing_client);
-      script.seed += round;
-      script.conversations_max = 3;
-      script.pause_mean = milliseconds(5);
-      auto probe = late_runner(workload::make_script(script), probing_client, healed, script.seed);
-      const bool ended = all_end(probe, healed);
-      probers_.push_back(std::move(probe[0]));
-      if (!ended) return false;
-      if (seen_.acknowledged == before + script.conversations_max) return true;
-    }
-    return broken(Failure::not_live, fmt::format("{}; a new client is refused again and again{}",
-                                                 diagnose(simulation_, healed, nodes_.size()),
-                                                 standing(simulation_, nodes_)));
-  }
-
   bool all_come_to_one_state() {
     faults_->heal_all();
-    if (!members_settle() || !await([&] { return tiered_.unsettled(serving()); })) return false;
+    if (!members_settle() || (operations_ && !operations_->close(serving()))) return false;
+    if (!await([&] { return tiered_.unsettled(serving()); })) return false;
     for (auto& runner : runners_) runner->move_to(serving());
     if (shards_) shards_->move_to(nodes_);
     if (shards_ && !shards_->settle()) return false;
@@ -477,14 +424,11 @@ class Trial {
 
   void read_all() {
     if (!report_.passed()) return;
-    const workload::ScriptOptions script = script_options(plan_, closing_client);
+    const workload::ScriptOptions script = script_options(plan_, LateClients::closing);
     std::set<workload::Kind> present;
     for (const auto& [number, client] : plan_.clients) present.insert(client.kind);
     const auto read = [&](std::unique_ptr<workload::Script> reads) {
-      auto closing = late_runner(std::move(reads), closing_client, serving(), script.seed);
-      const bool ended = all_end(closing, nodes_);
-      probers_.push_back(std::move(closing[0]));
-      return ended;
+      return goes_on(late_.run(std::move(reads), LateClients::closing, serving(), script.seed));
     };
     if (shards_ && !(shards_->close() && read(shards_->lists().closing_reads(script)))) return;
     read(workload::closing_reads(script, plan_.clients.rbegin()->first + 1, present));
@@ -511,9 +455,6 @@ class Trial {
 
   // Each of these gives the cluster further work, if the plan has its feature.
   void check_healed_cluster() {
-    const auto goes_on = [&](const std::optional<std::string>& reason) {
-      return reason ? broken(Failure::not_live, *reason) : report_.passed();
-    };
     if (!plan_.changes_members() &&
         !(goes_on(end_maintenance(simulation_, plan_, members_.voters(), waiter())) &&
           goes_on(long_work_.check(waiter()))))
@@ -521,6 +462,14 @@ class Trial {
     if (goes_on(check_maintenance(simulation_, plan_, members_.voters(), waiter())) &&
         goes_on(progress_.check(serving(), waiter())))
       goes_on(members_.check_removed(waiter(), options_.patience));
+  }
+
+  void stage_emergencies() {
+    if (plan_.self_repair || plan_.absence || plan_.recovery) {
+      goes_on(run_drills(simulation_, plan_, groups_, [this] { narrate(); }));
+    } else if (shards_ && plan_.freeze) {
+      shards_->lose_a_majority();
+    }
   }
 
   TrialReport report() {
@@ -564,6 +513,10 @@ class Trial {
   ProgressCheck progress_{simulation_, plan_, groups_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};
   Oracle& oracle_ = watched_.control().oracle;
+  CopyStarts copies_{simulation_, plan_, watched_, [this](NodeId node) {
+                       return faults_->has_damaged(node) ||
+                              (plan_.tiering && tiered_.may_lack_values(node));
+                     }};
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
   ZoneClients zones_{simulation_, plan_};
@@ -573,13 +526,13 @@ class Trial {
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
   std::optional<Sharding> shards_;
+  std::optional<Operations> operations_;
   const bool generated_ = has_generated_clients(plan_);
   std::vector<NodeId> nodes_ = members_.members();
   std::map<uint32_t, std::shared_ptr<SimClient>> connections_;  // by client
   std::vector<std::unique_ptr<Runner>> runners_;
-  // Kept: what they have scheduled may still come.
-  std::vector<std::unique_ptr<Runner>> probers_;
-  std::vector<std::shared_ptr<SimClient>> waiting_;
+  LateClients late_{{simulation_, plan_, seen_, nodes_, options_.patience,
+                     std::bind_front(&Trial::connect, this), waiter()}};
   std::vector<const raft::Raft*> touched_;
   size_t narrated_ = 0;
   TrialReport report_;  // until the end, only its verdict

@@ -149,7 +149,8 @@ class Maintenance {
 
   // The others must go on without that zone. Changes of members can give it too many voters for that.
   bool prefer_a_zone() {
-    const std::string zone = planned_zone(plan_, nodes_[2]);
+    const std::string zone =
+        planned_zone(plan_, nodes_[nodes_.size() < 5 ? 2 : 1]);  // with two nodes, if it can
     std::set<NodeId> preferred;
     for (NodeId node : nodes_) {
       if (planned_zone(plan_, node) == zone) preferred.insert(node);
@@ -160,7 +161,10 @@ class Maintenance {
     if (!order({"CONFIG", "SET", "prefer-zone", zone})) return false;
     if (!run_until_(leads_there, moves_within))
       return fails(fmt::format("leadership does not move to the preferred {}", zone));
-    run_until_([] { return false; }, seconds(6));  // past the pause after an attempt
+    // That is past the pause after an attempt.
+    if (run_until_([&, first = leader()] { return leads_there() && leader() != first; },
+                   seconds(6)))
+      return fails(fmt::format("leadership moves within the preferred {}", zone));
     for (NodeId node : preferred) simulation_.pause(node);
     const bool elected = run_until_([&] { return leader() && !leads_there(); }, moves_within);
     run_until_([] { return false; }, seconds(1));

@@ -24,7 +24,7 @@ set(modules base "client/(balance|guard)" "server/(connection|log|log_time|node|
 list(JOIN modules | modules)
 # What needs files, processes, sockets, JSON, Lua or RE2. A call into it ends the run, with the name of the function.
 set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" base/crc32c "checker/(json_|read_history)" course/lab_runner/export status_json
-             tools/trial/campaign tools/trial/recipe tools/trial/shards pattern_re2)
+             tools/trial/campaign tools/trial/operations tools/trial/recipe tools/trial/shards pattern_re2)
 list(JOIN left_out | left_out)
 add_library(modules STATIC ${NATIVE}/modules/course/labs/all.cc ${NATIVE}/modules/tools/picture/page_parts.cc)
 foreach(source ${sources})

@@ -357,7 +357,8 @@ void JudgedState::judge_transaction(Frame& frame, const resp::Value& reply) {
 void JudgedState::judge_script(Frame& frame, const resp::Value& reply) {
   const model::Words& args = frame.command.args;
   const std::string mode = args.size() > 2 && args[1] == "0" ? args[2] : "";
-  if (reply.is_error() && reply.text.find("undone") != std::string::npos) {
+  const bool is_set_aside = reply.is_null() && args.back() == long_script_argument;
+  if (is_set_aside || (reply.is_error() && reply.text.find("undone") != std::string::npos)) {
     undo(frame);
   } else if (mode == workload::script_exceeds && !frame.inner.empty()) {
     fail(fmt::format("{} is not stopped and undone: {}", describe(frame.command), reply.text));
@@ -429,9 +430,10 @@ void JudgedState::report_changes() {
     if (change.command == "pfcount" || change.command == "pfdebug") continue;
     listener_.changed(change);
     if (is_compared_at_once(change.key.second)) named_.insert(change.key);
-    // While a group has locks, it puts off the removal of expired keys. With tiering, expired fields
+    // Locks and imports put off the removal of expired keys. With tiering, expired fields
     // stay until the leader has read their hash.
-    const bool may_come_later = is_sharded() || (change.only_fields && state_.settings().tiering);
+    const bool may_come_later = is_sharded() || state_.data().current_import != nullptr ||
+                                (change.only_fields && state_.settings().tiering);
     if (change.cause == model::Change::Cause::command ||
         (change.cause == model::Change::Cause::expiry && !may_come_later))
       announced_.push_back(std::move(change));

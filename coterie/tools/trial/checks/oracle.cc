@@ -76,6 +76,16 @@ std::vector<std::string> keys_in(std::string_view commands) {
   return keys;
 }
 
+template <class AnyOperation>
+NodeId coordinator_of(const AnyOperation& operation) {
+  return std::visit(
+      [](const auto& one) -> NodeId {
+        if constexpr (requires { one.id.node; }) return one.id.node;
+        return {};
+      },
+      operation);
+}
+
 // The steps of a request with ONCE end with its record. One that has written nothing has left no time.
 void tell_staged_requests(const state::Part& part,
                           const std::vector<Oracle::TransactionFollower>& followers) {
@@ -151,12 +161,15 @@ void Oracle::look(const raft::Raft& machine, const state::State& state) {
     ever_skipped_.push_back(
         progress.skipped.emplace_back(progress.applied, machine.snapshot().index));
   progress.applied = state.applied();
-  if (state.applied() <= judged_.state().applied() &&
-      state.digest() == digests_[state.applied().value])
-    return;
+  if (leads_to(state)) return;
   fail(fmt::format("node {} holds another state at index {} than the committed entries lead to",
                    machine.node(), state.applied()),
        true);
+}
+
+bool Oracle::leads_to(const state::State& state) const {
+  return state.applied() <= judged_.state().applied() &&
+         state.digest() == digests_[state.applied().value];
 }
 
 void Oracle::look_at_clients(const node::Session& session) {
@@ -178,6 +191,7 @@ void Oracle::apply(const Entry& entry) {
     published_.push_back({entry.index, std::move(message)});
   ends_.push_back(shared_.position_);
   digests_.push_back(judged_.state().digest());
+  if (shared_.entry_follower_) shared_.entry_follower_(*this);
   execute_reads();
   note_moment();
   if (!judged_.broken()) continue_snapshot();
@@ -225,6 +239,10 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
   for (auto& [id, transaction] : shared_.undecided_)
     transaction.note_indexes(shared_.oracles_[0]->state().data());
   const auto& [names, operation, staging, keys] = noted.mapped();
+  if (const OperationFollower& follower = shared_.operation_follower_) {
+    if (operation) follower(2 * operation->index(), coordinator_of(*operation));
+    if (staging) follower(2 * staging->index() + 1, coordinator_of(*staging));
+  }
   std::vector<Payload> replies{Payload::copy_of(reply)};
   if (staging) {
     if (const auto vote = state::decode_vote(replies[0])) note_vote(noted.mapped(), *vote, now);
@@ -377,6 +395,24 @@ void Oracle::execute(Read& read) {
     read.outcomes.push_back({now, now, std::string(reply.view())});
   }
   if (read.executed_by != nullptr) read.outcomes.back().to = now;
+  if (read.executed_by == this) execute_when_overdue(read);
+}
+
+// While no entry is committed, these commands leave out the keys whose time is over by the node's clock.
+void Oracle::execute_when_overdue(Read& read) const {
+  constexpr int64_t outage_ms_max = 5'000;
+  const std::string& name = read.command.name;
+  if (name != "scan" && name != "keys" && name != "dbsize") return;
+  state::StateData later = state().data();
+  later.activity = nullptr;
+  for (state::Keyspace rest = later.keyspace;
+       rest.next_deadline_ms() <= state().now_ms() + outage_ms_max;) {
+    later.now_ms = std::max(later.now_ms, rest.next_deadline_ms());
+    rest.remove_expired(later.now_ms, UINT64_MAX);
+    rest.remove_expired_fields(later.now_ms, UINT64_MAX, later.revision);
+    const Reply reply = read_from(state::State(state::StateData(later)), read.db, read.words);
+    read.when_overdue.push_back({shared_.position_, shared_.position_, reply.text()});
+  }
 }
 
 Oracle::Snapshot Oracle::begin_snapshot() const {

@@ -44,6 +44,8 @@ class Oracle {
     std::vector<std::string> words;
     workload::model::Command command;
     std::vector<Outcome> outcomes = {};
+    // Of one that lists or counts keys: what it answers once the next deadlines are overdue.
+    std::vector<Outcome> when_overdue = {};
     const Oracle* executed_by = nullptr;  // nullptr: no group can answer it at present
   };
   struct Published {
@@ -55,6 +57,9 @@ class Oracle {
     std::string reason;
   };
   using TransactionFollower = std::function<void(const LoggedTransaction&)>;
+  // Each kind of operation of a sharded cluster has a number. `coordinator`: 0 if it has none.
+  using OperationFollower = std::function<void(uint64_t kind, NodeId coordinator)>;
+  using EntryFollower = std::function<void(const Oracle&)>;  // after each entry of any group
   // What the oracles of one cluster share. It outlives them.
   class Shared {
     friend Oracle;
@@ -70,6 +75,8 @@ class Oracle {
     std::vector<std::weak_ptr<TransactionReplay>> replays_;
     std::vector<TransactionFollower> followers_;
     std::vector<JudgedState::Follower> command_followers_;
+    OperationFollower operation_follower_;
+    EntryFollower entry_follower_;
   };
 
   explicit Oracle(Shared& shared);
@@ -80,6 +87,10 @@ class Oracle {
   }
   void follow_steps(ModelsOfGroups::Follower follower) {
     shared_.models_.followers.push_back(std::move(follower));
+  }
+  void follow_entries(EntryFollower follower) { shared_.entry_follower_ = std::move(follower); }
+  void follow_operations(OperationFollower follower) {
+    shared_.operation_follower_ = std::move(follower);
   }
   // It is told each transaction across groups when its home commits it, and each staged write with ONCE
   // when its group does.
@@ -99,6 +110,8 @@ class Oracle {
   const CommandCounts& counts() const { return judged_.counts(); }
 
   const state::State& state() const { return judged_.state(); }
+  // Whether the committed entries up to its index lead to this state.
+  bool leads_to(const state::State& state) const;
   bool is_sharded() const { return shared_.oracles_[0]->judged_.is_sharded(); }
   Position position() const { return shared_.position_; }
   Position end_of(Index index) const;
@@ -149,6 +162,7 @@ class Oracle {
   void tell_replays(NodeId coordinator, const std::shared_ptr<LoggedTransaction>& transaction);
   bool can_answer(const Read& read) const;
   void execute(Read& read);
+  void execute_when_overdue(Read& read) const;
   void execute_reads();
   std::shared_ptr<const Moment> present_moment();
   void note_moment();

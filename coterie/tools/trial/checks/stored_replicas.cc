@@ -200,21 +200,24 @@ void StoredReplicas::read_state(Directory& directory) {
                : place.sequence > older->cut.sequence && place.sequence <= older->cut_segment;
   };
   while (!stored.entries.empty() && is_cut(stored.entries.back().place)) stored.entries.pop_back();
-  if (keys_ != nullptr && older->hard_state.damaged) read_up_to_cut(directory, older->cut);
+  if (older->hard_state.damaged) read_up_to_cut(directory, older->cut);
 }
 
 // A write can survive a crash without having completed. A start usually copies the last segment,
-// which shows that write here, but a damaged log is not copied. The two meet if a segment's header
-// went astray, and changes of keys write many headers.
+// which shows that write here, but a damaged log is not copied.
 void StoredReplicas::read_up_to_cut(Directory& directory, const store::LogEnd& cut) {
   Stored& stored = replicas_[directory.replica];
   const std::string name = store::segment_name(cut.sequence);
   if (cut.sequence < stored.newest_segment || cut.offset <= store::segment_header_bytes) return;
   if (!directory.exists(name) || !directory.all_synced(name)) return;
   const std::string content = directory.content(name).substr(0, cut.offset);
+  // From the last entry that is known, since reading ends at a damaged sector before it.
+  const bool goes_on =
+      !stored.entries.empty() && stored.entries.back().place.sequence == cut.sequence;
+  const uint64_t first = goes_on ? stored.entries.back().place.offset : store::segment_header_bytes;
   Stored found;
   read_records(found, cut.sequence, directory.segment_keys[cut.sequence],
-               {store::segment_header_bytes, content.substr(store::segment_header_bytes)});
+               {first, content.substr(first)});
   for (size_t i = 0; i < found.entries.size(); ++i) {
     if (!stored.entries.empty() && stored.entries.back().place < found.entries[i].place)
       put(stored, found.first + i, found.entries[i]);
@@ -257,7 +260,7 @@ void StoredReplicas::read_records(Stored& stored, uint32_t segment, const store:
           {Term(load_le<uint64_t>(body + term_at)), {segment, written.offset + at}});
     }
     const bool last = (load_le<uint16_t>(record + flags_at) & store::record_last_of_batch) != 0;
-    at = last ? store::batch_border(end) : end;
+    at = last ? store::batch_border(written.offset + end) - written.offset : end;
   }
 }
 

@@ -152,8 +152,10 @@ void ProgressCheck::contend(SimClient& client) {
 }
 
 void ProgressCheck::wait_for_nothing(SimClient& client) {
-  const Words words{"BLPOP", shared_key(10), shared_key(11),
-                    fmt::format("{}", queue_timeout.seconds())};
+  Words words{"BLPOP"};
+  for (uint64_t i = 0; i < std::clamp<uint64_t>(plan_.knobs.queues, 2, 10); ++i)
+    words.push_back(shared_key(10 + i));
+  words.push_back(fmt::format("{}", queue_timeout.seconds()));
   const auto then = [this, &client, began = simulation_.now()](const resp::Value&) {
     // Log time may hurry to catch up with the clocks, so half of the time is not too early.
     if (const Duration waited = simulation_.now() - began; waited * 2 < queue_timeout)

@@ -118,6 +118,8 @@ void Promises::needs_no_snapshot(Index index, const raft::Raft& machine) {
 void Promises::observe(const std::vector<const raft::Raft*>& machines) {
   for (const raft::Raft* machine : machines) {
     look_at_acknowledged(*machine);
+    if (machine->role() == raft::Role::leader) look_at_leader(*machine);
+    look_at_members(*machine);
     look_at_commit(*machine);
     Index& seen = snapshots_[machine->replica()];
     if (std::exchange(seen, machine->snapshot().index) != machine->snapshot().index) {
@@ -161,6 +163,38 @@ void Promises::look_at_acknowledged(const raft::Raft& machine) {
            place.term, restarted ? " when it died" : "");
   }
   known.newest = {};
+}
+
+void Promises::look_at_members(const raft::Raft& machine) {
+  const Index index = machine.membership_index();
+  if (index <= machine.snapshot().index) return;
+  const Entry* entry = machine.entry_at(index);
+  if (index > machine.last_index() || (entry != nullptr && entry->kind != EntryKind::membership))
+    broken("node {} takes its members from entry {}, which has none", machine.node(), index);
+}
+
+void Promises::look_at_leader(const raft::Raft& machine) {
+  const Place now{machine.membership_index(), machine.term()};
+  if (now.term < led_.term || (now.term == led_.term && now.index == led_.index)) return;
+  const bool is_new = std::exchange(led_, now).term != now.term;
+  const raft::Membership& members = machine.membership();
+  size_t votes = 0, heard = 0;
+  for (const raft::Member& member : members.members) {
+    if (!member.voter) continue;
+    const HardState kept = stored_.hard_state(member.replica).value_or(HardState());
+    if (kept.term > now.term || (kept.term == now.term && kept.vote == machine.replica())) ++votes;
+    const auto peer = machine.progress().find(member.node);
+    if (peer == machine.progress().end() || (peer->second.recently_active && peer->second.match))
+      ++heard;
+  }
+  if (is_new && votes < members.majority())
+    broken("node {} leads term {} with {} of {} votes", machine.node(), now.term, votes,
+           members.voters());
+  const raft::Membership& before = machine.membership_at(machine.commit());
+  if (!is_new && members.removed != before.removed && members.voters() < before.voters() &&
+      heard < members.majority())
+    broken("node {} removes a voter, and hears only {} of the remaining {}", machine.node(), heard,
+           members.voters());
 }
 
 // Whoever counts an entry first is its leader; an answer to a client stands on no more than that.

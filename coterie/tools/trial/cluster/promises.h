@@ -2,6 +2,9 @@
 // against what the disks hold then (stored_replicas.h): no crash has to prove the loss.
 //
 // - Who speaks in a term has that term on its disk; who votes, or stands, that vote.
+// - A leader has the votes of a majority on their disks. It removes no voter unless it hears a majority of
+// the remaining ones.
+// - A replica's members are those of an entry that is still in its log, or of its snapshot.
 // - Who acknowledges entries has them on its disk, as the leader has them, and keeps them through
 // every restart.
 // - Who votes, or says that its log is repaired, has what it acknowledged and was committed,
@@ -82,6 +85,8 @@ class Promises {
                     const raft::Raft& machine);
   void needs_no_snapshot(Index index, const raft::Raft& machine);
   void look_at_acknowledged(const raft::Raft& machine);
+  void look_at_members(const raft::Raft& machine);
+  void look_at_leader(const raft::Raft& machine);
   void look_at_commit(const raft::Raft& machine);
   bool on_majority(const raft::Membership& members, Place place) const;
   void look_at_snapshot(NodeId node, const raft::SnapshotPoint& point);
@@ -102,10 +107,11 @@ class Promises {
   raft::Invariants votes_;
   std::map<ReplicaId, Acknowledged> acknowledged_;
   Index committed_;
-  std::map<Index, Term> counted_in_;           // the term whose leader did, each from that index on
-  std::map<Index, raft::Membership> members_;  // as committed, each from that index on
-  std::map<ReplicaId, Index> snapshots_;       // looked at last
-  std::map<NodeId, Index> applied_;            // where its state was looked at last
+  Place led_;                         // the newest term with a leader, and the index of its members
+  std::map<Index, Term> counted_in_;  // the term whose leader did, each from that index on
+  std::map<Index, raft::Membership> members_;           // as committed, each from that index on
+  std::map<ReplicaId, Index> snapshots_;                // looked at last
+  std::map<NodeId, Index> applied_;                     // where its state was looked at last
   std::map<SessionId, std::vector<uint64_t>> awaited_;  // the requests whose replies are
   std::optional<std::string> broken_;
 };

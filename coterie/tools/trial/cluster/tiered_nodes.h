@@ -26,6 +26,7 @@ class TieredNodes {
 
   node::NodeOptions prepare(node::NodeOptions options, world::World& world);
   void start();
+  bool may_lack_values(NodeId node) const;
   // After each event: no node lacks a value unless something has damaged it.
   Reason look();
   // After the faults: what is still to be scrubbed, repaired, freed or agreed on.
@@ -40,7 +41,6 @@ class TieredNodes {
   };
 
   void damage();
-  bool may_lack_values(NodeId node) const;
   Reason unsettled(NodeId node, const node::Replica& replica);
 
   sim::Simulation& simulation_;

@@ -12,6 +12,28 @@
 namespace coterie::trial {
 
 namespace {
+// Files of one kind differ only in their numbers.
+ProtocolStep step_of_disk(NodeId node, const sim::DiskEffect& effect) {
+  const size_t dot = effect.name.find('.');
+  const std::string_view type =
+      effect.name.substr(dot != effect.name.npos ? dot : effect.name.find('-') + 1);
+  return {ProtocolStep::Source::disk, hash_of(type, static_cast<uint64_t>(effect.operation)), node};
+}
+
+ProtocolStep step_of_message(NodeId from, const node::AnyMessage& message) {
+  if (const auto* of_raft = std::get_if<raft::Message>(&message))
+    return {ProtocolStep::Source::raft, of_raft->body.index(), from, of_raft->to_node};
+  return {ProtocolStep::Source::node, std::get<node::NodeMessage>(message).index(), from};
+}
+
+ProtocolStep step_of_group(NodeId from, const Payload& bytes) {
+  const auto message =
+      shard::decode_message<shard::GroupMessage>(bytes).value_or(shard::GroupMessage());
+  const auto* with_topic = std::get_if<shard::TopicMessage>(&message);
+  const uint64_t topic = with_topic != nullptr ? static_cast<uint64_t>(with_topic->topic) : 0;
+  return {ProtocolStep::Source::group, mix_seed(message.index(), topic), from};
+}
+
 std::string in_group(const GroupName& group, const std::string& reason) {
   return group.id == state::control_group ? reason : fmt::format("group {}: {}", group.id, reason);
 }
@@ -25,6 +47,20 @@ WatchedGroups::WatchedGroups(sim::Simulation& simulation, const store::Keyring* 
 
 void WatchedGroups::took_effect(NodeId node, const sim::DiskEffect& effect) {
   stored_.took_effect(node, simulation_.disk(node), GroupReplicas::prefix_of(effect.name), effect);
+  if (on_step_ && effect.operation != sim::DiskOperation::read)
+    on_step_(step_of_disk(node, effect));
+}
+
+void WatchedGroups::follow_steps(std::function<void(const ProtocolStep&)> follower) {
+  on_step_ = std::move(follower);
+  control_.oracle.follow_operations([this](uint64_t kind, NodeId coordinator) {
+    on_step_({ProtocolStep::Source::operation, kind, simulation_.touched().front(), coordinator});
+  });
+}
+
+auto WatchedGroups::find(GroupId group, ClusterId identity) const -> const Checks* {
+  const auto found = all_.find({group, group == state::control_group ? ClusterId() : identity});
+  return found == all_.end() ? nullptr : &found->second;
 }
 
 void WatchedGroups::heard(NodeId from, const std::vector<Payload>& parts) {
@@ -33,13 +69,16 @@ void WatchedGroups::heard(NodeId from, const std::vector<Payload>& parts) {
   size_t used = 1;
   if (node::has_envelope(frame)) {
     const auto envelope = node::open_envelope(frame);
-    if (!envelope || envelope->kind != node::EnvelopeKind::of_replica) return;
+    if (!envelope) return;
     group = {envelope->group, envelope->identity};
     if (frame.empty()) frame = parts.at(used++);
+    if (envelope->kind != node::EnvelopeKind::of_replica)
+      return on_step_ ? on_step_(step_of_group(from, frame)) : void();
   }
   // With more parts it is an append with entries, which promises nothing.
   if (parts.size() != used) return;
   const auto message = node::decode_frame(frame);
+  if (message && on_step_) on_step_(step_of_message(from, *message));
   if (message && std::holds_alternative<raft::Message>(*message))
     of(group).promises.said(from, std::get<raft::Message>(*message));
 }

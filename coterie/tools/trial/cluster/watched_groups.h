@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "coterie/tools/trial/checks/copy_rules.h"
 #include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/promises.h"
+#include "coterie/tools/trial/cluster/protocol_step.h"
 
 namespace coterie::trial {
 
@@ -40,6 +42,8 @@ class WatchedGroups {
   // It hears the frames of the simulation. `keys`, if given, open encrypted files. Both outlive it.
   WatchedGroups(sim::Simulation& simulation, const store::Keyring* keys);
 
+  // `follower` is called within events, and must not change the nodes.
+  void follow_steps(std::function<void(const ProtocolStep&)> follower);
   // Called with all that takes effect on a disk.
   void took_effect(NodeId node, const sim::DiskEffect& effect);
   // After every event: finds the replicas that it may have changed, and returns their groups.
@@ -51,6 +55,8 @@ class WatchedGroups {
   void finish_oracles();
 
   Checks& control() { return control_; }
+  // nullptr: no replica of it has run.
+  const Checks* find(GroupId group, ClusterId identity) const;
   CommandCounts counts() const;
   uint64_t leaders() const { return leaders_; }  // terms in which somebody led
 
@@ -66,6 +72,7 @@ class WatchedGroups {
   Checks& control_ = of({});
   std::vector<Checks*> touched_;
   uint64_t leaders_ = 0;
+  std::function<void(const ProtocolStep&)> on_step_;
 };
 
 }  // namespace coterie::trial

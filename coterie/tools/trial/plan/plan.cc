@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/tools/trial/plan/plan_everything.h"
+#include "coterie/tools/trial/plan/plan_focus.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_progress.h"
 #include "coterie/tools/trial/plan/plan_tiering.h"
@@ -113,7 +114,8 @@ void draw_faults(const Shape& shape, const PlanOptions& options,
                  std::vector<PlannedFault>& faults) {
   Random random(mix_seed(mix_seed(options.seed, 5), static_cast<uint64_t>(shape.kind)));
   const double weight = 0.4 + 2 * random.unit();
-  const double every_ns = static_cast<double>(shape.every_ms) * 1e6 * weight;
+  const double every_ns = static_cast<double>(shape.every_ms) * 1e6 * weight /
+                          static_cast<double>(options.fault_density);
   Duration at;
   while (true) {
     at = at + nanoseconds(static_cast<int64_t>(random.exponential(every_ns)));
@@ -255,6 +257,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
+  if (auto focused = draw_focused(options)) return *std::move(focused);
   if (options.draws_cluster) return draw_with_any_cluster(options);
   if (options.progress) return draw_with_progress(options);
   if (options.witness) return draw_with_witness(options);

@@ -46,10 +46,15 @@ struct Knobs {
   uint64_t long_work_ms = 0;       // about what a long entry takes to apply; see long_work.h
   uint64_t catch_up_log_kib = 0;   // the leader's bound for a follower that catches up; the same
   uint64_t slow_apply_ms = 0;      // what each entry takes at one follower; see slow_apply.h
+  uint64_t link_delay_us = 0;      // of each frame: between this and three times as much
+  uint64_t sync_delay_us = 0;  // at least; some syncs and reads take far longer, and are overtaken
+  uint64_t cold_keys = 0;      // written before the faults, and rarely used: operations/workloads.h
+  uint64_t healing_ms = 0;     // all requests must end so soon after the faults
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
   uint64_t link_kib = 0;       // a second, in each direction
   uint64_t large_kib = 0;      // of one value
+  uint64_t queues = 0;         // for which a client waits at once: 2 to 10
 
   bool operator==(const Knobs&) const = default;
 };
@@ -76,9 +81,14 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("slow-apply-ms", knobs.slow_apply_ms);
   visit("long-work-ms", knobs.long_work_ms);
   visit("catch-up-log-kib", knobs.catch_up_log_kib);
+  visit("link-delay-us", knobs.link_delay_us);
+  visit("sync-delay-us", knobs.sync_delay_us);
+  visit("cold-keys", knobs.cold_keys);
+  visit("healing-ms", knobs.healing_ms);
   visit("round-trip-ms", knobs.round_trip_ms);
   visit("link-kib", knobs.link_kib);
   visit("large-kib", knobs.large_kib);
+  visit("queues", knobs.queues);
 }
 
 struct PlannedConversation {
@@ -142,6 +152,10 @@ struct Plan {
   bool shard_first = false;     // the cluster is sharded before clients and faults begin
   bool witness = false;         // the last node is one: plan_witness.h
   bool reuse = false;           // logs reuse their old segments
+  bool self_repair = false;     // nodes check their files, and send frames around broken links
+  bool copy_starts = false;     // nodes start from copies of their disks: cluster/copy_starts.h
+  bool backups = false, chores = false, imports = false;  // operations/workloads.h
+  bool absence = false, recovery = false;                 // operations/drills.h
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -178,6 +192,9 @@ struct PlanOptions {
   bool witness = false;
   bool progress = false;       // plan_progress.h
   bool draws_cluster = false;  // the seed also adds shards, tiering, search, a witness or progress
+  bool draws_focus = false;    // most seeds give a focused plan instead: plan_focus.h
+  std::string focus;           // not empty: all seeds give one of this name
+  int64_t fault_density = 1;   // faults come so many times as often
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

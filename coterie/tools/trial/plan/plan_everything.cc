@@ -124,8 +124,13 @@ Plan draw_everything(const PlanOptions& options) {
 std::vector<std::string_view> features_of(const Plan& plan) {
   using workload::Kind;
   const std::pair<std::string_view, bool> all[] = {
+      {"absence", plan.absence},
       {"ambushes", plan.ambushes},
+      {"backups", plan.backups},
+      {"chores", plan.chores},
+      {"cold-keys", plan.knobs.cold_keys > 0},
       {"contenders", has_client_of(plan, Kind::contender)},
+      {"copy-starts", plan.copy_starts},
       {"dependent-jobs", plan.dependent_jobs},
       {"documents", has_client_of(plan, Kind::documents)},
       {"encryption", plan.encryption},
@@ -135,6 +140,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"five-nodes", plan.founders() == 5},
       {"generated", has_generated_clients(plan)},
       {"governor", plan.governor},
+      {"imports", plan.imports},
       {"leases", plan.leases},
       {"logins", plan.logins},
       {"many-names", plan.many_names},
@@ -143,9 +149,11 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"quotas", has_client_of(plan, Kind::quotas)},
       {"readers", plan.readers},
       {"recipes", plan.recipes > 0},
+      {"recovery", plan.recovery},
       {"replays", plan.replays},
       {"restricted", plan.restricted > 0},
       {"search", has_client_of(plan, Kind::search)},
+      {"self-repair", plan.self_repair},
       {"shards", plan.shards > 0},
       {"sites", plan.zones},
       {"tiering", plan.tiering},

@@ -22,6 +22,9 @@ Plan draw_with_progress(PlanOptions options) {
   if (random.chance(0.7)) plan.knobs.link_kib = static_cast<uint64_t>(random.between(500, 2'000));
   // On a thin link it takes several election timeouts.
   if (random.chance(0.7)) plan.knobs.large_kib = static_cast<uint64_t>(random.between(300, 1'000));
+  // So many are in several groups. Over distant links their waiters can starve a backup
+  // (tests/golden/sim/waiters-starve-a-backup.txt).
+  if (plan.knobs.round_trip_ms == 2 && plan.shards > 0) plan.knobs.queues = 4;
   return plan;
 }
 

@@ -13,13 +13,13 @@ namespace coterie::trial {
 namespace {
 
 constexpr std::array<std::string_view, all_fault_kinds> fault_kind_names = {
-    "crash",        "kill",         "crash-all",   "kill-all",  "stop",      "storm",
-    "depose",       "lag",          "pause",       "slow",      "wipe",      "rot",
-    "rot-state",    "rot-snapshot", "unreadable",  "misdirect", "fail-sync", "fail-read",
-    "full",         "stall",        "partition",   "one-way",   "deaf",      "flap",
-    "bridge",       "clog",         "lossy",       "twice",     "overtake",  "late",
-    "narrow",       "fragile",      "step",        "drift",     "suspend",   "lose-frame",
-    "repeat-frame", "hold-frame",   "delay-frame", "cut-off"};
+    "crash",      "kill",         "crash-all",  "kill-all",    "stop",      "storm",
+    "depose",     "lag",          "pause",      "slow",        "wipe",      "rot",
+    "rot-state",  "rot-snapshot", "unreadable", "misdirect",   "fail-sync", "fail-read",
+    "full",       "stall",        "partition",  "one-way",     "deaf",      "flap",
+    "bridge",     "clog",         "lossy",      "twice",       "overtake",  "late",
+    "narrow",     "fragile",      "step",       "drift",       "suspend",   "strikes",
+    "lose-frame", "repeat-frame", "hold-frame", "delay-frame", "cut-off"};
 
 bool parse_side(std::string_view text, uint32_t& side) {
   while (!text.empty()) {

@@ -59,6 +59,8 @@ enum class FaultKind : uint8_t {
   step,     // the wall clock of a node jumps by `amount` ms
   drift,    // both its clocks run `amount` ppm fast
   suspend,  // all machines stand still, and go on one after the other; their clocks have run on
+  // Only focused plans draw it (plan_focus.h).
+  strikes,  // up to `amount` short faults within `length`, each just after a step of a protocol
   // Single decisions of those above, which plans do not draw and shrinking leaves: on the link node
   // > peer, about the `frame`-th frame (from 1) that departs at that time or later.
   lose_frame,

@@ -19,7 +19,7 @@ constexpr std::array<std::string_view, shard_client_kinds> shard_client_names = 
     "accounts",  "items",     "waiters",   "sleepers", "tokens",  "census",
     "flushes",   "deadlines", "catalog",   "order",    "room",    "feeds",
     "creations", "crossings", "chains",    "points",   "retries", "messages",
-    "tenants",   "pipelines", "evictions", "lists"};
+    "tenants",   "pipelines", "evictions", "caches",   "lists"};
 
 struct ShardChangeSyntax {
   std::string_view name, takes;

@@ -66,7 +66,10 @@ class MessagesWorkload final : public Workload {
   static constexpr int64_t messages = 6;
   static constexpr Talk::How as_subscriber{.same_connection = true, .elsewhere = true};
   // Less than the time for which a node holds a message back.
-  static constexpr Duration listening_time = milliseconds(500);
+  static Duration listening_time(const Plan& plan) {
+    const auto timeout_ms = static_cast<int64_t>(plan.knobs.request_timeout_ms);
+    return milliseconds(timeout_ms == 0 ? 500 : std::min<int64_t>(timeout_ms / 2, 500));
+  }
   static constexpr const char* writes_and_publishes =
       "for _, key in ipairs(KEYS) do redis.call('INCR', key) end "
       "return redis.call(unpack(ARGV))";
@@ -93,7 +96,8 @@ class MessagesWorkload final : public Workload {
     talk.ask_all(pipeline, {}, [=, &talk](const std::vector<Told>& all) {
       if (!std::ranges::all_of(all, &Told::ok)) return leave(talk, name);
       const auto is_counted = [](const Told& one) { return one.value.integer == 1; };
-      listen(talk, {name, all[0].called + listening_time, std::ranges::all_of(all, is_counted)});
+      listen(talk, {name, all[0].called + listening_time(talk.plan()),
+                    std::ranges::all_of(all, is_counted)});
     });
   }
 

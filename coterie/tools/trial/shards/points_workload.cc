@@ -4,19 +4,12 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/codec.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/tools/trial/shards/workloads.h"
 
 namespace coterie::trial {
 
 namespace {
-
-std::optional<node::BackupPiece> backup_piece_in(const Told& told) {
-  if (!told.ok() || told.value.elements.size() != 2) return std::nullopt;
-  const auto piece = from_wire<node::BackupPiece>(Payload::copy_of(told.value.elements[0].text));
-  return piece ? std::optional(*piece) : std::nullopt;
-}
 
 class PointsWorkload final : public Workload {
  public:

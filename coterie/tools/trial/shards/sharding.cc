@@ -36,7 +36,7 @@ std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
       catalog_workload,   order_workload,     room_workload,    feeds_workload,
       creations_workload, crossings_workload, chains_workload,  points_workload,
       retries_workload,   messages_workload,  tenants_workload, pipelines_workload,
-      evictions_workload};
+      evictions_workload, caches_workload};
   return makers[static_cast<size_t>(kind)]();
 }
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/codec.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/workload/conversation.h"
 
@@ -98,9 +99,9 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   const auto asked = std::make_shared<Asked>(Asked{{}, std::move(then)});
   ++under_way_;
   for (const Words& words : pipeline) {
-    const auto done = [this, asked, words, called = now(),
+    const auto done = [this, asked, words, how, called = now(),
                        count = pipeline.size()](const workload::Answer& answer) {
-      asked->answers.push_back(told(words, answer, called));
+      asked->answers.push_back(told(words, answer, called, how.may_fail));
       if (asked->answers.size() < count) return;
       const Told& last = asked->answers.back();
       Seen& seen = setting_.seen;
@@ -113,7 +114,7 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   }
 }
 
-Told Talk::told(const Words& words, const workload::Answer& answer, Instant called) {
+Told Talk::told(const Words& words, const workload::Answer& answer, Instant called, bool may_fail) {
   Told result{checker::Outcome::failed, answer.value.value_or(resp::Value()), called, now(),
               answer.pushed};
   if (!answer.sent) return result;
@@ -125,7 +126,7 @@ Told Talk::told(const Words& words, const workload::Answer& answer, Instant call
   } else if (words[0] == "COTERIE" && words[1] == "BACKUP" &&
              (text.starts_with("TRYAGAIN") || text.starts_with("NOLOG"))) {
     return result;  // a group is down, or has compacted its log
-  } else if (!workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
+  } else if (!may_fail && !workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
              setting_.seen.surprise.empty()) {
     setting_.seen.surprise =
         fmt::format("client {}: {} was answered: {}", number_, in_short(words), text);
@@ -174,6 +175,12 @@ Talk::Pipeline in_multi(Talk::Pipeline commands) {
   commands.insert(commands.begin(), {"MULTI"});
   commands.push_back({"EXEC"});
   return commands;
+}
+
+std::optional<node::BackupPiece> backup_piece_in(const Told& told) {
+  if (!told.ok() || told.value.elements.size() != 2) return std::nullopt;
+  const auto piece = from_wire<node::BackupPiece>(Payload::copy_of(told.value.elements[0].text));
+  return piece ? std::optional(*piece) : std::nullopt;
 }
 
 int64_t number_in(const resp::Value& value) {

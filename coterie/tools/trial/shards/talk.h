@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/tools/trial/cluster/runner.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
@@ -56,6 +57,7 @@ class Talk final : public Runner {
     bool same_connection = false;  // as the last answer, or not at all
     bool elsewhere = false;        // on the second connection
     bool endless = false;          // it waits for the answer however long that takes
+    bool may_fail = false;         // no error is a surprise
   };
 
   // `workload` outlives this. Without one it is not started, and says only what it is asked to.
@@ -80,13 +82,14 @@ class Talk final : public Runner {
   Random& random() { return random_; }  // of this conversation
   const Plan& plan() const { return setting_.plan; }
   Instant now() const { return simulation_.now(); }
-  std::string unique();  // among all clients
+  NodeId asked() const { return connection_->asked(); }  // last, on the first connection
+  std::string unique();                                  // among all clients
 
  private:
   void go_on() override;
   void begin();
   void ended_one();
-  Told told(const Words& words, const workload::Answer& answer, Instant called);
+  Told told(const Words& words, const workload::Answer& answer, Instant called, bool may_fail);
 
   TalkSetting& setting_;
   const PlannedClient planned_;
@@ -105,6 +108,8 @@ std::string tagged(uint64_t tag, std::string_view name);
 Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name);
 // The commands between MULTI and EXEC.
 Talk::Pipeline in_multi(Talk::Pipeline commands);
+// None: it is no reply to COTERIE BACKUP.
+std::optional<node::BackupPiece> backup_piece_in(const Told& told);
 // 0: it is no number.
 int64_t number_in(const resp::Value& value);
 

@@ -23,6 +23,8 @@ std::unique_ptr<Workload> order_workload();
 std::unique_ptr<Workload> census_workload();
 std::unique_ptr<Workload> flushes_workload();
 std::unique_ptr<Workload> catalog_workload();
+// caches_workload.cc
+std::unique_ptr<Workload> caches_workload();
 // chains_workload.cc
 std::unique_ptr<Workload> chains_workload();
 // creations_workload.cc

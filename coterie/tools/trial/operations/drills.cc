@@ -1,0 +1,315 @@
+// See drills.h.
+#include "coterie/tools/trial/operations/drills.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/shard/groups/group_files.h"
+#include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
+#include "coterie/tools/trial/cluster/stall.h"
+
+namespace coterie::trial {
+
+namespace {
+
+constexpr Duration drill_patience = seconds(40);
+
+// As `coterie recover --accept-loss` does, on the disk of a stopped node. The entry `skipped` stays if it is 0,
+// or if a snapshot has it already.
+Result<void> recover_group(sim::SimDisk& disk, GroupId group, const node::NodeOptions& options,
+                           WallTime time, Index skipped) {
+  sim::SimOptions settings;
+  settings.seed = static_cast<uint64_t>(time.ms);
+  settings.clock.start = time;
+  std::optional<shard::GroupFiles> files;
+  std::optional<Result<void>> outcome;
+  sim::Simulation apart(settings);
+  apart.place_node(options.node, [&](world::World& world) {
+    auto tool =
+        std::make_unique<node::ForceNewCluster>(world, options.log.keys, options.replica.codec);
+    if (group != state::control_group) tool->choose(group, files.emplace(world, group));
+    if (const auto found = tool->look(); !found) {
+      outcome = tl::unexpected(found.error());
+    } else {
+      if (skipped) std::ignore = tool->skip(skipped);
+      tool->force([&](const Result<void>& forced) { outcome = forced; });
+    }
+    return tool;
+  });
+  apart.disk(options.node).copy_files(disk);
+  apart.start(options.node);
+  if (!apart.run_until([&] { return outcome.has_value(); }, drill_patience))
+    return fail(Fault::timed_out, "it does not end");
+  apart.crash(options.node);
+  disk.copy_files(apart.disk(options.node));
+  return *outcome;
+}
+
+class Drills {
+ public:
+  Drills(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups,
+         const std::function<void()>& narrate)
+      : simulation_(simulation), plan_(plan), groups_(groups), narrate_(narrate) {
+    for (const NodeId node : nodes_)
+      clients_.try_emplace(node, simulation, 1'200, std::vector{node}, plan.seed);
+  }
+
+  std::optional<std::string> run() {
+    insist(nodes_[0], {"CONFIG", "SET", "maxmemory", "0"});
+    for (int i = 0; i < 12; ++i) write_key(nodes_[0]);
+    for (const std::string& type :
+         {std::string(".snap"), any_of(Words{".log", "state", "identity"})}) {
+      if (plan_.self_repair && !broken_) damage_files(type);
+    }
+    if (plan_.self_repair && !broken_) break_a_link();
+    if (plan_.absence && !broken_) cut_off_for_long();
+    if (plan_.recovery && !broken_) lose_a_majority();
+    return broken_;
+  }
+
+ private:
+  using Words = std::vector<std::string>;
+
+  void fails(const std::string& reason) {
+    if (!broken_)
+      broken_ = fmt::format("{}, {}{}", situation_, reason, standing(simulation_, nodes_));
+  }
+
+  // As the server does, a node starts again when it has stopped to give a replica up.
+  void pass(Duration time) {
+    simulation_.run_for(time);
+    narrate_();
+    for (const NodeId node : nodes_) {
+      const auto reason = simulation_.stop_reason(node);
+      if (!reason) continue;
+      if (reason->find("given up") == reason->npos)
+        return fails(fmt::format("node {} stops: {}", node, *reason));
+      simulation_.start(node);
+    }
+  }
+
+  void await(const std::function<std::optional<std::string>()>& missing) {
+    for (const Instant end = simulation_.now() + drill_patience; !broken_; pass(milliseconds(25))) {
+      const auto reason = missing();
+      if (!reason) return;
+      if (simulation_.now() > end) fails(*reason);
+    }
+  }
+
+  resp::Value insist(NodeId node, const Words& words) {
+    const auto reply = std::make_shared<std::optional<resp::Value>>();
+    SimClient& client = clients_.at(node);
+    await([&]() -> std::optional<std::string> {
+      if (*reply && !(*reply)->is_error()) return {};
+      if (!client.busy())
+        client.command({{}, {}, words, seconds(12)},
+                       [reply](const workload::Answer& answer) { *reply = answer.value; });
+      return fmt::format("{} at node {} gets: {}", words[0], node,
+                         *reply ? (*reply)->text : "no answer");
+    });
+    return reply->value_or(resp::Value());
+  }
+
+  void write_key(NodeId node) {
+    const std::string key = fmt::format("drill{}", tokens_.size());
+    tokens_[key] = insist(node, {"SET", key, key, "TOKEN"}).integer;
+  }
+
+  void expect_service() {
+    for (const NodeId node : nodes_) {
+      Words read{"MGET"};
+      for (const auto& [key, token] : tokens_) read.push_back(key);
+      if (!std::ranges::equal(insist(node, read).elements, std::span(read).subspan(1), {},
+                              &resp::Value::text))
+        return fails(fmt::format("node {} lacks a key", node));
+    }
+    size_t turn = 0;
+    for (auto& [key, token] : tokens_) {
+      const int64_t next =
+          insist(nodes_[turn++ % nodes_.size()], {"SET", key, key, "TOKEN"}).integer;
+      if (std::exchange(token, next) >= next)
+        return fails(fmt::format("the token of {} does not rise", key));
+    }
+  }
+
+  void await_rest() {
+    await([&]() -> std::optional<std::string> {
+      for (const NodeId node : nodes_) {
+        const raft::Raft* raft = raft_of(simulation_, node);
+        if (raft == nullptr || !is_full_member(*raft, nodes_.size()))
+          return fmt::format("node {} is no full member", node);
+      }
+      if (plan_.shards == 0) return {};
+      const auto reason = groups_.unsettled();
+      return reason ? reason : groups_.wrong_at_rest();
+    });
+  }
+
+  void damage_files(const std::string& type) {
+    const NodeId node = any_of(nodes_);
+    insist(node, {"SAVE"});
+    if (type != ".snap") write_key(node);  // the next SAVE would replace the snapshot anyway
+    sim::SimDisk& disk = simulation_.disk(node);
+    situation_ = fmt::format("after damage to the files *{} of node {}", type, node);
+    for (const std::string& name : disk.names()) {
+      const uint64_t size = name.ends_with(type) ? disk.content(name).size() : 0;
+      if (size < 64) continue;
+      disk.flip_bit(name, size / 2 + 20, 0);
+      if (type != ".snap") disk.flip_bit(name, 20, 0);  // a header, or the first of two copies
+    }
+    if (random_.chance(0.5)) pass(seconds(1));  // the check in the background comes first
+    insist(node, {"SAVE"});
+    const size_t whole = whole_replicas(node);
+    simulation_.crash(node);
+    simulation_.start(node);
+    if (whole_replicas(node) < whole)
+      return fails("it answers SAVE, and cannot start from its files");
+    expect_service();
+    await_rest();
+  }
+
+  size_t whole_replicas(NodeId node) const {
+    const ServedNode* served = served_at(simulation_, node);
+    if (served == nullptr) return 0;
+    return static_cast<size_t>(std::ranges::count_if(served->groups(), [&](GroupId group) {
+      return !served->group(group)->replica()->raft().hard_state().damaged;
+    }));
+  }
+
+  void break_a_link() {
+    const NodeId leader = groups_.some_leader(plan_.seed).value_or(nodes_[0]),
+                 other(1 + leader.value % nodes_.size());
+    situation_ = fmt::format("with a broken link between nodes {} and {}", leader, other);
+    const uint64_t ways = 1 + random_.below(3);
+    if (ways != 1) simulation_.block(leader, other);
+    if (ways != 2) simulation_.block(other, leader);
+    expect_service();
+    simulation_.heal();
+    pass(seconds(1));
+    await_rest();
+  }
+
+  // The restart makes the old session as young as the next, so that both use the same numbers.
+  void cut_off_for_long() {
+    const NodeId node = any_of(nodes_);
+    situation_ = fmt::format("after node {} was cut off for 40 s", node);
+    simulation_.crash(node);
+    simulation_.start(node);
+    write_key(node);
+    for (int i = 0; i < 8; ++i) send(node, {"BLPOP", "drill-queue", "0"});
+    pass(milliseconds(200));
+    simulation_.partition({node});
+    pass(seconds(40));
+    simulation_.heal();
+    write_key(node);
+    insist(node, {"RPUSH", "drill-queue", "1", "2", "3", "4", "5", "6", "7", "8"});
+    await_rest();
+    for (int i = 0; i < 20; ++i) send(node, {"INCR", "drill-counter"});
+    await(
+        [&] { return unanswered_ == 0 ? std::nullopt : std::optional("a client gets no answer"); });
+    expect_service();
+  }
+
+  // On a new connection. Only a waiter may get an error.
+  void send(NodeId node, const Words& words) {
+    ++unanswered_;
+    further_clients_.emplace_back(simulation_, 1'201, std::vector{node}, plan_.seed)
+        .command({{}, {}, words, seconds(3'600)}, [this, words](const workload::Answer& answer) {
+          --unanswered_;
+          if (answer.value && answer.value->is_error() && words[0] != "BLPOP")
+            fails(words[0] + " gets: " + answer.value->text);
+        });
+  }
+
+  void move_a_key_from(GroupId group) {
+    const std::vector<GroupId> owners = state::slot_owners(*groups_.map());
+    for (const auto& [key, token] : tokens_) {
+      const uint16_t slot = state::key_slot(key);
+      const auto target =
+          std::ranges::find_if(owners, [&](GroupId one) { return one != owners[slot]; });
+      if (target == owners.end() || (owners[slot] != group && group != state::control_group))
+        continue;
+      insist(nodes_[0], {"COTERIE", "SHARD", "MOVE", fmt::format("{0}-{0}", slot),
+                         std::to_string(target->value)});
+      return await_rest();
+    }
+  }
+
+  void lose_a_majority() {
+    pass(milliseconds(200));  // all replicas get the keys
+    const GroupId group =
+        plan_.shards > 0 ? any_of(groups_.map()->groups).id : state::control_group;
+    const NodeId survivor =
+        any_of(group == state::control_group ? nodes_ : groups_.map()->find(group)->nodes);
+    situation_ = fmt::format("after the recovery of group {} from node {}", group, survivor);
+    const auto is_of_group = [&](const std::string& name) {
+      const auto parsed = shard::parse_file_of_group(name);
+      return (parsed ? parsed->first : state::control_group) == group;
+    };
+    const Index skipped =
+        plan_.shards == 0 ? raft_of(simulation_, survivor)->last_index().next() : Index();
+    insist(survivor, {"SET", "drill-skipped", "x"});
+    sim::SimDisk copy(1);
+    copy.copy_files(simulation_.disk(survivor));
+    expect_service();  // the survivor will not know these tokens
+    if (plan_.shards > 0) move_a_key_from(group);
+    if (broken_) return;
+
+    const node::NodeOptions options = node_of(simulation_, survivor)->options();
+    const WallTime time = node_of(simulation_, survivor)->now().wall;
+    if (const auto done = recover_group(copy, group, options, time, skipped); !done)
+      return fails("the tool fails: " + done.error().message);
+    for (const NodeId node : nodes_) {
+      simulation_.crash(node, {.kind = sim::CrashKind::process});
+      sim::SimDisk& disk = simulation_.disk(node);
+      if (node == survivor) {
+        disk.copy_files(copy, is_of_group);
+      } else if (plan_.shards == 0) {
+        disk.wipe();
+      } else {  // as `coterie recover --give-up` does
+        disk.copy_files(sim::SimDisk(1), [&](const std::string& name) {
+          return is_of_group(name) && name.ends_with("state");
+        });
+      }
+    }
+    for (const NodeId node : nodes_) simulation_.start(node);
+    await_rest();
+    expect_service();
+  }
+
+  template <class Element>
+  Element any_of(const std::vector<Element>& all) {
+    return all[random_.below(all.size())];
+  }
+
+  sim::Simulation& simulation_;
+  const Plan& plan_;
+  const GroupReplicas& groups_;
+  const std::function<void()>& narrate_;
+  const std::vector<NodeId> nodes_ = simulation_.nodes();
+  Random random_{mix_seed(plan_.seed, 4'820)};
+  std::map<NodeId, SimClient> clients_;
+  std::deque<SimClient> further_clients_;
+  int unanswered_ = 0;                     // of these
+  std::map<std::string, int64_t> tokens_;  // the last of each key
+  std::string situation_ = "before the drills";
+  std::optional<std::string> broken_;
+};
+
+}  // namespace
+
+std::optional<std::string> run_drills(sim::Simulation& simulation, const Plan& plan,
+                                      const GroupReplicas& groups,
+                                      const std::function<void()>& narrate) {
+  if (plan.witness || plan.changes_members() || plan.nodes < 3) return {};
+  simulation.on_frame({});
+  for (const NodeId node : simulation.nodes()) simulation.disk(node).on_effect({});
+  return Drills(simulation, plan, groups, narrate).run();
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,21 @@
+// What operators and their tools do to a cluster while its faults strike. Each works with and without shards.
+#pragma once
+
+#include <memory>
+
+#include "coterie/tools/trial/cluster/group_replicas.h"
+#include "coterie/tools/trial/cluster/watched_groups.h"
+#include "coterie/tools/trial/shards/talk.h"
+
+namespace coterie::trial {
+
+// Reads snapshots, points and the log for backups. `watched` outlives it.
+std::unique_ptr<Workload> backups_workload(WatchedGroups& watched);
+// Saves, waits for copies, hands leadership over, and asks for the status. `groups` outlives it.
+std::unique_ptr<Workload> chores_workload(const GroupReplicas& groups);
+// Sends the steps of an import, some of them twice or for another owner.
+std::unique_ptr<Workload> imports_workload();
+// Writes Knobs::cold_keys keys of all types, a few with large elements, and then uses one now and then.
+std::unique_ptr<Workload> cold_keys_workload();
+
+}  // namespace coterie::trial
