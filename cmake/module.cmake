@@ -63,6 +63,8 @@ function(coterie_fuzzer source)
   endif()
 endfunction()
 
+file(GLOB_RECURSE patches CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/mutants/patches/*.patch)  # so that a new one is noticed
+
 # coterie_plant_bugs(variable source...)   the sources with their planted bugs. A bug that is more than a condition is a patch in
 # tests/mutants/patches.
 function(coterie_plant_bugs variable)
@@ -86,7 +88,7 @@ endfunction()
 # coterie_module_library(name source...)   for coterie_module, whose arguments it reads.
 function(coterie_module_library name)
   set(sources ${ARGN})
-  if(COTERIE_MUTANTS)
+  if(COTERIE_MUTANTS AND NOT COTERIE_COVERAGE)  # the lines of a patched copy would not be counted
     coterie_plant_bugs(sources ${sources})
   endif()
   if(sources)

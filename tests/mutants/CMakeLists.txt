@@ -22,7 +22,7 @@ cluster_bugs_test(restore_mutants_test SOURCES restore_mutants_test.cc members_m
 cluster_bugs_test(import_mutants_test SOURCES import_mutants_test.cc)
 cluster_bugs_test(encryption_mutants_test SOURCES encryption_mutants_test.cc)
 cluster_bugs_test(eventual_mutants_test SOURCES eventual_mutants_test.cc)
-cluster_bugs_test(everything_mutants_test SOURCES everything_mutants_test.cc TIMEOUT 900)
+cluster_bugs_test(everything_mutants_test SOURCES everything_mutants_test.cc survey_mutants_test.cc TIMEOUT 900)
 cluster_bugs_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_test.cc)
 cluster_bugs_test(shard_mutants_test SOURCES shard_mutants_test.cc LABELS slow TIMEOUT 900)
 cluster_bugs_test(copy_mutants_test SOURCES copy_mutants_test.cc)

@@ -1,5 +1,7 @@
 // The planted bugs that take the clients and faults which only `coterie sim --everything` has.
 #include <algorithm>
+#include <numeric>
+#include <tuple>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -64,6 +66,27 @@ TEST(EverythingMutants, ThatOnlyHinderProgress) {
   for (const auto& [mutant, reason] : {std::pair("flow-slow-link-is-silence", "holds an election"),
                                        {"mixed-backup-stands-still", "a backup stands still"},
                                        {"mixed-reads-wait-for-quiet", "starves"}}) {
+    const auto failure = hunt(mutant, seeds, options);
+    EXPECT_THAT(failure ? failure->reason : "", HasSubstr(reason)) << mutant;
+  }
+}
+
+TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
+  use_cryptography(encryption::openssl_cryptography());
+  std::vector<uint64_t> seeds(150);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  for (const auto& [focus, mutant, reason] :
+       {std::tuple("operations", "disk-files-trusted-unread", "cannot start from its files"),
+        {"operations", "flow-no-detour", "with a broken link"},
+        {"operations", "import-step-applied-again", "an import of"},
+        {"operations", "shard-recovery-without-repair", "after the recovery"},
+        {"operations", "backup-without-read-index", "a backup lacks"},
+        {"backups", "shard-backup-without-locks", "a backup "},
+        {"links", "shard-tracking-hears-nothing", "does not invalidate"},
+        {"progress", "mixed-waiter-times-out-late", "BLPOP at node"}}) {
+    PlanOptions options;
+    options.shards = 3;  // or hunt() would replace the options for a bug of sharding
+    options.focus = focus;
     const auto failure = hunt(mutant, seeds, options);
     EXPECT_THAT(failure ? failure->reason : "", HasSubstr(reason)) << mutant;
   }

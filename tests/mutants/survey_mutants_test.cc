@@ -1,0 +1,80 @@
+// The one-line bugs by which `coterie sim --everything` is measured (docs/internals/testing/everything.md).
+#include <algorithm>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/encryption/cryptography.h"
+#include "coterie/tools/trial/key_changes.h"
+#include "coterie/tools/trial/plan/plan_everything.h"
+#include "coterie/tools/trial/plan/plan_focus.h"
+#include "tests/mutants/hunt.h"
+
+namespace coterie::trial {
+namespace {
+
+struct SurveyBug {
+  const char* name;
+  uint64_t seed;  // that has found it
+};
+void PrintTo(const SurveyBug& bug, std::ostream* out) { *out << bug.name; }
+
+constexpr SurveyBug survey_bugs[] = {
+    {"survey-answered-round-outlives-term", 23},
+    {"survey-backlog-scan-skips-batch", 12},
+    {"survey-backlog-sequence-restarts", 12},
+    {"survey-balance-moves-pinned-slot", 387},
+    {"survey-chain-read-stops-at-border", 4},
+    {"survey-cut-keeps-first-membership", 68},
+    {"survey-feed-appends-beyond-horizon", 5},
+    {"survey-grant-covers-later-reads", 9},
+    {"survey-increment-on-other-base", 141},
+    {"survey-large-element-not-stored", 66},
+    {"survey-large-segment-forgets-opening", 178},
+    {"survey-late-pre-vote-counts", 1},
+    {"survey-late-vector-overwrites-next-sketch", 11},
+    {"survey-learners-count-for-change", 161},
+    {"survey-notices-sent-again", 8},
+    {"survey-older-roster-believed", 30},
+    {"survey-outdated-document-still-matches", 25},
+    {"survey-preferred-leader-hands-over", 12},
+    {"survey-quiet-point-ignores-lock-holders", 134},
+    {"survey-read-back-overtaken-by-snapshot", 55},
+    {"survey-reads-not-resent-on-new-stream", 132},
+    {"survey-recovered-run-spans-terms", 61},
+    {"survey-resolver-commits-on-some-votes", 359},
+    {"survey-rewritten-spare-header-loses-secret", 271},
+    {"survey-snapshot-block-unchecked", 106},
+    {"survey-split-read-keeps-old-places", 21},
+    {"survey-stale-round-adopts-strict-reads", 105},
+    {"survey-two-copies-on-one-node", 46},
+    {"survey-values-appended-during-sync-count", 23},
+    {"survey-waiters-outlive-session", 55},
+    {"survey-witness-sends-its-snapshot", 69},
+};
+
+class Survey : public testing::TestWithParam<SurveyBug> {};
+
+// Any change of the server's timing changes the runs, so further seeds of the same focus may follow.
+TEST_P(Survey, FindsTheBug) {
+  use_cryptography(encryption::openssl_cryptography());
+  PlanOptions options = everything_plan_options();
+  options.draws_focus = true;
+  std::vector<uint64_t> seeds{GetParam().seed};
+  while (seeds.size() < 500) seeds.push_back(seeds.back() + focus_period);
+  const auto found = hunt(GetParam().name, seeds, options);
+  ASSERT_TRUE(found);
+  std::cout << "seed " << found->seed << " (listed: " << seeds[0] << "): " << found->reason << "\n";
+}
+INSTANTIATE_TEST_SUITE_P(Bugs, Survey, testing::ValuesIn(survey_bugs));
+
+TEST(SurveyBugs, AreAllListed) {
+  std::vector<std::string> planted = all_mutants(), listed;
+  std::erase_if(planted, [](const std::string& name) { return !name.starts_with("survey-"); });
+  for (const SurveyBug& bug : survey_bugs) listed.emplace_back(bug.name);
+  EXPECT_THAT(listed, testing::UnorderedElementsAreArray(planted));
+}
+
+}  // namespace
+}  // namespace coterie::trial
