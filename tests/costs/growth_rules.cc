@@ -30,7 +30,6 @@ constexpr Shortfall known[] = {
     {"plain", "vector set", "vsim"},
     {"sharded", ".*", "rename|renamenx"},
     {"under_a_feed", "list", "ltrim @key 1 -2"},
-    {"tiered", "many keys|many hashes", ".*"},
     {"tiered", "string|list|hash|timed hash|set|sorted set|places|document|vector set|filter",
      ".*"},
 };

@@ -61,7 +61,8 @@ node::NodeOptions as_in_production(const Shape& shape, NodeId node) {
   options.log.wide_sectors = true;
   options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
   options.replica.tiering.on = shape.tiered;
-  options.replica.tiering.cache_bytes = shape.tiered ? std::optional<uint64_t>(0) : std::nullopt;
+  // Not 0, which is a mode for tests that looks at every key after each write.
+  options.replica.tiering.cache_bytes = shape.tiered ? std::optional<uint64_t>(1) : std::nullopt;
   options.replica.tiering.first_scrub = seconds(3'600);
   return options;
 }
