@@ -81,7 +81,7 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "import-step-applied-again", "an import of"},
         {"operations", "shard-recovery-without-repair", "after the recovery"},
         {"operations", "backup-without-read-index", "a backup lacks"},
-        {"backups", "shard-backup-without-locks", "a backup "},
+        {"backups", "shard-backup-without-locks", "holds a part of a transaction"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
         {"progress", "mixed-waiter-times-out-late", "BLPOP at node"}}) {
     PlanOptions options;

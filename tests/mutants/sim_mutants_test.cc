@@ -180,8 +180,8 @@ TEST(Scenarios, FailWithTheirBugAndOnlyWithIt) {
     text << in.rdbuf();
     const auto scenario = read_scenario(text.str());
     ASSERT_TRUE(scenario) << file.path() << ": " << scenario.error().message;
+    if (scenario->mutant.empty()) continue;  // sim.story.* runs it, and checks what it expects
     EXPECT_FALSE(try_plan("", scenario->plan)) << file.path();
-    if (scenario->mutant.empty()) continue;  // the scenario of a bug that is gone
     const auto found = try_plan(scenario->mutant, scenario->plan);
     ASSERT_TRUE(found) << file.path() << ": mutants_table --write makes it anew";
     EXPECT_EQ(found->failure, failure_word(scenario->expected)) << file.path();

@@ -94,8 +94,8 @@ bool read_plan_switch(std::string_view value, Scenario& scenario) {
   return read_switch(value, scenario.plan.*member);
 }
 
-const std::vector<Setting>& scenario_settings() {
-  static const std::vector<Setting> all = {
+std::vector<Setting> settings_with_values() {
+  return {
       {"mutant", "the name of a planted bug",
        [](std::string_view value, Scenario& scenario) {
          scenario.mutant = value;
@@ -143,6 +143,11 @@ const std::vector<Setting>& scenario_settings() {
        [](std::string_view value, Scenario& scenario) {
          return read_number_to(value, 0, 1 << 20, scenario.plan.value_bytes);
        }},
+  };
+}
+
+std::vector<Setting> yes_or_no_settings() {
+  return {
       {"dependent-jobs", "yes or no", read_plan_switch<&Plan::dependent_jobs>},
       {"early", "yes or no", read_plan_switch<&Plan::early>},
       {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
@@ -168,6 +173,14 @@ const std::vector<Setting>& scenario_settings() {
       {"sites", "yes or no", read_plan_switch<&Plan::zones>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };
+}
+
+const std::vector<Setting>& scenario_settings() {
+  static const std::vector<Setting> all = [] {
+    std::vector<Setting> settings = settings_with_values();
+    std::ranges::move(yes_or_no_settings(), std::back_inserter(settings));
+    return settings;
+  }();
   return all;
 }
 
