@@ -75,7 +75,7 @@ TEST(Serve, FlagsReachTheServer) {
             0);
   const auto served = take_served();
   ASSERT_TRUE(served);
-  EXPECT_EQ(served->listen.text(), "127.0.0.1:1");
+  EXPECT_EQ(served->listen.first().text(), "127.0.0.1:1");
   EXPECT_EQ(served->fsync, store::FsyncMode::never);
   EXPECT_EQ(served->data, "d");
   EXPECT_EQ(served->request_timeout, seconds(3));
@@ -88,7 +88,7 @@ TEST(Serve, FlagsOverrideTheFile) {
   EXPECT_EQ(type({"serve", "--config", path, "--fsync", "always"}).code, 0);
   const auto served = take_served();
   ASSERT_TRUE(served);
-  EXPECT_EQ(served->listen.text(), "127.0.0.1:1");
+  EXPECT_EQ(served->listen.first().text(), "127.0.0.1:1");
   EXPECT_EQ(served->fsync, store::FsyncMode::always);
 
   const Typed checked = type({"serve", "--config", path, "--check-config"});

@@ -143,8 +143,7 @@ std::string Flags::Impl::hint_for(const std::string& word) const {
   // Dashes would count as letters, and make --port look like --cert.
   const std::string name = word.substr(std::min(word.find_first_not_of('-'), word.size()));
   if (!has(name)) {
-    if (has("url") && (word.starts_with("redis://") || word.starts_with("rediss://")))
-      return "write --url before it";
+    if (has("url") && client::has_redis_scheme(word)) return "write --url before it";
     if (std::string own = advice ? advice(word) : ""; !own.empty()) return own;
     const std::string_view other = counterpart_of(name, names);
     if (word.starts_with('-') && !other.empty()) return std::string(other);

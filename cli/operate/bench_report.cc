@@ -38,6 +38,7 @@ double processor_us_a_request(const Tally& tally) {
 // Without the password.
 std::string url_of(const load::Target& target) {
   return (target.protocol == load::Target::Protocol::etcd ? "etcd://"
+          : target.url.is_unix()                          ? "unix://"
           : target.url.use_tls                            ? "rediss://"
                                                           : "redis://") +
          readable(target.url.address());

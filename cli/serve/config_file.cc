@@ -118,12 +118,16 @@ Result<std::string> as_cluster(const toml::table& table, const std::string& path
 Result<std::string> text_of_setting(std::string_view name, const toml::node& node,
                                     const std::string& path, const std::string& place) {
   if (name == cluster_key && node.is_table()) return as_cluster(*node.as_table(), path);
-  if (const toml::array* urls = node.as_array();
-      urls != nullptr && name == "join" && urls->is_homogeneous<std::string>()) {
+  if (const toml::array* urls = node.as_array(); urls != nullptr &&
+                                                 (name == "join" || name == "listen") &&
+                                                 urls->is_homogeneous<std::string>()) {
     std::string all;
     for (const toml::node& url : *urls) all += url.as_string()->get() + ",";
     return all;
   }
+  if (const auto* mode = node.as_integer();
+      mode != nullptr && name == "unixsocketperm" && mode->flags() != toml::value_flags::none)
+    return fmt::format("{:o}", mode->get());  // as in 0o770
   if (auto text = as_text(node)) return *std::move(text);
   const std::string_view wanted =
       name == cluster_key ? "[cluster] and below it a line 1 = \"HOST:PORT\" for each node"

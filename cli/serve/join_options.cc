@@ -145,11 +145,10 @@ Result<void> parse_peer_address(const ServeSettings& settings, server::ServeOpti
   const bool announced = !without_blanks(settings.announce_peer).empty();
   if (!announced && (!options.cluster.empty() || without_blanks(settings.peer_listen).empty()))
     return {};
-  const Result<world::HostPort> clients = world::parse_host_port(settings.listen);
   const auto named = options.cluster.find(options.node);
-  world::HostPort own{"", named != options.cluster.end() ? named->second.port
-                          : clients                      ? usual_peer_port(clients->port)
-                                                         : uint16_t{0}};
+  world::HostPort own{"", named != options.cluster.end()
+                              ? named->second.port
+                              : usual_peer_port(options.listen.first().port)};
   if (!settings.peer_listen.empty()) {
     COTERIE_TRY(bound, parse_host("--peer-listen", settings.peer_listen, own.port));
     own = bound;
@@ -181,8 +180,13 @@ Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& opt
                                 (options.peer_credentials && !options.peer_tls_optional);
   // A single node opens a port that nobody has asked for only on loopback, and never one that is
   // weaker than its client port.
-  const world::HostPort usual{options.advertised_listen.host, usual_peer_port(options.listen.port)};
-  const bool is_harmless = world::is_loopback(options.listen.host) && !options.tls_credentials;
+  const world::HostPort usual{options.advertised_listen.host,
+                              usual_peer_port(options.listen.first().port)};
+  const auto is_local = [](const world::ListenAddress& one) {
+    return world::is_loopback(one.place.host);
+  };
+  const bool is_harmless =
+      std::ranges::all_of(options.listen.tcp, is_local) && !options.tls_credentials;
   if (options.cluster.empty() && usual.port != 0 && !is_wildcard_host(usual.host) &&
       (joins || (is_harmless && world::is_loopback(usual.host))))
     options.default_peer_address = usual.text();

@@ -14,6 +14,7 @@
 #include "cli/serve/encryption_options.h"
 #include "cli/serve/join_options.h"
 #include "cli/serve/limit_options.h"
+#include "cli/serve/listen_options.h"
 #include "cli/serve/login_options.h"
 #include "cli/serve/memory_options.h"
 #include "cli/serve/peer_tls_options.h"
@@ -228,12 +229,13 @@ Result<void> parse_cluster_port(const ServeSettings& settings, server::ServeOpti
   if (given.empty() && announced.empty()) return {};
   if (given.empty()) return fail(Fault::invalid, "--announce-cluster-port needs --cluster-port");
   COTERIE_TRY(port, given == "0" ? Result<uint64_t>(0) : parse_number(given, "--cluster-port"));
-  if (port != 0 && port == options.listen.port) {
+  const auto port_of = [](const world::ListenAddress& one) -> uint64_t { return one.place.port; };
+  if (port != 0 && std::ranges::count(options.listen.tcp, port, port_of) > 0) {
     return fail(
         Fault::invalid,
         fmt::format("--cluster-port: {} is the port of --listen: choose another one", port));
   }
-  options.cluster_port = static_cast<uint16_t>(port);
+  options.listen.cluster_port = static_cast<uint16_t>(port);
   if (announced.empty()) return {};
   COTERIE_TRY(outer, parse_number(announced, "--announce-cluster-port"));
   options.advertised_cluster_port = static_cast<uint16_t>(outer);
@@ -242,9 +244,11 @@ Result<void> parse_cluster_port(const ServeSettings& settings, server::ServeOpti
 
 // REQUIRES: `options` has its node and its cluster
 Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions& options) {
-  COTERIE_TRY(listen, parse_address("--listen", settings.listen));
-  options.listen = listen;
-  COTERIE_TRY(for_clients, advertised("--announce", settings.announce, listen, options));
+  COTERIE_TRY(listen, parse_client_addresses(settings));
+  options.listen = std::move(listen);
+  COTERIE_CHECK(parse_peer_address(settings, options));
+  COTERIE_TRY(for_clients,
+              advertised("--announce", settings.announce, options.listen.first(), options));
   options.advertised_listen = for_clients;
   options.http = options.advertised_http = {};
   if (settings.http != "off") {
@@ -366,7 +370,6 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   options.cluster = std::move(cluster);
   COTERIE_TRY(routes, parse_cluster(settings.peer_routes, "--peer-routes"));
   options.peer_routes = std::move(routes);
-  COTERIE_CHECK(parse_peer_address(settings, options));
   COTERIE_CHECK(parse_addresses(settings, options));
   COTERIE_TRY(data, parse_path("--data", settings.data));
   options.data = data.empty() ? fmt::format("./coterie-data/{}", node) : data;

@@ -31,6 +31,9 @@ struct ServeSettings {
   std::string witness = "false";
   std::string set_aside_when_removed = "false";
   std::string listen = "127.0.0.1:7379";
+  std::string unixsocket;
+  std::string unixsocketperm;
+  std::string unixsocketgroup;
   std::string http = "127.0.0.1:7479";
   std::string cluster_port;
   std::string tls_dir;

@@ -32,7 +32,7 @@ TEST(ServeOptions, TheDefaultIsASingleNode) {
   ASSERT_TRUE(options) << options.error().message;
   EXPECT_EQ(options->node, NodeId(1));
   EXPECT_TRUE(options->cluster.empty());
-  EXPECT_EQ(options->listen.text(), "127.0.0.1:7379");
+  EXPECT_EQ(options->listen.first().text(), "127.0.0.1:7379");
   EXPECT_EQ(options->http.text(), "127.0.0.1:7479");
   EXPECT_EQ(options->data, "./coterie-data/1");
   EXPECT_EQ(options->fsync, store::FsyncMode::always);
@@ -93,7 +93,7 @@ TEST(ServeOptions, AWildcardIsAdvertisedAsTheNodesOwnHost) {
   settings.http = "[::]:7479";
   const auto options = check_serve_settings(settings);
   ASSERT_TRUE(options) << options.error().message;
-  EXPECT_EQ(options->listen.text(), "0.0.0.0:7379");
+  EXPECT_EQ(options->listen.first().text(), "0.0.0.0:7379");
   EXPECT_EQ(options->advertised_listen.text(), "10.0.0.1:7379");
   EXPECT_EQ(options->advertised_http.text(), "10.0.0.1:7479");
 }
@@ -108,7 +108,7 @@ TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
                settings);
   const auto options = check_serve_settings(settings);
   ASSERT_TRUE(options) << options.error().message;
-  EXPECT_EQ(options->listen.text(), "0.0.0.0:7379");
+  EXPECT_EQ(options->listen.first().text(), "0.0.0.0:7379");
   EXPECT_EQ(options->advertised_listen.text(), "one.example:17379");
   EXPECT_EQ(options->advertised_http.text(), "[2001:db8::1]:7479");
   EXPECT_EQ(options->peer_listen, (world::HostPort{"10.0.0.1", 7579}));
@@ -117,11 +117,11 @@ TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
 
 TEST(ServeOptions, TheClusterPortIsAnotherPortOrNone) {
   ServeSettings settings;
-  EXPECT_EQ(check_serve_settings(settings)->cluster_port, std::nullopt);
+  EXPECT_EQ(check_serve_settings(settings)->listen.cluster_port, std::nullopt);
   apply_config(
       parse_config("cluster-port = 7679\nannounce-cluster-port = 17679\n", "c.toml").value(),
       settings);
-  EXPECT_EQ(check_serve_settings(settings)->cluster_port, 7679);
+  EXPECT_EQ(check_serve_settings(settings)->listen.cluster_port, 7679);
   EXPECT_EQ(check_serve_settings(settings)->advertised_cluster_port, 17679);
   for (const char* wrong : {"7379", "65536", "-1", "localhost:7679", ""}) {
     settings.cluster_port = wrong;
@@ -207,7 +207,7 @@ TEST(ServeOptions, ASlipOfTheHandMeansNothing) {
   ASSERT_TRUE(options) << options.error().message;
   EXPECT_EQ(options->cluster.size(), 3u);
   EXPECT_EQ(options->cluster.at(NodeId(3)).text(), "127.0.0.1:7581");
-  EXPECT_EQ(options->listen.text(), "127.0.0.1:7379");
+  EXPECT_EQ(options->listen.first().text(), "127.0.0.1:7379");
   EXPECT_EQ(options->http.host, "");
   EXPECT_EQ(options->fsync, store::FsyncMode::interval);
 }

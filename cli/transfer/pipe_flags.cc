@@ -141,7 +141,7 @@ Result<void> PipeFlags::choose_source() {
   for (const std::string& pattern : patterns) {
     if (looks_like_file(pattern)) {
       file_patterns.push_back(pattern);
-    } else if (pattern.starts_with("redis://") || pattern.starts_with("rediss://")) {
+    } else if (client::has_redis_scheme(pattern)) {
       return pipe_mistake("--from names keys, such as 'user:*', and --url names their cluster");
     } else if (looks_like_folder(pattern)) {
       return pipe_mistake(
@@ -174,8 +174,7 @@ Result<void> PipeFlags::choose_source() {
 }
 
 Result<void> PipeFlags::choose_sink() {
-  const bool names_cluster =
-      destination.starts_with("redis://") || destination.starts_with("rediss://");
+  const bool names_cluster = client::has_redis_scheme(destination);
   const bool names_keys = flags_.given("--to-prefix") || !to_stream.empty();
   if (destination.starts_with("postgresql://") || destination.starts_with("postgres://")) {
     to = To::postgres;

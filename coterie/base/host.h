@@ -10,6 +10,10 @@ namespace coterie {
 // it may be one. Names beyond ASCII are left to the resolver.
 std::string why_no_host(std::string_view host);
 
+// The path of a Unix socket stands where a host would, with the port 0. No host has a slash.
+inline bool is_socket_path(std::string_view host) { return host.find('/') != host.npos; }
+inline constexpr size_t socket_path_bytes_max = 107;  // what Linux allows
+
 // True for numeric loopback addresses and for "localhost".
 bool is_loopback_host(std::string_view host);
 

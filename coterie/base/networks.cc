@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/host.h"
 #include "coterie/base/readable.h"
 
 namespace coterie {
@@ -84,6 +85,7 @@ std::optional<IpAddress> IpAddress::parse(std::string_view text) {
 }
 
 std::optional<IpAddress> IpAddress::of_remote(std::string_view remote) {
+  if (is_socket_path(remote)) return parse("127.0.0.1");
   if (remote.starts_with('[')) return parse(remote.substr(1, remote.find_first_of("%]") - 1));
   return parse(remote.substr(0, remote.rfind(':')));
 }

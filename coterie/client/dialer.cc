@@ -9,6 +9,7 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include "coterie/base/unix_address.h"
 #include "coterie/client/threads.h"
 #include "coterie/server/tls/session.h"
 
@@ -29,6 +30,7 @@ struct Dialer::Lookup {
 
   int code = 0;
   addrinfo* found = nullptr;
+  std::optional<UnixAddress> socket;  // instead of `found`
   std::atomic<bool> done = false;
   std::optional<Bell> bell;
 };
@@ -38,7 +40,8 @@ Dialer::Dialer(const RedisUrl& url, std::optional<tls::Context> context)
 
 Result<void> Dialer::begin_lookup() {
   lookup_ = std::make_shared<Lookup>();
-  lookup_->done = lookup_->resolve(host_, port_, AI_NUMERICHOST) == 0;
+  if (is_socket_path(host_)) lookup_->socket.emplace(host_);
+  lookup_->done = lookup_->socket || lookup_->resolve(host_, port_, AI_NUMERICHOST) == 0;
   if (lookup_->done) return {};
   if (!lookup_->bell.emplace().works()) return fail(Fault::io, std::strerror(errno));
   awaited_ = lookup_->bell->awaited();
@@ -52,7 +55,9 @@ Result<void> Dialer::begin_lookup() {
 }
 
 Result<bool> Dialer::connect() {
-  if (!race_) race_ = std::make_unique<AddressRace>(lookup_->found);
+  if (!race_)
+    race_ =
+        std::make_unique<AddressRace>(lookup_->socket ? &lookup_->socket->info() : lookup_->found);
   COTERIE_TRY(socket, race_->advance());
   awaited_ = race_->awaited();
   if (!socket) return false;
@@ -69,7 +74,7 @@ Result<std::optional<Stream>> Dialer::advance() {
   if (!stream_) {
     COTERIE_TRY(connected, connect());
     if (!connected) return std::nullopt;
-    if (!context_) return std::move(stream_);
+    if (!context_ || lookup_->socket) return std::move(stream_);
     stream_->session_ = tls::Session::connect(*context_, stream_->socket(), host_);
   }
   using enum tls::Session::Handshake;

@@ -17,7 +17,7 @@ namespace coterie::client {
 
 class Dialer {
  public:
-  // Without a context, the stream is plaintext.
+  // Without a context, and on a Unix socket, the stream is plaintext.
   Dialer(const RedisUrl& url, std::optional<tls::Context> context);
 
   // The stream, or none: wait for awaited() and call it again. Errors as Stream::connect.

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/host.h"
 #include "coterie/base/readable.h"
 #include "coterie/client/warning.h"
 
@@ -55,7 +56,10 @@ Result<void> check_against_first(const RedisUrl& url, const RedisUrl& first) {
 
 }  // namespace
 
+bool RedisUrl::is_unix() const { return is_socket_path(host); }
+
 std::string RedisUrl::address() const {
+  if (is_unix()) return host;
   return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
                                              : fmt::format("[{}]:{}", host, port);
 }
@@ -64,6 +68,8 @@ RedisUrl RedisUrl::at(const RedisUrl& other) const {
   RedisUrl moved = *this;
   moved.host = other.host;
   moved.port = other.port;
+  if (is_unix() && !use_tls && !other.is_unix() && !is_loopback_host(other.host))
+    moved.user = moved.password = moved.password_file = "";
   return moved;
 }
 
@@ -80,7 +86,8 @@ Result<std::vector<RedisUrl>> with_settings_of_first(const std::vector<RedisUrl>
   std::vector<RedisUrl> urls;
   for (const RedisUrl& one : given) {
     COTERIE_CHECK(check_against_first(one, given[0]));
-    RedisUrl url = (urls.empty() ? one : urls[0]).at(one);
+    RedisUrl url = urls.empty() ? one : urls[0];
+    std::tie(url.host, url.port) = std::tie(one.host, one.port);
     if (!(one.user + one.password + one.password_file).empty()) {
       std::tie(url.user, url.password, url.password_file) =
           std::tie(one.user, one.password, one.password_file);

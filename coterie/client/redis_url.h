@@ -1,5 +1,6 @@
 // The URL of a node, parsed: redis://[[user]:password@]host[:port][/database][?options], or rediss://...
-// for TLS. A bare host:port is taken too. See docs/reference/develop/urls.md.
+// for TLS. A bare host:port is taken too, and unix://[[user]:password@]/path[?options]. See
+// docs/reference/develop/urls.md.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@
 namespace coterie::client {
 
 struct RedisUrl {
-  std::string host = "127.0.0.1";  // without brackets
+  std::string host = "127.0.0.1";  // without brackets; or the path of a Unix socket
   uint16_t port = 7379;
   std::string password;  // empty: none
   std::string user{};    // empty: the default user
@@ -37,8 +38,11 @@ struct RedisUrl {
   };
   Written written{};
 
-  std::string address() const;  // host:port, with brackets when the host has a colon
-  // The same login, database and options, at the host and port of `other`.
+  bool is_unix() const;
+  // host:port, with brackets when the host has a colon; or the path of the socket.
+  std::string address() const;
+  // The same login, database and options, at the host and port of `other`. The login for a socket
+  // is not taken to another machine, since nothing says whether that one expects TLS.
   RedisUrl at(const RedisUrl& other) const;
   // The AUTH command that logs in. Empty: none is needed.
   std::vector<std::string> login() const;
@@ -55,6 +59,9 @@ struct UrlContext {
 // Fault::invalid says what is wrong with it. A part that has no effect gets a warning (warning.h). A
 // user, a password and the options may be percent-encoded.
 Result<RedisUrl> parse_redis_url(std::string_view text, const UrlContext& context = {});
+
+// Whether it begins with one of the schemes that parse_redis_url() knows.
+bool has_redis_scheme(std::string_view text);
 
 // URLs that are separated by commas. A comma within a password separates nothing.
 Result<std::vector<RedisUrl>> parse_redis_urls(std::string_view text,

@@ -98,12 +98,9 @@ class UrlReader {
     COTERIE_CHECK(take_login(text));
     const auto [before_fragment, fragment] = around(text, '#');
     const auto [before_query, query] = around(before_fragment, '?');
-    auto [place, path] = around(before_query, '/');
-    COTERIE_CHECK(read_address(place));
-    while (path.starts_with('/')) path.remove_prefix(1);
-    while (path.ends_with('/')) path.remove_suffix(1);
-    if (!path.empty()) COTERIE_CHECK(read_database(path, "the database"));
+    COTERIE_CHECK(is_unix_ ? read_socket_path(before_query) : read_place(before_query));
     COTERIE_CHECK(read_options(std::string(query)));
+    if (is_unix_ && use_tls_.value_or(false)) return wrong("a Unix socket has no TLS");
     if (!use_tls_.value_or(false) && !(url_.ca_file + url_.cert_file + url_.key_file).empty())
       return wrong("files for TLS need rediss://");
     // Clients disagree on what redis://WORD@HOST names, and a server would log a password that it is
@@ -136,15 +133,16 @@ class UrlReader {
     const size_t end = text.find("://");
     if (end == nowhere || text.find_first_of("/?#") < end) return {};
     const std::string scheme = in_lower_case(text.substr(0, end));
-    if (scheme != "redis" && scheme != "rediss")
-      return wrong("only redis:// and rediss:// are known");
-    use_tls_ = scheme == "rediss";
+    is_unix_ = scheme == "unix";
+    if (scheme != "redis" && scheme != "rediss" && !is_unix_)
+      return wrong("only redis://, rediss:// and unix:// are known");
+    if (!is_unix_) use_tls_ = scheme == "rediss";
     text.remove_prefix(end + 3);
     return {};
   }
 
   Result<void> take_login(std::string_view& text) {
-    const size_t at = text.rfind('@');
+    const size_t at = text.rfind('@', is_unix_ ? text.find('/') : nowhere);
     if (at == nowhere) return {};
     const std::string_view login = text.substr(0, at), query = around(login, '?').second;
     if (login.find('/') != nowhere || mentions_option(query, "username") ||
@@ -156,6 +154,27 @@ class UrlReader {
     url_.password = percent_decoded(password);
     text.remove_prefix(at + 1);
     return {};
+  }
+
+  Result<void> read_socket_path(std::string_view text) {
+    url_.host = percent_decoded(text);
+    url_.port = 0;
+    if (!text.starts_with('/') || url_.host.find('\0') != nowhere)
+      return wrong("a socket needs its absolute path, as in unix:///run/coterie.sock");
+    if (url_.host.size() > socket_path_bytes_max)
+      return wrong(fmt::format("a socket's path has at most {} bytes", socket_path_bytes_max));
+    return {};
+  }
+
+  Result<void> read_place(std::string_view text) {
+    auto [place, path] = around(text, '/');
+    if (place.empty() && !path.empty())
+      return wrong("the host is missing, or unix:// before a socket's path");
+    COTERIE_CHECK(read_address(place));
+    while (path.starts_with('/')) path.remove_prefix(1);
+    while (path.ends_with('/')) path.remove_suffix(1);
+    if (path.empty()) return {};
+    return read_database(path, "the database");
   }
 
   Result<void> read_address(std::string_view place) {
@@ -227,7 +246,7 @@ class UrlReader {
   RedisUrl url_;
   std::optional<bool> use_tls_;
   std::optional<uint32_t> database_;
-  bool has_password_, lacks_colon_ = false, behind_password_ = false;
+  bool has_password_, is_unix_ = false, lacks_colon_ = false, behind_password_ = false;
 };
 
 }  // namespace
@@ -238,6 +257,11 @@ Result<RedisUrl> parse_redis_url(std::string_view text, const UrlContext& contex
   return fail(Fault::invalid,
               fmt::format("'{}' is not the address of a node: {} (write redis://HOST:PORT)",
                           readable(without_password(text)), url.error().message));
+}
+
+bool has_redis_scheme(std::string_view text) {
+  return text.starts_with("redis://") || text.starts_with("rediss://") ||
+         text.starts_with("unix://");
 }
 
 Result<std::vector<RedisUrl>> parse_redis_urls(std::string_view text, const UrlContext& context) {
@@ -280,13 +304,15 @@ std::string without_password(std::string_view text) {
 }
 
 std::string RedisUrl::text_with_password() const {
-  std::string text = use_tls ? "rediss://" : "redis://";
+  std::string text = is_unix() ? "unix://" : use_tls ? "rediss://" : "redis://";
   if (!user.empty() || !password.empty())
     text += fmt::format("{}:{}@", percent_encoded(user), percent_encoded(password));
-  text += address();
-  if (database != 0) text += fmt::format("/{}", database);
+  text += is_unix() ? percent_encoded(host, "-._/") : address();
   std::vector<std::string> options;
+  if (database != 0 && is_unix()) options.push_back(fmt::format("db={}", database));
+  if (database != 0 && !is_unix()) text += fmt::format("/{}", database);
   for (const auto& [name, field] : text_options) {
+    if (is_unix() && name.starts_with("ssl_")) continue;
     if (name != "username" && name != "password" && !(this->*field).empty())
       options.push_back(fmt::format("{}={}", name, percent_encoded(this->*field, "-._/")));
   }

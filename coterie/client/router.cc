@@ -25,7 +25,8 @@ constexpr uint64_t first_samples = 20, later_samples = 200;
 // Where a client that has reached a node at `source` finds `member`.
 std::optional<RedisUrl> reachable_url(const RedisUrl& source, const NodeView& member) {
   Result<RedisUrl> url = parse_redis_url(member.resp);
-  if (member.resp.empty() || !url) return std::nullopt;
+  // A socket does not tell whether the node's network is ours, or whether its ports have TLS.
+  if (member.resp.empty() || !url || url->is_unix() || source.is_unix()) return std::nullopt;
   if (is_wildcard_host(url->host)) {
     const Result<RedisUrl> peer = parse_redis_url(member.peer);
     url->host =

@@ -52,6 +52,8 @@ def _is_loopback(host: str) -> bool:
 
 def _reachable(source: Address, port: int, *hosts: str) -> Address | None:
     """Where a client that has reached a node at `source` finds a member. The first of its hosts that is no wildcard counts."""
+    if source.is_unix:  # it does not tell whether the node's network is ours, or whether its ports have TLS
+        return None
     host = next((host.strip("[]") for host in hosts if host.strip("[]") not in ("", "0.0.0.0", "::")), source.host)
     # Another machine's loopback address would lead to a stranger on this one, who would be sent the password.
     return None if not port or (_is_loopback(host) and not _is_loopback(source.host)) else Address(host, port)

@@ -24,10 +24,16 @@ _TLS_ENDED = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
 
 
 class Address(NamedTuple):
-    host: str
+    host: str  # or the path of a Unix socket, with the port 0
     port: int
 
+    @property
+    def is_unix(self) -> bool:
+        return self.port == 0 and self.host.startswith("/")
+
     def __str__(self) -> str:
+        if self.is_unix:
+            return self.host
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
@@ -37,6 +43,8 @@ def lacks_descriptors(error: BaseException) -> bool:
 
 
 def _resolve(address: Address) -> Steps[list[Any]]:
+    if address.is_unix:
+        return [(socket.AF_UNIX, address.host)]
     with contextlib.suppress(OSError):
         return socket.getaddrinfo(*address, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     found: list[Any] = []
@@ -65,7 +73,8 @@ def _begin_connecting(family: int, target: Any) -> socket.socket:
     with contextlib.ExitStack() as on_failure:
         attempt = on_failure.enter_context(socket.socket(family, socket.SOCK_STREAM))
         attempt.setblocking(False)
-        attempt.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if family != socket.AF_UNIX:
+            attempt.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         attempt.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         if (code := attempt.connect_ex(target)) not in (0, errno.EINPROGRESS):
             raise OSError(code, os.strerror(code))
@@ -124,7 +133,7 @@ class Connection:
         self._socket = yield from dial(self.address)
         self.is_open = True
         self.active_at = now()
-        if tls is not None:
+        if tls is not None and not self.address.is_unix:
             yield from self._shake_hands(tls)
 
     def _shake_hands(self, tls: ssl.SSLContext) -> Steps[None]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import ssl
+import urllib.parse
 from typing import Any
 
 from ._connection import Address
@@ -17,8 +19,12 @@ _WITHOUT_EFFECT = frozenset("""
 """.split())
 
 
-def with_address(urls: Any, host: str | None, port: int | None, use_tls: bool | None) -> Any:
+def with_address(urls: Any, host: str | None, port: int | None, use_tls: bool | None, socket_path: str | None) -> Any:
     """`urls`, or else the URL for these. As in redis-py, the first argument may be the host."""
+    if socket_path is not None:
+        if urls is not None or host is not None or port is not None or use_tls:
+            raise ValueError("unix_socket_path excludes URLs, host, port and ssl")
+        return "unix://" + urllib.parse.quote(os.fsencode(os.path.abspath(socket_path)))
     if host is None and port is None and not use_tls:
         return urls
     if urls is not None and host is not None:

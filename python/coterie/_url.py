@@ -15,6 +15,7 @@ from typing import Any
 from ._connection import Address
 
 _DEFAULT_PORT = 7379
+_SOCKET_PATH_BYTES_MAX = 107
 _YES, _NO = ("true", "yes", "1"), ("false", "no", "0")
 # Options that ask for what the client does anyway.
 _ALWAYS = {"protocol": ("2",), "ssl_cert_reqs": ("required", "cert_required"), "ssl_check_hostname": _YES}
@@ -51,6 +52,8 @@ class Url:
     def with_login(self) -> str:
         """The text of a URL with the address, the database and the login as it is now."""
         login = ":".join(urllib.parse.quote(word, safe="") for word in (self.username or b"", self.current_password()))
+        if self.address.is_unix:
+            return f"unix://{login}@{urllib.parse.quote(_bytes(self.address.host))}?db={self.db or 0}"
         return f"{'rediss' if self.use_tls else 'redis'}://{login}@{self.address}/{self.db or 0}"
 
 
@@ -129,6 +132,15 @@ def _address(text: str) -> Address:
     return Address(name.lower() + percent + interface, int(port))
 
 
+def _socket_address(text: str) -> Address:
+    path = _decoded(text)
+    if not text.startswith("/") or "\0" in path:
+        raise ValueError("a socket needs its absolute path, as in unix:///run/coterie.sock")
+    if len(_bytes(path)) > _SOCKET_PATH_BYTES_MAX:
+        raise ValueError(f"a socket's path has at most {_SOCKET_PATH_BYTES_MAX} bytes")
+    return Address(path, 0)
+
+
 def _take(fields: dict[str, Any], name: str, text: str, shown: str) -> None:
     field, read = _OPTIONS[name]
     try:
@@ -153,11 +165,14 @@ def _take_options(fields: dict[str, Any], query: str) -> None:
 
 def _parse(text: str, has_password: bool) -> Url:
     fields: dict[str, Any] = {}
-    if scheme := re.match("([^/?#]*)://", text):
+    if is_unix := text.lower().startswith("unix://"):
+        text = text[len("unix://"):]
+    elif scheme := re.match("([^/?#]*)://", text):
         if scheme[1].lower() not in ("redis", "rediss"):
-            raise ValueError("only redis:// and rediss:// are known")
+            raise ValueError("only redis://, rediss:// and unix:// are known")
         fields["use_tls"], text = scheme[1].lower() == "rediss", text[scheme.end():]
-    login, _, text = text.rpartition("@")
+    login, at, _ = (text.partition("/")[0] if is_unix else text).rpartition("@")
+    text = text[len(login + at):]
     if "/" in login or any(f"{name}=" in login.lower().partition("?")[2] for name in ("username", "password")):
         raise ValueError("in a password a slash is written %2F, and in an option an @ is written %40")
     user, colon, password = login.partition(":")
@@ -165,10 +180,14 @@ def _parse(text: str, has_password: bool) -> Url:
     text, _, fragment = text.partition("#")
     text, _, query = text.partition("?")
     place, _, path = text.partition("/")
-    address = _address(place)
-    if path := path.strip("/"):
+    if path and not place and not is_unix:
+        raise ValueError("the host is missing, or unix:// before a socket's path")
+    address = _socket_address(text) if is_unix else _address(place)
+    if not is_unix and (path := path.strip("/")):
         _take(fields, "db", path, "the database")
     _take_options(fields, query)
+    if is_unix and fields.get("use_tls"):
+        raise ValueError("a Unix socket has no TLS")
     if not fields.get("use_tls") and fields.keys() & {"ca_file", "cert_file", "key_file"}:
         raise ValueError("files for TLS need rediss://")
     if fragment:

@@ -51,7 +51,8 @@ class BaseClient(RedisMethods):
                  ca_file: _settings.File = None, cert_file: _settings.File = None, key_file: _settings.File = None, ssl_context: ssl.SSLContext | None = None,
                  decode_responses: bool = False, encoding: str = "utf-8", encoding_errors: str = "strict",
                  silence: float = 0.5, hedge_after: float | None = 0.05, max_calls: int = 64, discover: bool = True, **redis_options: Any) -> None:
-        urls = _redis_options.with_address(urls, redis_options.pop("host", None), port, redis_options.pop("ssl", None))
+        urls = _redis_options.with_address(urls, redis_options.pop("host", None), port, redis_options.pop("ssl", None),
+                                           redis_options.pop("unix_socket_path", None))
         own = {"timeout": seconds(timeout), "max_calls": max_calls, "ca_file": ca_file, "cert_file": cert_file, "key_file": key_file}
         limit, max_calls, ca_file, cert_file, key_file = _redis_options.merged(own, BaseClient.__init__.__kwdefaults__, redis_options).values()
         if db is not None and not str(db).isdecimal():

@@ -199,9 +199,9 @@ TEST(NetWorldOpen, MistakesAreSaid) {
   const auto taken = NetWorld::open(same_port);
   ASSERT_FALSE(taken);
   EXPECT_EQ(taken.error().fault, Fault::refused);
-  EXPECT_EQ(taken.error().message,
-            "cannot listen for peers at " + same_port.listen +
-                ": another process has this port; stop it or choose another port");
+  EXPECT_EQ(taken.error().message, "cannot listen for peers at " + same_port.listen +
+                                       ": another process has this port; stop it or choose another "
+                                       "port (Address already in use)");
 
   NetOptions nowhere = options_for_test(scratch, 3);
   nowhere.listen = "192.0.2.1:0";

@@ -37,8 +37,10 @@ void settle_peer_address(ServeOptions& options, const std::vector<world::HostPor
 
 std::vector<std::string> settle_addresses(ServeOptions& options) {
   std::vector<std::string> warnings;
-  if (world::is_name_for_loopback(options.listen))
-    warnings.push_back(only_loopback(options.listen, "--listen"));
+  for (const world::ListenAddress& address : options.listen.tcp) {
+    if (world::is_name_for_loopback(address.place))
+      warnings.push_back(only_loopback(address.place, "--listen"));
+  }
   if (!options.http.host.empty() && world::is_name_for_loopback(options.http))
     warnings.push_back(only_loopback(options.http, "--http"));
   std::vector<world::HostPort> peers;

@@ -11,6 +11,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/sockets/socket_file.h"
 #include "coterie/server/net/sockets/socket_options.h"
 #include "coterie/server/net/sockets/tcp_listener.h"
 #include "coterie/server/serve/client_connection.h"
@@ -39,8 +40,7 @@ class ClientListener::Impl final : public ConnectionEvents {
         listener_(world.poller(), world.timers(), "clients",
                   [&world](LogLevel level, const std::string& line) { world.log(level, line); }) {}
 
-  Result<void> start(const std::string& address, world::TlsPort* tls,
-                     std::optional<uint16_t> second_port);
+  Result<void> start(const ClientAddresses& addresses, world::TlsPort* tls);
   void shut_down();
   void stop_accepting();
 
@@ -56,6 +56,8 @@ class ClientListener::Impl final : public ConnectionEvents {
   size_t tighten_sockets(bool may_close);
 
  private:
+  Result<uint16_t> listen_at(const std::vector<world::ListenAddress>& addresses,
+                             std::optional<uint16_t> other_port, const char* what);
   void on_accepted(world::Descriptor socket, const world::Endpoint& remote);
   void add_client(world::Accepted accepted);
   void refuse(ClientConnection& connection);
@@ -71,8 +73,10 @@ class ClientListener::Impl final : public ConnectionEvents {
   world::NetWorld& world_;
   const ClientLimits limits_;
   const StreamFactory factory_;
-  world::TcpListener listener_;  // of both ports
+  world::TcpListener listener_;  // of all addresses
+  world::SocketFile socket_file_;
   uint16_t port_ = 0, cluster_port_ = 0;
+  std::optional<uint16_t> plaintext_port_;
   std::optional<world::TlsAcceptor> handshakes_;
   uint64_t hooks_ = 0;
   std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;
@@ -90,18 +94,44 @@ class ClientListener::Impl final : public ConnectionEvents {
   ClientCounts counts_;
 };
 
-Result<void> ClientListener::Impl::start(const std::string& address, world::TlsPort* tls,
-                                         std::optional<uint16_t> second_port) {
-  COTERIE_TRY(place, world::parse_host_port(address));
-  COTERIE_CHECK(listener_.open(place));
-  port_ = listener_.port();
-  if (second_port) {
-    world::TcpListener second(
-        world_.poller(), world_.timers(), "cluster clients",
-        [this](LogLevel level, const std::string& line) { world_.log(level, line); });
-    COTERIE_CHECK(second.open({place.host, *second_port}));
-    cluster_port_ = second.port();
-    COTERIE_CHECK(listener_.adopt(second.release()));
+// With `other_port`, only the hosts of the addresses count. Returns the first port that it has taken.
+Result<uint16_t> ClientListener::Impl::listen_at(const std::vector<world::ListenAddress>& addresses,
+                                                 std::optional<uint16_t> other_port,
+                                                 const char* what) {
+  const auto log = [this](LogLevel level, const std::string& line) { world_.log(level, line); };
+  std::vector<world::HostPort> taken;
+  for (const world::ListenAddress& address : addresses) {
+    world::HostPort place{address.place.host, other_port.value_or(address.place.port)};
+    if (place.port == 0 && !taken.empty()) place.port = taken.front().port;
+    if (std::ranges::count(taken, place) > 0) continue;
+    world::TcpListener one(world_.poller(), world_.timers(), what, log);
+    const Result<void> opened = one.open(place, address.is_v6_only);
+    if (!opened && address.is_optional && opened.error().fault == Fault::timed_out) {
+      log(LogLevel::info,
+          fmt::format("leaves out {}: this machine lacks that address", place.text()));
+      continue;
+    }
+    COTERIE_CHECK(opened);
+    taken.push_back({place.host, one.port()});
+    COTERIE_CHECK(listener_.adopt(one.release()));
+  }
+  return taken.empty() ? uint16_t{0} : taken.front().port;
+}
+
+Result<void> ClientListener::Impl::start(const ClientAddresses& addresses, world::TlsPort* tls) {
+  COTERIE_TRY(first_port, listen_at(addresses.tcp, {}, "clients"));
+  port_ = first_port;
+  if (addresses.cluster_port) {
+    COTERIE_TRY(second_port, listen_at(addresses.tcp, addresses.cluster_port, "cluster clients"));
+    cluster_port_ = second_port;
+  }
+  plaintext_port_ = addresses.plaintext_port;
+  if (plaintext_port_) COTERIE_CHECK(listen_at(addresses.tcp, plaintext_port_, "clients"));
+  if (addresses.socket) {
+    COTERIE_TRY(socket, socket_file_.listen(*addresses.socket));
+    std::vector<world::Descriptor> sockets;
+    sockets.push_back(std::move(socket));
+    COTERIE_CHECK(listener_.adopt(std::move(sockets)));
   }
   io_.start(world_);
   hooks_ = world_.add_hooks(
@@ -125,6 +155,7 @@ Result<void> ClientListener::Impl::start(const std::string& address, world::TlsP
 }
 
 void ClientListener::Impl::stop_accepting() {
+  socket_file_.remove();
   listener_.close();
   if (handshakes_) handshakes_->clear();
 }
@@ -138,11 +169,13 @@ void ClientListener::Impl::shut_down() {
 }
 
 void ClientListener::Impl::on_accepted(world::Descriptor socket, const world::Endpoint& remote) {
+  if (remote.is_unix()) return add_client({.socket = std::move(socket), .remote = remote});
   const int fd = socket.fd();
   world::set_socket_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   world::set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
   world::set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keep_alive_s);
-  if (handshakes_) return handshakes_->add(std::move(socket), remote);
+  if (handshakes_ && world::Endpoint::local_of(fd).port() != plaintext_port_)
+    return handshakes_->add(std::move(socket), remote);
   add_client({.socket = std::move(socket), .remote = remote});
 }
 
@@ -157,10 +190,10 @@ void ClientListener::Impl::add_client(world::Accepted accepted) {
   if (clients_.size() > limits_.clients_max) return refuse(connection);
   ++counts_.accepted;
   sockets_.add(connection, clients_);
-  const world::HostPort local = world::Endpoint::local_of(fd).host_port();
-  connection.local = local.text();
-  connection.at_cluster_port = cluster_port_ != 0 && local.port == cluster_port_;
-  connection.set_stream(factory_(remote.host_port().text(), connection));
+  const world::Endpoint local = world::Endpoint::local_of(fd);
+  connection.local = world::address_text(fd, local);
+  connection.at_cluster_port = !local.is_unix() && local.port() == cluster_port_;
+  connection.set_stream(factory_(world::address_text(fd, remote), connection));
   COTERIE_ASSERT(connection.has_stream());
   changed(connection);  // the stream may have output already, or be closed
 }
@@ -308,11 +341,13 @@ ClientListener::ClientListener(std::unique_ptr<Impl> impl) : impl_(std::move(imp
 
 ClientListener::~ClientListener() { impl_->shut_down(); }
 
-Result<std::unique_ptr<ClientListener>> ClientListener::open(
-    world::NetWorld& world, const std::string& address, ClientLimits limits, StreamFactory factory,
-    world::TlsPort* tls, std::optional<uint16_t> cluster_port) {
+Result<std::unique_ptr<ClientListener>> ClientListener::open(world::NetWorld& world,
+                                                             const ClientAddresses& addresses,
+                                                             ClientLimits limits,
+                                                             StreamFactory factory,
+                                                             world::TlsPort* tls) {
   auto impl = std::make_unique<Impl>(world, limits, std::move(factory));
-  COTERIE_CHECK(impl->start(address, tls, cluster_port));
+  COTERIE_CHECK(impl->start(addresses, tls));
   return std::unique_ptr<ClientListener>(new ClientListener(std::move(impl)));
 }
 

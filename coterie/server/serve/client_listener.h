@@ -16,6 +16,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/net/net_world.h"
+#include "coterie/server/serve/client_addresses.h"
 
 namespace coterie::world {
 struct TlsPort;
@@ -51,20 +52,18 @@ struct ClientCounts {
 
 class ClientListener {
  public:
-  // `address` as host:port; port 0 takes a free one. `world` outlives the listener. Errors as
-  // TcpListener::open. With `tls`, which outlives it too, a connection gets its stream
-  // after the handshake. REQUIRES: with `tls`, read_bytes_max >= tls::Session::ample_buffer_bytes
-  // The `cluster_port` is a second port on the same host, under the same limits and filter.
+  // `world` outlives the listener. Errors as TcpListener::open. With `tls`, which outlives it too, a
+  // connection gets its stream after the handshake.
+  // REQUIRES: with `tls`, read_bytes_max >= tls::Session::ample_buffer_bytes
   static Result<std::unique_ptr<ClientListener>> open(world::NetWorld& world,
-                                                      const std::string& address,
+                                                      const ClientAddresses& addresses,
                                                       ClientLimits limits, StreamFactory factory,
-                                                      world::TlsPort* tls = nullptr,
-                                                      std::optional<uint16_t> cluster_port = {});
+                                                      world::TlsPort* tls = nullptr);
   // Closes all connections; every stream gets on_disconnect(). Not from within a call of a stream
   // or a turn hook.
   ~ClientListener();
 
-  uint16_t port() const;
+  uint16_t port() const;          // of the first address; 0: there is none
   uint16_t cluster_port() const;  // 0: there is none
   ClientCounts counts() const;
   void stop_accepting();

@@ -77,15 +77,16 @@ class ClientListenerTest : public testing::Test {
     limits_.drain = milliseconds(200);
   }
   void listen() {
-    auto opened = ClientListener::open(
-        *world_, "127.0.0.1:0", limits_, [this](std::string_view remote, StreamHost& host) {
-          remotes_.emplace_back(remote);
-          records_.push_back(std::make_shared<EchoStream::Record>());
-          auto stream = std::make_unique<EchoStream>(host, records_.back());
-          newest_ = stream.get();
-          if (on_new_) on_new_(*stream);
-          return stream;
-        });
+    auto opened = ClientListener::open(*world_, {.tcp = {{{"127.0.0.1", 0}}}}, limits_,
+                                       [this](std::string_view remote, StreamHost& host) {
+                                         remotes_.emplace_back(remote);
+                                         records_.push_back(std::make_shared<EchoStream::Record>());
+                                         auto stream =
+                                             std::make_unique<EchoStream>(host, records_.back());
+                                         newest_ = stream.get();
+                                         if (on_new_) on_new_(*stream);
+                                         return stream;
+                                       });
     ASSERT_TRUE(opened) << opened.error().message;
     listener_ = std::move(*opened);
   }
@@ -477,8 +478,8 @@ TEST_F(ClientListenerTest, AcceptingGoesOnWhenDescriptorsAreFreeAgain) {
 
 TEST_F(ClientListenerTest, APortInUseIsSaid) {
   listen();
-  const auto second =
-      ClientListener::open(*world_, world::loopback(listener_->port()), limits_, nullptr);
+  const auto second = ClientListener::open(*world_, {.tcp = {{{"127.0.0.1", listener_->port()}}}},
+                                           limits_, nullptr);
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().fault, Fault::refused);
   EXPECT_THAT(second.error().message, HasSubstr("cannot listen for clients at"));

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/host.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/statistics/measurements.h"
 #include "coterie/server/http/http_server.h"
@@ -32,7 +33,8 @@ world::ConnectionFilter PortFilters::of_clients(Counters& counters, bool tls) {
     const std::string error = tenants_->connection_refusal(remote);
     if (error.empty()) return {};
     ++counters.connections_rejected;
-    return tls ? std::string(access_denied_alert) : fmt::format("-{}\r\n", error);
+    return tls && !is_socket_path(remote) ? std::string(access_denied_alert)
+                                          : fmt::format("-{}\r\n", error);
   };
 }
 

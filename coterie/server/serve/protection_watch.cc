@@ -30,7 +30,8 @@ ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& cont
 Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const {
   using enum Safeguard;
   const world::TlsPort* tls = options_.tls_port.get();
-  const bool requires_tls = tls != nullptr && !tls->accepts_plaintext;
+  const bool requires_tls =
+      tls != nullptr && !tls->accepts_plaintext && !options_.listen.plaintext_port;
   Protection own{{client_tls, requires_tls},
                  {client_certificates,
                   requires_tls && tls->client_certificates == tls::ClientCertificates::required},

@@ -176,12 +176,12 @@ class Server {
     hub_->attach(node_->interfaces());
     if (options_.read_keys) key_reload_.emplace(*world_, *node_, options_, audit_.get());
     turns_.emplace(*world_, *hub_, *node_, options_.node, options_.cluster_parameters);
-    COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
-                                               {.clients_max = shares_.clients,
-                                                .draining_max = shares_.clients_leaving,
-                                                .io_uring = options_.io_uring},
-                                               std::bind_front(&Hub::accept, hub_.get()),
-                                               tls_->clients(), options_.cluster_port));
+    COTERIE_TRY(listener,
+                ClientListener::open(*world_, options_.listen,
+                                     {.clients_max = shares_.clients,
+                                      .draining_max = shares_.clients_leaving,
+                                      .io_uring = options_.io_uring},
+                                     std::bind_front(&Hub::accept, hub_.get()), tls_->clients()));
     listener_ = std::move(listener);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(hub_->tenants(), hub_->counters(), *listener_, http_.get());
@@ -268,9 +268,9 @@ class Server {
     settings.tokens = tokens_.get();
     settings.protections = &protections_;
     settings.limits.clients_max = shares_.clients;
-    settings.listen = options_.listen.text();
+    settings.listen = options_.listen.first().text();
     settings.personality = options_.personality;
-    settings.has_cluster_port = options_.cluster_port.has_value();
+    settings.has_cluster_port = options_.listen.cluster_port.has_value();
     settings.sentinel_name = options_.sentinel_name;
     settings.election_patience =
         node::in_proportion(settings.election_patience, options_.election_timeout);
@@ -278,20 +278,32 @@ class Server {
     settings.warn = [this](const std::string& line) {
       world_->log(world::LogLevel::warning, line);
     };
-    settings.config = [this] {
-      ConfigTable table{
-          {"appendfsync", fsync_name(options_.fsync)},
-          {"bind", options_.listen.host},
-          {"dir", options_.data},
-          {"port", std::to_string(listener_ ? listener_->port() : options_.listen.port)},
-          {"requirepass", options_.password.empty() ? "" : "(hidden)"}};
-      tls_->add_parameters(table);
-      return table;
-    };
+    settings.config = [this] { return fixed_parameters(); };
     settings.tls_info = [this] { return tls_->info() + world_->peer_tls_info(); };
     settings.witness = options_.witness;
     guard_.fit(settings);
     return settings;
+  }
+
+  // Of two values for a name, the first counts.
+  ConfigTable fixed_parameters() const {
+    const ClientAddresses& listen = options_.listen;
+    std::string hosts;
+    for (const world::ListenAddress& one : listen.tcp)
+      hosts += (hosts.empty() ? "" : " ") + one.place.host;
+    ConfigTable table =
+        options_.node_parameters.config ? options_.node_parameters.config() : ConfigTable();
+    table.insert(
+        table.end(),
+        {{"appendfsync", fsync_name(options_.fsync)},
+         {"bind", hosts},
+         {"dir", options_.data},
+         {"port", std::to_string(listener_ ? listener_->port() : listen.first().port)},
+         {"requirepass", options_.password.empty() ? "" : "(hidden)"},
+         {"unixsocket", listen.socket ? listen.socket->path : ""},
+         {"unixsocketperm", fmt::format("{:o}", listen.socket ? listen.socket->mode : 0)}});
+    tls_->add_parameters(table);
+    return table;
   }
 
   http::HttpHandler pages() {
@@ -346,7 +358,8 @@ class Server {
     world::HostPort http = options_.advertised_http;
     if (http_ && http.port == 0) http.port = http_->port();
     const uint16_t announced = options_.advertised_cluster_port;
-    node_->control().set_addresses(listen.text(), http_ ? http.text() : "",
+    node_->control().set_addresses(listen.host.empty() ? "" : listen.text(),
+                                   http_ ? http.text() : "",
                                    announced != 0 ? announced : listener_->cluster_port());
   }
 

@@ -14,6 +14,7 @@
 #include "coterie/server/connection/context/settings.h"
 #include "coterie/server/log/log.h"
 #include "coterie/server/net/sockets/address.h"
+#include "coterie/server/serve/client_addresses.h"
 #include "coterie/server/serve/token_options.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/world/world.h"
@@ -51,15 +52,13 @@ struct ServeOptions {
   std::optional<world::HostPort> peer_listen;         // none: at this node's address in `cluster`
   std::shared_ptr<tls::Reloadable> peer_credentials;  // null: no TLS between the nodes
   bool peer_tls_optional = false;                     // as in world::PeerTls
-  world::HostPort listen{"127.0.0.1", 7379};          // clients
-  world::HostPort http{"127.0.0.1", 7479};            // health, status; an empty host: no HTTP
+  ClientAddresses listen{.tcp = {{{"127.0.0.1", 7379}}}};
+  world::HostPort http{"127.0.0.1", 7479};  // health, status; an empty host: no HTTP
   // How clients and people elsewhere reach this node: what was given for that, or else the above
   // with this node's host of `cluster` in place of a wildcard. Told to the other nodes.
   world::HostPort advertised_listen{"127.0.0.1", 7379};
   world::HostPort advertised_http{"127.0.0.1", 7479};
-  // On the host of `listen`, for clients that route by slot; 0: a free one. None: it is closed.
-  std::optional<uint16_t> cluster_port;
-  uint16_t advertised_cluster_port = 0;  // 0: the same
+  uint16_t advertised_cluster_port = 0;  // 0: the one at which it listens
   // For `listen` and `http`. Both null: plaintext. The port refers to the same credentials.
   std::shared_ptr<tls::Reloadable> tls_credentials;
   std::shared_ptr<const world::TlsPort> tls_port;

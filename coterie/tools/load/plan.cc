@@ -60,8 +60,8 @@ Result<Target> parse_target(std::string_view text, const client::UrlContext& con
     return Target{Target::Protocol::etcd, *url};
   }
   const std::string scheme = in_lower_case(without_blanks(text.substr(0, text.find("://"))));
-  if (scheme != "redis" && scheme != "rediss" && text.find("://") != std::string_view::npos)
-    return fail(Fault::invalid, "only redis://, rediss:// and etcd:// are known");
+  if (!client::has_redis_scheme(scheme + "://") && text.find("://") != std::string_view::npos)
+    return fail(Fault::invalid, "only redis://, rediss://, unix:// and etcd:// are known");
   COTERIE_TRY(urls, client::parse_redis_urls(text, context));
   if (urls.size() > 1)
     client::warn("the load goes to the first URL, and the others have no effect");

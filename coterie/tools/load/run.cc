@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "coterie/base/unix_address.h"
 #include "coterie/client/redis_link.h"
 #include "coterie/client/stream.h"
 #include "coterie/os/process.h"
@@ -82,6 +83,11 @@ Result<Tally> run(const Plan& given, const std::atomic<bool>& stop, const OnProg
   const Plan plan = with_accepted_login(given);
   const client::RedisUrl& url = plan.target.url;
   Endpoint endpoint{.host = url.host};
+  if (url.is_unix()) {
+    const UnixAddress socket(url.host);
+    endpoint.address = &socket.info();
+    return run_at(endpoint, plan, stop, on_progress);
+  }
   if (url.use_tls) {
     COTERIE_TRY(context, client::tls_context_for(url));
     endpoint.tls_context = std::move(context);

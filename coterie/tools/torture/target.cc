@@ -64,9 +64,10 @@ Result<Target> parse_target(std::string_view text) {
   Target target;
   text = without_blanks(text);
   const std::string_view scheme = text.substr(0, text.find("://"));
-  if (scheme == text || (scheme != "redis" && scheme != "rediss" && scheme != "etcd")) {
+  if (scheme == text ||
+      (scheme != "redis" && scheme != "rediss" && scheme != "unix" && scheme != "etcd")) {
     return fail(Fault::invalid,
-                fmt::format("'{}' does not begin with redis://, rediss:// or etcd://",
+                fmt::format("'{}' does not begin with redis://, rediss://, unix:// or etcd://",
                             client::without_password(text)));
   }
   if (scheme == "etcd") target.protocol = Target::Protocol::etcd;
@@ -77,17 +78,17 @@ Result<Target> parse_target(std::string_view text) {
     const auto parsed = client::parse_redis_url(
         one.find("://") != std::string_view::npos
             ? std::string(one)
-            : fmt::format("{}://{}", scheme == "rediss" ? scheme : "redis", one));
+            : fmt::format("{}://{}", scheme == "etcd" ? "redis" : scheme, one));
     // This may be the front of a password, which no message must show.
-    if ((!parsed || !is_loopback_host(parsed->host)) && one.find('@') == std::string_view::npos &&
-        text.find('@') != std::string_view::npos)
+    if ((!parsed || (!parsed->is_unix() && !is_loopback_host(parsed->host))) &&
+        one.find('@') == std::string_view::npos && text.find('@') != std::string_view::npos)
       return fail(Fault::invalid,
                   "an address is wrong, or a password has a comma: write it as %2C");
     COTERIE_TRY(url, parsed);
     if (scheme == "etcd" && url != client::RedisUrl().at(url))
       return fail(Fault::invalid,
                   "write etcd://HOST:PORT, without a password, a database or options");
-    if (!is_loopback_host(url.host)) {
+    if (!url.is_unix() && !is_loopback_host(url.host)) {
       return fail(
           Fault::invalid,
           fmt::format(

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/host.h"
 
 namespace coterie::server {
 
@@ -13,7 +14,7 @@ constexpr ClientId first_id_by_node = ClientId{1} << 32;
 
 bool is_loopback(std::string_view remote) {
   return remote.empty() || remote.starts_with("127.") || remote.starts_with("[::1]") ||
-         remote.starts_with("[::ffff:127.") || remote.starts_with("unix:");
+         remote.starts_with("[::ffff:127.") || is_socket_path(remote);
 }
 
 ClientId Clients::take_id() {

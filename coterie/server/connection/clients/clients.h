@@ -51,8 +51,7 @@ class Clients {
   OutputBudget output_;
 };
 
-// True when `remote` ("127.0.0.1:50412", "[::1]:50412") is this machine; a Unix socket's empty
-// address is, too.
+// True when `remote` ("127.0.0.1:50412", "[::1]:50412", "/run/coterie.sock:0") is this machine.
 bool is_loopback(std::string_view remote);
 
 }  // namespace coterie::server

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/host.h"
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
@@ -39,6 +40,7 @@ std::string flags_of(const Services& services, const Client& client) {
   flags += tracking_flags(services.tracking().find(client.info().id));
   if (client.info().stale_reads) flags += 'r';
   if (client.ending()) flags += 'c';
+  if (is_socket_path(client.info().remote)) flags += 'U';
   return flags.empty() ? "N" : flags;
 }
 

@@ -286,6 +286,8 @@ std::vector<Parameter> fixed_parameters() {
       fixed("replica-read-only", "no", "slave-read-only"),  // every node takes writes
       fixed("replicaof", "", "slaveof"),
       fixed("requirepass", ""),
+      fixed("unixsocket", ""),
+      fixed("unixsocketperm", "0"),
       {"client-query-buffer-limit",
        {},
        [](const Settings& s) { return to_string(s.limits.request.request_bytes_max); }},

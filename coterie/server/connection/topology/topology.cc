@@ -38,7 +38,7 @@ std::string announced_host(const node::MemberStatus& member) {
 std::string host_reached_by(const Client* client) {
   constexpr std::string_view mapped = "::ffff:";  // an IPv4 client of a listener on ::
   const std::string host = client == nullptr ? "" : host_in(client->socket().local);
-  if (host.empty()) return "127.0.0.1";
+  if (host.empty() || is_socket_path(host)) return "127.0.0.1";
   return host.starts_with(mapped) ? host.substr(mapped.size()) : host;
 }
 

@@ -23,6 +23,19 @@ struct HostPort {
 // one.
 Result<HostPort> parse_host_port(std::string_view text);
 
+// One of several addresses at which a listener accepts connections.
+struct ListenAddress {
+  HostPort place;
+  bool is_optional = false;  // it is left out if this machine does not have it
+  bool is_v6_only = false;   // otherwise `::` takes IPv4 as well
+};
+
+struct UnixSocket {
+  std::string path;                 // it has a slash
+  uint32_t mode = 0;                // 0: what the umask leaves
+  std::optional<uint32_t> group{};  // none: that of the process
+};
+
 // Decides on a new connection by its other end, such as "10.0.0.1:50412", before anything is read
 // from it. None: it is accepted. Otherwise it is sent these bytes and closed.
 using ConnectionFilter = std::function<std::optional<std::string>(const std::string& remote)>;

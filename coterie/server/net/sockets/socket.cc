@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
@@ -37,6 +38,14 @@ HostPort Endpoint::host_port() const {
   char host[NI_MAXHOST] = "";
   ::getnameinfo(data(), size(), host, sizeof host, nullptr, 0, NI_NUMERICHOST);
   return {host, port()};
+}
+
+std::string address_text(int socket, const Endpoint& end) {
+  if (!end.is_unix()) return end.host_port().text();
+  sockaddr_un address{};
+  socklen_t size = sizeof address - 1;
+  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return std::string(address.sun_path) + ":0";
 }
 
 Descriptor open_socket(const Endpoint& endpoint) {

@@ -32,6 +32,8 @@ class Endpoint {
   void set_port(uint16_t port) {
     (is_v6() ? address_.v6.sin6_port : address_.v4.sin_port) = htons(port);
   }
+  // An end of a Unix socket, of which it holds nothing more.
+  bool is_unix() const { return address_.any.sa_family == AF_UNIX; }
   bool is_v6() const { return address_.any.sa_family == AF_INET6; }
   bool is_v6_wildcard() const { return is_v6() && IN6_IS_ADDR_UNSPECIFIED(&address_.v6.sin6_addr); }
   bool operator==(const Endpoint& other) const { return host_port() == other.host_port(); }
@@ -48,6 +50,9 @@ class Endpoint {
     sockaddr any;
   } address_{};
 };
+
+// An end of an accepted socket, as "10.0.0.1:50412". Both ends of a Unix socket are "PATH:0".
+std::string address_text(int socket, const Endpoint& end);
 
 // A socket of the endpoint's family. When it is not open, errno says why.
 Descriptor open_socket(const Endpoint& endpoint);

@@ -34,8 +34,10 @@ void turn_away(int socket, std::string_view last_words) {
 tl::unexpected<Error> cannot_listen(const HostPort& address, std::string_view what, int error) {
   const std::string start = fmt::format("cannot listen for {} at {}: ", what, address.text());
   if (error == EADDRINUSE) {
-    return fail(Fault::refused,
-                start + "another process has this port; stop it or choose another port");
+    // Test fixtures for Redis look for the system's words.
+    return fail(Fault::refused, start +
+                                    "another process has this port; stop it or choose another port "
+                                    "(Address already in use)");
   }
   if (not_here(error))
     return fail(Fault::timed_out, start + "this machine does not have this address, or not yet");
@@ -78,8 +80,8 @@ int TcpListener::listen_at(const Endpoint& endpoint) {
   const int fd = socket.fd();
   set_socket_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   // `::` means every address, whatever the system's own setting for it (net.ipv6.bindv6only).
-  if (endpoint.is_v6())
-    set_socket_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, endpoint.is_v6_wildcard() ? 0 : 1);
+  const bool takes_v4 = endpoint.is_v6_wildcard() && !is_v6_only_;
+  if (endpoint.is_v6()) set_socket_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, takes_v4 ? 0 : 1);
   if (::bind(fd, endpoint.data(), endpoint.size()) != 0 || ::listen(fd, SOMAXCONN) != 0)
     return errno;
   return watch_socket(std::move(socket));
@@ -89,7 +91,7 @@ int TcpListener::watch_socket(Descriptor socket) {
   const int fd = socket.fd();
   auto watch = std::make_unique<Watch>(poller_, [this, fd](Readiness) { accept_from(fd); });
   if (!watch->open(std::move(socket), {})) return errno;
-  port_ = Endpoint::local_of(fd).port();
+  if (const Endpoint local = Endpoint::local_of(fd); !local.is_unix()) port_ = local.port();
   sockets_.push_back(std::move(watch));
   return 0;
 }
@@ -129,7 +131,8 @@ int TcpListener::listen_at_all(const std::vector<Endpoint>& endpoints) {
   return sockets_.empty() ? missing : 0;
 }
 
-Result<void> TcpListener::open(const HostPort& address) {
+Result<void> TcpListener::open(const HostPort& address, bool is_v6_only) {
+  is_v6_only_ = is_v6_only;
   COTERIE_TRY(endpoints, addresses_of(address, what_));
   int error = 0;
   for (int attempt = 0; attempt < free_port_attempts; ++attempt) {
@@ -138,7 +141,7 @@ Result<void> TcpListener::open(const HostPort& address) {
     if (address.port != 0 || error != EADDRINUSE) break;
     COTERIE_COVERAGE_MARK("a free port is not free on all addresses");
   }
-  if (not_here(error) && endpoints.size() == 1 && endpoints.front().is_v6_wildcard())
+  if (not_here(error) && !is_v6_only && endpoints.size() == 1 && endpoints.front().is_v6_wildcard())
     error = listen_at(*Endpoint::numeric({"0.0.0.0", address.port}));
   if (error != 0) return cannot_listen(address, what_, error);
   return {};
@@ -163,7 +166,7 @@ void TcpListener::accept_from(int socket) {
     socklen_t size = Endpoint::capacity;
     Descriptor accepted(::accept4(socket, remote.data(), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (accepted.is_open()) {
-      const auto refusal = filter_ ? filter_(remote.host_port().text()) : std::nullopt;
+      const auto refusal = filter_ ? filter_(address_text(accepted.fd(), remote)) : std::nullopt;
       refusal ? turn_away(accepted.fd(), *refusal) : on_accepted_(std::move(accepted), remote);
     } else if (errno == EAGAIN) {
       return;

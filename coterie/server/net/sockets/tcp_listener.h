@@ -38,9 +38,9 @@ class TcpListener {
   // alone where there is no IPv6. A name is resolved at once, so this is for the start only.
   // Fault::refused: the port is in use. Fault::timed_out: the name or the address is not there yet,
   // and may be later. Fault::invalid: it will never do.
-  Result<void> open(const HostPort& address);
-  // In place of open(): takes over what another listener has released, with the connections that
-  // wait in the kernel's queue. Fault::io: there is no room to watch them.
+  Result<void> open(const HostPort& address, bool is_v6_only = false);
+  // Takes over listening sockets, such as those that another listener has released or a Unix socket,
+  // with the connections that wait in the kernel's queue. Fault::io: there is no room to watch them.
   Result<void> adopt(std::vector<Descriptor> sockets);
   // Like close(), but the sockets go on listening and are the caller's.
   std::vector<Descriptor> release();
@@ -74,7 +74,7 @@ class TcpListener {
   OnAccepted on_accepted_;
   ConnectionFilter filter_;
   TimerId pause_ = 0;
-  bool held_ = false;
+  bool held_ = false, is_v6_only_ = false;
   Instant complain_at_;
 };
 
