@@ -2,6 +2,7 @@
 #   coterie            serve/, local/, operate/, recipes/   serves and looks after clusters, and starts the other two
 #   coterie-transfer   transfer/                            backs up, restores, imports and processes data
 #   coterie-tools      tools/, course/                      simulates, checks, tortures and teaches
+# stand_in/ also belongs to `coterie`, and starts a node from Redis' settings.
 # This folder has the main() of `coterie` and the table of subcommands. common/ has what all three programs share.
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(CLI11 REQUIRED)
@@ -22,7 +23,7 @@ function(cli_sources variable)
   return(PROPAGATE ${variable} tests fuzzers)
 endfunction()
 
-cli_sources(sources *.cc common/*.cc local/*.cc operate/*.cc recipes/*.cc serve/*.cc)
+cli_sources(sources *.cc common/*.cc local/*.cc operate/*.cc recipes/*.cc serve/*.cc stand_in/*.cc)
 cli_sources(transfer_sources transfer/*.cc)
 cli_sources(tools_sources tools/*.cc)
 

@@ -27,6 +27,7 @@ struct Subcommand {
 constexpr Subcommand for_starting[] = {
     {"up", up, "start a cluster of real processes on this machine; Ctrl-C stops it"},
     {"serve", serve, "run one node: alone, or as a member of a cluster"},
+    {"stand-in", stand_in, "run one node from the flags and files of redis-server"},
     {"down", down, "stop the cluster that `up --detach` has started"},
 };
 
@@ -127,8 +128,11 @@ std::string subcommand_hint(const std::string& given) {
     return "; send commands with any Redis client, such as redis-cli -p 7379";
   if (is({"console", "ui", "dashboard"}))
     return "; each node serves the console at its HTTP address, such as http://127.0.0.1:7479";
-  if (word.ends_with(".conf") || word.ends_with(".toml"))
-    return "; use coterie serve --config FILE, with a file in TOML";
+  if (is({"redis-server", "valkey-server"})) return "; use coterie stand-in";
+  if (word.ends_with(".conf"))
+    return "; use coterie stand-in FILE for a redis.conf, or coterie serve --config FILE, with a "
+           "file in TOML";
+  if (word.ends_with(".toml")) return "; use coterie serve --config FILE, with a file in TOML";
   if (word.starts_with('-')) return "; flags follow the subcommand, as in coterie up --port 7379";
   std::vector<std::string> names;
   for (const HelpSection& section : help_sections) {

@@ -8,6 +8,7 @@
 namespace coterie::cli {
 
 int serve(Arguments arguments);
+int stand_in(Arguments arguments);
 int up(Arguments arguments);
 int down(Arguments arguments);
 int logs(Arguments arguments);

@@ -53,7 +53,7 @@ int main(int count, char** given) {
   if (self == NULL) give_up("cannot find", called);
   const char* name = strrchr(self, '/');  // with its slash
   char* folder = strndup(self, (size_t)(name - self));
-  char** words = calloc((size_t)count + 8, sizeof *words);
+  char** words = calloc((size_t)count + 9, sizeof *words);
   if (folder == NULL || words == NULL) give_up("cannot start", self);
 
   const char* up = strcmp(name, "/coterie") == 0 ? "/.." : "/../..";
@@ -74,7 +74,12 @@ int main(int count, char** given) {
                          self,
                          joined(libraries, "/programs", name)};
   memcpy(words, front, sizeof front);
-  for (int i = 1; i < count; ++i) words[sizeof front / sizeof *front + i - 1] = given[i];
+  char** next = words + sizeof front / sizeof *front;
+  // The program does not see the name of a link through which it was called.
+  if (strcmp(basename(called), "redis-server") == 0 ||
+      strcmp(basename(called), "valkey-server") == 0)
+    *next++ = "stand-in";
+  for (int i = 1; i < count; ++i) *next++ = given[i];
   name_authorities();
   execv(words[0], words);
   give_up("cannot start", words[0]);

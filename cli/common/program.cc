@@ -2,6 +2,7 @@
 #include "cli/common/program.h"
 
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 
@@ -35,6 +36,18 @@ int with_output_written(int code) {
 }
 
 }  // namespace
+
+void end_at_once_on_signals() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { ::_exit(exit_done); };
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGTERM, SIGINT}) {
+    sigaddset(&signals, signal);
+    ::sigaction(signal, &action, nullptr);
+  }
+  ::sigprocmask(SIG_UNBLOCK, &signals, nullptr);
+}
 
 int run_program(int count, char** words, int (*run)(Arguments)) {
   fill_standard_streams();

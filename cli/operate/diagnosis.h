@@ -35,7 +35,8 @@ struct MachineFacts {
   uint64_t open_files_max = 0;
   uint64_t clients_max = 0;  // that so many files allow
   uint64_t memory_bytes = 0, memory_ceiling_bytes = 0;
-  std::string memory_source;  // what sets that limit: "its cgroup"
+  std::string memory_source;               // what sets that limit: "its cgroup"
+  std::vector<std::string> redis_files{};  // in the data directory
 };
 
 struct CertificateFacts {

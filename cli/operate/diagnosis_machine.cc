@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/redis_files.h"
 #include "cli/operate/diagnosis.h"
 
 namespace coterie::cli {
@@ -115,6 +116,10 @@ std::vector<Finding> judge_machine(const MachineFacts& machine) {
   if (machine.clock_synchronized) findings.push_back(judge_own_clock(*machine.clock_synchronized));
   findings.push_back(judge_open_files(machine));
   findings.push_back(judge_own_memory(machine));
+  if (!machine.redis_files.empty()) {
+    findings.push_back({Severity::warning, "redis-files", redis_files_text(machine.redis_files),
+                        redis_files_advice(machine.redis_files)});
+  }
   return findings;
 }
 

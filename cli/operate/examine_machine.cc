@@ -11,6 +11,7 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
+#include "cli/common/redis_files.h"
 #include "cli/operate/examine.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/readable.h"
@@ -99,6 +100,7 @@ Result<MachineFacts> examine_machine(const std::string& data) {
     machine.disk_bytes = space.capacity;
   }
   machine.used_bytes = bytes_of_files_in(wanted);
+  machine.redis_files = redis_files_in(wanted);
   machine.file_system = readable(world::mount_of(folder.string()).type);
   measure_syncs(folder.string(), machine);
   if (timex clock{}; ::adjtimex(&clock) >= 0)

@@ -72,6 +72,11 @@ int report_no_answer(const Error& error) {
 
 int print_leader_url(const std::vector<client::RedisUrl>& entries) {
   const Result<client::NodeView> leader = find_running_leader(entries);
+  if (leader && leader->resp.empty() &&
+      entries.front().is_unix()) {  // a single node without a port
+    fmt::print("{}\n", client::RedisUrl().at(entries.front()).text_with_password());
+    return exit_done;
+  }
   if (leader) {
     fmt::print("{}://{}\n", entries.front().use_tls ? "rediss" : "redis", readable(leader->resp));
     return exit_done;

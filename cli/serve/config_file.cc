@@ -65,7 +65,7 @@ std::string hint_for_redis_conf(std::string_view line) {
   const std::string_view name = line.substr(0, end), other = counterpart_of(name, setting_names());
   return fmt::format(
       " (the file must be TOML, not a redis.conf: write lines such as maxmemory = \"2gb\", with "
-      "the names of the flags of coterie serve{})",
+      "the names of the flags of coterie serve{}). `coterie stand-in` reads a redis.conf",
       other.empty() ? "" : fmt::format(". There is no '{}'; {}", name, other));
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <grp.h>
 
+#include "cli/serve/join_options.h"
 #include "coterie/base/host.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
@@ -81,8 +82,11 @@ Result<server::ClientAddresses> parse_client_addresses(const ServeSettings& sett
   if (tcp.empty() && settings.unixsocket.empty())
     return fail(Fault::invalid,
                 "--listen off leaves clients no way in: also give --unixsocket PATH");
-  if (tcp.empty() && !(settings.cluster_port + settings.announce).empty())
-    return fail(Fault::invalid, "--listen off excludes --cluster-port and --announce");
+  if (tcp.empty() &&
+      (expects_peers(settings) || !(settings.cluster_port + settings.announce).empty()))
+    return fail(
+        Fault::invalid,
+        "--listen: a node with peers, --cluster-port or --announce needs a port for clients");
   if (settings.unixsocket.empty()) return server::ClientAddresses{.tcp = tcp};
   COTERIE_TRY(socket, parse_unix_socket(settings));
   return server::ClientAddresses{.tcp = tcp, .socket = socket};

@@ -1,14 +1,14 @@
 // coterie serve: one node.
 #include <algorithm>
-#include <csignal>
 #include <cstdio>
 #include <map>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "cli/common/data_directory.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/program.h"
+#include "cli/common/redis_files.h"
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
@@ -27,21 +27,6 @@ int refuse_to_serve(const Error& error, int code) {
   // A key command that fails, or does not end, may succeed later.
   if (error.fault == Fault::io || error.fault == Fault::timed_out) return exit_try_later;
   return error.fault == Fault::not_found ? exit_no_input : code;
-}
-
-// Until the node takes over (world::NetWorld::on_signal) it has at most read its data, which may
-// take a while: then there is nothing to wait for, and the process ends at once, with success. Also
-// after it, and when who has started this process had the signals blocked.
-void end_at_once_on_signals() {
-  struct sigaction action {};
-  action.sa_handler = [](int) { ::_exit(exit_done); };
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int signal : {SIGTERM, SIGINT}) {
-    sigaddset(&signals, signal);
-    ::sigaction(signal, &action, nullptr);
-  }
-  ::sigprocmask(SIG_UNBLOCK, &signals, nullptr);
 }
 
 // The settings that take no value on the command line, by name.
@@ -159,6 +144,10 @@ int serve(Arguments arguments) {
     fmt::print(stderr, "coterie serve: warning: {}\n", warning);
   if (const Result<void> own = check_node_replaces_nothing(options->data); !own)
     return refuse_to_serve(own.error(), exit_data);
+  if (const auto files = redis_files_in(options->data); !files.empty()) {
+    fmt::print(stderr, "coterie serve: warning: {}. {}\n", redis_files_text(files),
+               redis_files_advice(files));
+  }
   if (check_only) return finish_check(*options);
   options->node_parameters.build = build_name();
   if (!config_path.empty()) {

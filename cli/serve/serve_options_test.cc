@@ -27,6 +27,28 @@ ServeSettings member(const std::string& node, const std::string& cluster) {
   return settings;
 }
 
+TEST(ServeOptions, SeveralAddressesAndASocket) {
+  ServeSettings settings;
+  apply_config(
+      parse_config("listen = ['-[::]:1', '127.0.0.1:1']\nunixsocket = 's'\nunixsocketperm = 0o660",
+                   "c")
+          .value(),
+      settings);
+  const server::ServeOptions options = check_serve_settings(settings).value();
+  EXPECT_EQ(options.advertised_listen.text(), "127.0.0.1:1");
+  EXPECT_EQ(options.default_peer_address, "");
+  EXPECT_TRUE(options.listen.tcp.at(1).is_optional && options.listen.tcp.at(1).is_v6_only);
+  EXPECT_EQ(options.listen.socket->path, "./s");
+  EXPECT_EQ(options.listen.socket->mode, 0660u);
+  settings.unixsocketperm = "778";
+  EXPECT_THAT(complaint(settings), HasSubstr("not an octal mode"));
+  settings.unixsocket = std::string(108, '/');
+  EXPECT_THAT(complaint(settings), HasSubstr("choose a shorter one"));
+  settings.unixsocket = "";
+  settings.listen = "off";
+  EXPECT_THAT(complaint(settings), HasSubstr("no way in"));
+}
+
 TEST(ServeOptions, TheDefaultIsASingleNode) {
   const Result<server::ServeOptions> options = check_serve_settings({});
   ASSERT_TRUE(options) << options.error().message;

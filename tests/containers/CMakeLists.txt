@@ -3,7 +3,7 @@
 if(COTERIE_SANITIZE OR NOT TARGET coterie)
   return()
 endif()
-foreach(pair bundles:packages subcommands:packages runc:packages deployments:engines api_server:engines)
+foreach(pair bundles:packages subcommands:packages runc:packages stand_in:packages deployments:engines api_server:engines)
   string(REPLACE ":" ";" pair ${pair})
   list(POP_FRONT pair name tier)
   add_test(NAME containers.${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)

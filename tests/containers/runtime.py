@@ -56,8 +56,8 @@ def enter_own_namespaces():
 class Image:
     """What dist/image makes, unpacked by umoci. COTERIE_IMAGE names an archive that exists already."""
 
-    def __init__(self, folder):
-        self.archive = os.environ.get("COTERIE_IMAGE") or run(SOURCE / "dist/image", BUILD, folder).strip()
+    def __init__(self, folder, flags=()):
+        self.archive = (not flags and os.environ.get("COTERIE_IMAGE")) or run(SOURCE / "dist/image", *flags, BUILD, folder).strip()
         (folder / "layout").mkdir()
         run("tar", "-xf", self.archive, "-C", folder / "layout")
         tag = run("umoci", "list", "--layout", folder / "layout").strip()
@@ -159,6 +159,7 @@ class ImageTest(unittest.TestCase):
     """Gives tests `self.image` and `self.site`, and shows the containers' output when one fails."""
 
     image = None
+    image_flags = ()  # the same for all tests of a file
 
     @classmethod
     def setUpClass(cls):
@@ -166,7 +167,7 @@ class ImageTest(unittest.TestCase):
             os.umask(0o022)
             folder = tempfile.mkdtemp(prefix="coterie-image-")
             unittest.addModuleCleanup(shutil.rmtree, folder)
-            ImageTest.image = Image(pathlib.Path(folder))
+            ImageTest.image = Image(pathlib.Path(folder), cls.image_flags)
 
     def setUp(self):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coterie-site-"))

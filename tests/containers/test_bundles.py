@@ -125,6 +125,10 @@ class TheTarball(unittest.TestCase):
     def test_the_tools_start_nodes_with_the_disk_shim(self):
         self.coterie("torture", "--nodes", "3", "--seconds", "2", "--clients", "2", "--faults", "kill,sync")
 
+    def test_a_link_named_redis_server_starts_the_stand_in(self):
+        (self.root / "commands/redis-server").symlink_to("/unpacked/bin/coterie")
+        self.assertIn("0.0.0.0:7000", self.coterie("--port", "7000", "--check-config", program="redis-server"))
+
     def test_a_copy_of_the_launcher_alone_says_what_is_missing(self):
         shutil.copy(self.root / "unpacked/bin/coterie", self.root / "srv")
         self.assertIn("symbolic link", self.coterie("--version", program="/srv/coterie", code=69))

@@ -88,6 +88,7 @@ class Subcommands(ImageTest):
         self.assertEqual(node.stop(), 0)
         self.expect("audit verify audit.log")
         self.expect("recover --data node --accept-loss")
+        self.expect("stand-in --port 7000 --check-config", "is good")
         self.expect("certs create")
 
     def operate_a_local_cluster(self):
@@ -105,7 +106,7 @@ class Subcommands(ImageTest):
         self.operate_a_local_cluster()
         for name in NOT_IN_THE_IMAGE:
             self.expect(name, "needs the program coterie-tools", codes=[69])
-        listed = re.findall(r"(?m)^  ([a-z]+)  ", self.expect("--help"))
+        listed = re.findall(r"(?m)^  ([a-z-]+)  ", self.expect("--help"))
         self.assertEqual(set(listed), self.used - {"--help"})
 
 

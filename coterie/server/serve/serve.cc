@@ -343,6 +343,15 @@ class Server {
     hub_->counters().clients_evicted +=
         guard_.watch_sockets(*world_, *listener_, node_->memory_pressure(), turns_->turn_time());
     hub_->set_memory_limit(guard_.allocator().limit_bytes());
+    if (options_.on_ready && turns_->has_parameters() && !hub_->logins().starting()) {
+      std::exchange(options_.on_ready, {})(*world_);
+      if (options_.each_second) call_each_second();
+    }
+  }
+
+  void call_each_second() {
+    options_.each_second();
+    world_->call_at(world_->now().monotonic + seconds(1), [this] { call_each_second(); });
   }
 
   // Those that were refused before they had a connection of the hub.

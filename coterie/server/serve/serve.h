@@ -91,6 +91,10 @@ struct ServeOptions {
   std::string audit_log;   // its path; empty: there is none
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
+  // Both may be empty. The node's thread calls the first when the node can take writes, and has the
+  // users and parameters of these options. From then on it calls the second.
+  std::function<void(world::World&)> on_ready;
+  std::function<void()> each_second;
 };
 
 // Runs the node. Returns the exit code: 0 after TERM or INT (leadership is handed over and clients

@@ -11,6 +11,10 @@ namespace coterie::server {
 
 namespace {
 constexpr Duration announce_interval = seconds(1);
+
+const state::CommandDefinition& configure_command() {
+  return *state::command_by_number(state::number::configure_at_start);
+}
 }  // namespace
 
 void TurnRunner::end_turn() {
@@ -25,13 +29,16 @@ void TurnRunner::after_replies() {
   if (hub_.has_work()) world_.want_turn();
 }
 
-void TurnRunner::announce_parameters() {
+bool TurnRunner::has_parameters() const { return can_announce() && !unannounced_parameters(); }
+
+bool TurnRunner::can_announce() const {
   const state::State* state = node_.local_state();
-  const auto& command = *state::command_by_number(state::number::configure_at_start);
-  if (state == nullptr || !state::is_known_at(command, state->feature_level()) ||
-      node_.control().is_witness() || !node_.control().not_ready_reason().empty())
-    return;
-  announce_at_ = turn_time_ + announce_interval;
+  return state != nullptr && state::is_known_at(configure_command(), state->feature_level()) &&
+         !node_.control().is_witness() && node_.control().not_ready_reason().empty();
+}
+
+std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
+  const state::State* state = node_.local_state();
   const auto& started_with = state->settings().started_with;
   const auto recorded = started_with.find(self_);
   // One that the cluster does not know yet would have all the others refused with it.
@@ -40,11 +47,20 @@ void TurnRunner::announce_parameters() {
     const state::ClusterSetting* setting = state::find_cluster_setting(one.first);
     return setting != nullptr && setting->feature_level > state->feature_level();
   });
-  if (recorded == started_with.end() ? known.empty() : recorded->second == known) return;
+  if (recorded == started_with.end() ? known.empty() : recorded->second == known)
+    return std::nullopt;
+  return known;
+}
+
+void TurnRunner::announce_parameters() {
+  if (!can_announce()) return;
+  announce_at_ = turn_time_ + announce_interval;
+  const std::optional<state::SettingValues> values = unannounced_parameters();
+  if (!values) return;
   const std::string node = std::to_string(self_.value);
   std::vector<std::string_view> args{node};
-  for (const auto& [name, text] : known) args.insert(args.end(), {name, text});
-  node_.control().write(command, 0, args);
+  for (const auto& [name, text] : *values) args.insert(args.end(), {name, text});
+  node_.control().write(configure_command(), 0, args);
 }
 
 }  // namespace coterie::server

@@ -10,6 +10,7 @@
 //    may be what has allowed that.
 #pragma once
 
+#include <optional>
 #include <utility>
 
 #include "coterie/server/connection/hub.h"
@@ -39,8 +40,12 @@ class TurnRunner final : public world::Process {
   Instant turn_time() const { return turn_time_; }
   // The node is shutting down, and should start no further writes of its own.
   void stop_announcing() { announce_at_ = Instant::never(); }
+  // Whether the node is ready, and the cluster has the parameters with which it was started.
+  bool has_parameters() const;
 
  private:
+  bool can_announce() const;
+  std::optional<state::SettingValues> unannounced_parameters() const;  // REQUIRES: can_announce()
   void announce_parameters();
 
   world::World& world_;

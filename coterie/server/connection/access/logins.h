@@ -117,7 +117,8 @@ class Logins {
                         std::string_view error);
   void follow(Client& client);
   void revoke(Client& client);
-  bool awaits_file() const;     // the users of --aclfile have yet to be applied
+  bool awaits_file() const;  // the users of --aclfile have yet to be applied
+  bool has_users_of_file() const;
   bool is_catching_up() const;  // since its start, and the cluster is in reach
   bool is_never_behind() const;
   bool can_refresh() const;
@@ -136,9 +137,10 @@ class Logins {
   Permissions& permissions_;
   bool starting_ = true;
   bool caught_up_ = false;
-  bool began_empty_ = false;  // the node had no replica when it was started
-  node::Ticket refresh_ = 0;  // 0: none is under way
-  bool refreshed_ = false;    // the last one has succeeded
+  bool file_is_settled_ = false;  // AclFile::replaces_users has nothing left to do
+  bool began_empty_ = false;      // the node had no replica when it was started
+  node::Ticket refresh_ = 0;      // 0: none is under way
+  bool refreshed_ = false;        // the last one has succeeded
   Instant refresh_until_;
   std::vector<ClientId> refreshing_, next_refresh_;
   Instant announce_at_{0};

@@ -30,13 +30,23 @@ bool are_the_users(const std::vector<std::string>& pairs, const state::Users& us
     if (account == nullptr || state::acl::describe(account->rules) != pairs[i + 1]) return false;
     others += account->id != 0 ? 1 : 0;
   }
-  return others + 1 == users.all().size();
+  const bool names_default = others < pairs.size() / 2;
+  return others + 1 == users.all().size() &&
+         (names_default || state::acl::describe(users.default_user()->rules) ==
+                               state::acl::describe(state::acl::unrestricted_user()));
 }
 
 }  // namespace
 
 bool Logins::awaits_file() const {
-  return !has_users() && !context_.settings().acl_file.path.empty();
+  const AclFile& file = context_.settings().acl_file;
+  return !file.path.empty() && (!has_users() || (file.replaces_users && !file_is_settled_));
+}
+
+bool Logins::has_users_of_file() const {
+  const AclFile& file = context_.settings().acl_file;
+  const auto pairs = state::users_in_file(file.text_at_start, file.path, context_.commands());
+  return pairs && are_the_users(*pairs, users());
 }
 
 bool Logins::users_pending() const {
@@ -109,6 +119,8 @@ void Logins::end_of_applying() {
   follow_users();
   const node::Freshness freshness = context_.view().freshness();
   const bool caught_up = freshness.applied_round > 0 || freshness.next_round == 0;
+  if (starting_ && caught_up && context_.settings().acl_file.replaces_users)
+    file_is_settled_ = context_.nodes() > 1 || has_users_of_file();
   if (starting_ && caught_up && !awaits_file()) starting_ = false;
   known_users_.confirmed_round =
       !starting_ && context_.nodes() == 1 ? UINT64_MAX : freshness.applied_round;
@@ -170,7 +182,7 @@ void Logins::announce_start() {
                                           context_.commands());
   std::vector<std::string_view> args;
   if (awaits_file() && pairs) {
-    args.push_back(state::user_change::seed);
+    args.push_back(has_users() ? state::user_change::load : state::user_change::seed);
     args.insert(args.end(), pairs->begin(), pairs->end());
   } else if (const std::string& label = settings.reset_default_user;
              !label.empty() && !users().was_reset_by(label)) {

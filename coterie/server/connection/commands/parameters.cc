@@ -72,6 +72,15 @@ Parameter fixed(std::string_view name, const std::string& value, std::string_vie
           }};
 }
 
+// Test fixtures turn it off before they stop their server.
+Parameter append_only() {
+  return {
+      .name = "appendonly",
+      .get = [](const Settings& s) { return s.stand_in == StandIn::temporary ? "no" : "yes"; },
+      .tolerates = [](const Settings& s,
+                      std::string_view text) { return s.stand_in != StandIn::no && text == "no"; }};
+}
+
 std::vector<std::string_view> split(std::string_view text) {
   std::vector<std::string_view> words;
   while (!text.empty()) {
@@ -87,6 +96,8 @@ Result<void> set_save(Settings& settings, std::string_view text) {
   const auto is_count = [](std::string_view word) { return state::parse_integer(word) >= 0; };
   if (words.size() % 2 != 0 || !std::ranges::all_of(words, is_count))
     return fail(Fault::invalid, "Invalid save parameters");
+  if (!words.empty() && settings.stand_in == StandIn::temporary)
+    return fail(Fault::invalid, std::string(temporary_data_error));
   settings.without_effect["save"] = text;
   return {};
 }
@@ -108,8 +119,10 @@ Result<void> set_output_limits(Settings& settings, std::string_view text) {
   const ConnectionLimits defaults;
   for (size_t i = 0; i < words.size(); i += 4) {
     COTERIE_TRY(hard, syntax::bytes().parse(words[i + 1]));
-    if (words[i + 2] != "0" || words[i + 3] != "0")
-      return fail(Fault::invalid, "there are no soft limits: give 0 0 after the hard limit");
+    COTERIE_TRY(soft, syntax::bytes().parse(words[i + 2]));
+    COTERIE_CHECK(syntax::integer().parse(words[i + 3]));
+    if (soft != 0 && hard == 0)
+      return fail(Fault::invalid, "soft limits have no effect: also give a hard limit");
     if (state::same_word(words[i], "normal")) {
       settings.limits.output_bytes_max = limit_or(hard, defaults.output_bytes_max);
     } else if (state::same_word(words[i], "pubsub")) {
@@ -275,7 +288,7 @@ std::vector<Parameter> fixed_parameters() {
   return {
       {"aclfile", {}, [](const Settings& s) { return s.acl_file.path; }},
       fixed("appendfsync", "always"),
-      fixed("appendonly", "yes"),
+      append_only(),
       fixed("bind", ""),
       fixed("daemonize", "no"),
       fixed("databases", to_string(state::databases)),
@@ -314,7 +327,7 @@ Result<void> Parameter::assign(std::string_view text, Settings& node,
   if (of_cluster != nullptr) {
     COTERIE_TRY(parsed, of_cluster->canonical(text));
     cluster[std::string(name)] = parsed;
-  } else if (text != get(node)) {
+  } else if (text != get(node) && (tolerates == nullptr || !tolerates(node, text))) {
     return fail(Fault::invalid, "can't set immutable config");
   }
   return {};

@@ -25,6 +25,8 @@ struct Parameter {
   const state::ClusterSetting* of_cluster = nullptr;  // instead of both
   // For a configuration file, where `get` shows an automatic value that would become a fixed one.
   std::function<std::string(const Settings&)> get_for_file = {};
+  // Of a fixed one: whether it takes this value too, without any effect.
+  bool (*tolerates)(const Settings&, std::string_view) = nullptr;
 
   bool fixed() const { return !set && of_cluster == nullptr; }
   std::string value(const Settings& node, const state::ClusterSettings& cluster) const;

@@ -30,8 +30,17 @@ constexpr Duration sleep_max = seconds(60);
 constexpr std::string_view no_state_error =
     "LOADING this node is in no cluster yet: it has nothing to save";
 
+bool has_temporary_data(const LocalCall& call) {
+  return call.services.settings().stand_in == StandIn::temporary;
+}
+
+Outcome refuse_to_save(LocalCall& call) {
+  return call.refuse(fmt::format("ERR {}", temporary_data_error));
+}
+
 // The snapshot holds the connection's earlier writes. Only this client waits for it.
 Outcome run_save(LocalCall& call) {
+  if (has_temporary_data(call)) return refuse_to_save(call);
   if (call.client.pipeline().waiting()) return Outcome::held;
   const auto ticket = call.services.durability().save();
   if (!ticket) return call.refuse(no_state_error);
@@ -41,6 +50,7 @@ Outcome run_save(LocalCall& call) {
 
 // `what` begins the reply. While a snapshot is being made, another one follows it.
 Outcome save_in_background(LocalCall& call, std::string_view what, bool may_follow) {
+  if (has_temporary_data(call)) return refuse_to_save(call);
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
   const bool running = call.services.view().status().saves.running_for.has_value();
   if (running && !may_follow) return call.refuse("ERR Background save already in progress");
@@ -78,6 +88,7 @@ Outcome run_shutdown(LocalCall& call) {
       (given("save") > 0 && given("nosave") > 0))
     return call.refuse(syntax_error);
   if (call.client.pipeline().waiting()) return Outcome::held;
+  if (given("save") > 0 && has_temporary_data(call)) return refuse_to_save(call);
   if (given("save") > 0) call.services.durability().save();
   call.services.warn(fmt::format("client {} has sent SHUTDOWN", call.client.info().remote));
   if (!call.services.process().shut_down(given("now") > 0))

@@ -109,12 +109,19 @@ class ProtectionBoard;  // protection.h
 
 enum class DebugAccess : uint8_t { no, local, yes };  // who may send DEBUG
 
+// Whether the node was started with Redis' settings, and whether those ask it to keep its data.
+enum class StandIn : uint8_t { no, durable, temporary };
+inline constexpr std::string_view temporary_data_error =
+    "this node's data end with it, because it was started with save \"\" and appendonly no. Use "
+    "`coterie backup` to keep them";
+
 inline constexpr int64_t slow_log_length_max = 100'000;
 
 // The file of --aclfile. The errors name it.
 struct AclFile {
-  std::string path;           // empty: there is none
-  std::string text_at_start;  // makes the first users of a cluster that has never had any
+  std::string path;             // empty: there is none
+  std::string text_at_start;    // makes the first users of a cluster that has never had any
+  bool replaces_users = false;  // as in Redis, it also does so at each start of a single node
   std::function<Result<std::string>()> read;
   std::function<Result<void>(std::string_view text)> write;
 };
@@ -136,6 +143,7 @@ struct Settings {
   int64_t failed_login_rate_per_address = 20;  // a second
   bool failed_login_rate_given = false;        // false: that rate holds only once there are users
   Personality personality = Personality::any;
+  StandIn stand_in = StandIn::no;
   bool has_cluster_port = false;
   bool witness = false;  // this node is one, and refuses the commands that need data
   std::string sentinel_name = "mymaster";

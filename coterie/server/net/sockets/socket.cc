@@ -1,6 +1,7 @@
 // See socket.h.
 #include "coterie/server/net/sockets/socket.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include <arpa/inet.h>
@@ -45,7 +46,11 @@ std::string address_text(int socket, const Endpoint& end) {
   sockaddr_un address{};
   socklen_t size = sizeof address - 1;
   ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-  return std::string(address.sun_path) + ":0";
+  std::string text = address.sun_path;
+  // Clients split the lines of CLIENT LIST at spaces.
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c <= ' '; }, '_');
+  return text + ":0";
 }
 
 Descriptor open_socket(const Endpoint& endpoint) {

@@ -1,0 +1,51 @@
+"""The image that replaces Redis' own, with what a Compose file gives that one."""
+
+import os
+import signal
+import unittest
+
+from runtime import Host, ImageTest, enter_own_namespaces, run
+from beside_redis import RedisServer
+from harness import wait_until
+import redis
+
+
+class StandInImage(ImageTest):
+    image_flags = ("--stand-in",)
+
+    def serve(self, host, volume, arguments=None):
+        container = self.site.start(host, arguments, mounts=[(volume, "/data", True)])
+        wait_until(lambda: "Ready to accept connections" in container.output() or not container.running(), "the start")
+        return container
+
+    def test_it_takes_over_the_volume_the_port_and_the_health_check(self):
+        old, host, volume = RedisServer(), Host("redis"), self.folder / "data"
+        self.addCleanup(old.close)
+        wait_until(lambda: redis.Redis(port=old.port).set("visits", 1) and redis.Redis(port=old.port).save(), "Redis to save")
+        run("install", "-D", "-m", "600", f"{old.directory}/dump.rdb", volume / "dump.rdb")
+        (volume / "notes.txt").touch()
+        for visits in (2, 3):
+            container = self.serve(host, volume)
+            self.assertEqual(redis.Redis(host.address, 6379).incr("visits"), visits)
+            self.assertEqual(container.execute("/bin/sh", "-c", "redis-cli ping | grep PONG"), (0, "PONG\n"))
+            container.stop(signal.SIGKILL)
+        self.assertEqual([os.stat(volume / name).st_uid for name in ("dump.rdb.coterie", "notes.txt")], [999, 0])
+
+    def test_the_forms_of_a_command(self):
+        host = Host("redis")
+        for number, command in enumerate((["--requirepass", "secret"], ["valkey-server", "--save", "", "--requirepass", "secret"],
+                                          ["sh", "-c", "exec redis-server --appendonly yes --requirepass secret"])):
+            container = self.serve(host, self.site.image_volume(number, "/data"), command)
+            self.assertRaises(redis.AuthenticationError, redis.Redis(host.address, 6379).ping)
+            self.assertTrue(redis.Redis(host.address, 6379, password="secret").ping())
+            self.assertEqual(container.stop(), 0)
+
+    def test_protected_mode_can_be_asked_for(self):
+        host = Host("redis")
+        self.serve(host, self.site.image_volume("data", "/data"), ["--protected-mode", "yes"])
+        self.assertRaisesRegex(redis.RedisError, "protected mode", redis.Redis(host.address, 6379).ping)
+
+
+if __name__ == "__main__":
+    enter_own_namespaces()
+    unittest.main()
