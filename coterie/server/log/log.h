@@ -60,6 +60,8 @@ struct LogOptions {
   uint32_t reuse_secret = 0;
   // The disk may have sectors of world::physical_sector_bytes. Only a simulation can know better.
   bool wide_sectors = false;
+  // In whole pages. A new node waits until its first segment is filled with zeros.
+  uint64_t first_segment_bytes_max = UINT64_MAX;
 };
 
 // A reserve that is enough for segments of this size, and for the small files.

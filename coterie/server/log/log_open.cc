@@ -125,7 +125,8 @@ void Log::Impl::found_anew(const ReplicaIdentity& wanted, std::function<void(Res
   StateRecord state_record;
   state_record.counter = 1;
   state_record.newest_segment = 1;
-  LiveSegment first{1, segments.segment_bytes(), Index(UINT64_MAX)};
+  LiveSegment first{1, std::min(segments.segment_bytes(), options.first_segment_bytes_max),
+                    Index(UINT64_MAX)};
   if (options.keys) first.key = options.keys->make_key(segment_identity(1, wanted.replica));
   const SegmentHeader header{1, wanted.cluster, wanted.replica, first.size_bytes,
                              first.key.wrapped};

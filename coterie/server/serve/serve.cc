@@ -50,6 +50,7 @@ constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute 
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
+constexpr uint64_t small_segment_bytes = 1u << 20;
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
 int exit_code_of(Fault fault) {
@@ -116,6 +117,10 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.log.keys = options.keys;
   node.log.reuse_secret = static_cast<uint32_t>(entropy) | 1;
   node.log.wide_sectors = true;
+  // Tests start many stand-ins, and wait for each.
+  const StandIn stand_in = options.node_parameters.stand_in;
+  if (stand_in != StandIn::no) node.log.first_segment_bytes_max = small_segment_bytes;
+  if (stand_in == StandIn::temporary) node.log.segment_bytes = small_segment_bytes;
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.tiering.on = options.tiering;
@@ -343,7 +348,7 @@ class Server {
     hub_->counters().clients_evicted +=
         guard_.watch_sockets(*world_, *listener_, node_->memory_pressure(), turns_->turn_time());
     hub_->set_memory_limit(guard_.allocator().limit_bytes());
-    if (options_.on_ready && turns_->has_parameters() && !hub_->logins().starting()) {
+    if (options_.on_ready && turns_->has_parameters() && !hub_->logins().users_pending()) {
       std::exchange(options_.on_ready, {})(*world_);
       if (options_.each_second) call_each_second();
     }
