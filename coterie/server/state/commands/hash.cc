@@ -24,7 +24,8 @@ void store_sum(Execution& x, std::string_view sum) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
   HashValue& hash = edit.change().hash();
   const int64_t deadline = hash.deadline_ms(x.arg(1));
-  hash.set(x.arg(1), sum, deadline > x.expiry_ms() ? deadline : no_deadline);
+  hash.set(x.arg(1), sum, deadline > x.expiry_ms() ? deadline : no_deadline,
+           field_order_at(x.feature_level()));
   edit.notify(x.command().name);
 }
 
@@ -47,7 +48,8 @@ std::optional<int64_t> set_fields(Execution& x) {
   if (refuse_other_type(x, edit, ValueType::hash)) return std::nullopt;
   HashValue& hash = edit.change().hash();
   const int64_t before = live_fields(x, hash);
-  for (size_t i = 1; i < x.argc(); i += 2) hash.set(x.arg(i), x.arg(i + 1));
+  for (size_t i = 1; i < x.argc(); i += 2)
+    hash.set(x.arg(i), x.arg(i + 1), no_deadline, field_order_at(x.feature_level()));
   edit.notify("hset");
   return live_fields(x, hash) - before;
 }
@@ -64,7 +66,7 @@ void hsetnx(Execution& x) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
   if (refuse_other_type(x, edit, ValueType::hash)) return;
   if (find_field(x, &edit.record(), x.arg(1))) return x.reply().integer(0);
-  edit.change().hash().set(x.arg(1), x.arg(2));
+  edit.change().hash().set(x.arg(1), x.arg(2), no_deadline, field_order_at(x.feature_level()));
   x.reply().integer(1);
   edit.notify("hset");
 }
@@ -184,17 +186,22 @@ void hscan(Execution& x) {
   if (!record) return;
   auto scan = ElementScan::begin(x, *record, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
   if (!scan) return;
-  const HashValue& hash = (*record)->value.hash();
-  const auto persistent = hash.persistent_fields();
-  const auto expiring = hash.expiring_fields();
-  scan->limit_by(persistent);
-  scan->limit_by(expiring);
+  // A cursor is a place, so only a whole reply can have the order of insertion.
+  const bool keeps_order = scan->is_whole() && x.has(Feature::redis_order);
+  const HashValue hash =
+      keeps_order ? (*record)->value.hash() : (*record)->value.hash().sorted_by_place();
+  const HashValue::Part parts[] = {hash.persistent_fields(), hash.expiring_fields()};
+  for (const HashValue::Part& part : parts) {
+    if (!keeps_order) scan->limit_by(part);
+  }
   const auto for_matches = [&](const auto& visit) {
-    for (const HashValue::Part* part : {&persistent, &expiring}) {
-      const Range ranks = scan->covered(*part);
-      part->visit(ranks.first, ranks.count, x.expiry_ms(), [&](const FieldText& element) {
-        if (scan->matches(element.field.view())) visit(element);
-      });
+    const auto if_matching = [&](const FieldText& element) {
+      if (scan->matches(element.field.view())) visit(element);
+    };
+    if (keeps_order) return hash.visit(hash.expired(x.expiry_ms()), hash.size(), if_matching);
+    for (const HashValue::Part& part : parts) {
+      const Range ranks = scan->covered(part);
+      part.visit(ranks.first, ranks.count, x.expiry_ms(), if_matching);
     }
   };
   size_t found = 0;  // a list of them could take more memory than the hash

@@ -18,7 +18,8 @@ enum Answer : int8_t { no_field = -2, persistent = -1, refused = 0, changed = 1,
 // once. REQUIRES: the key holds no other type
 class FieldEdit {
  public:
-  FieldEdit(Edit edit, int64_t now_ms) : edit_(std::move(edit)), now_ms_(now_ms) {}
+  FieldEdit(Edit edit, const Execution& x)
+      : edit_(std::move(edit)), now_ms_(x.expiry_ms()), order_(field_order_at(x.feature_level())) {}
   FieldEdit(const FieldEdit&) = delete;
   FieldEdit& operator=(const FieldEdit&) = delete;
   ~FieldEdit() {
@@ -35,7 +36,7 @@ class FieldEdit {
   }
 
   void set(std::string_view field, std::string_view value, int64_t deadline) {
-    edit_.change().hash().set(field, value, deadline);
+    edit_.change().hash().set(field, value, deadline, order_);
     values_set_ = true;
   }
   // no_deadline takes it away. REQUIRES: the field is live
@@ -46,7 +47,7 @@ class FieldEdit {
       return deleted;
     }
     if (deadline == no_deadline && deadline_ms(field) == no_deadline) return persistent;
-    edit_.change().hash().set_deadline(field, deadline);
+    edit_.change().hash().set_deadline(field, deadline, order_);
     event_ = deadline == no_deadline ? "hpersist" : "hexpire";
     return changed;
   }
@@ -54,6 +55,7 @@ class FieldEdit {
  private:
   Edit edit_;
   int64_t now_ms_;
+  FieldOrder order_;
   bool values_set_ = false;
   std::string_view event_;  // a command gives all its fields one deadline, so there is one
 };
@@ -62,7 +64,7 @@ void change_deadlines(Execution& x, const Result<FieldOptions>& options) {
   if (!find_typed(x, x.arg(0), ValueType::hash)) return;
   if (!options) return reply_error(x, options.error());
   const int64_t deadline = options->deadline_ms.value_or(no_deadline);
-  FieldEdit edit(x.edit(x.arg(0)), x.expiry_ms());
+  FieldEdit edit(x.edit(x.arg(0)), x);
   x.reply().array(options->fields.size());
   for (std::string_view field : options->fields) {
     if (!edit.find(field)) {
@@ -106,7 +108,7 @@ void httl(Execution& x) {
 void get_and_change_deadlines(Execution& x, const Result<FieldOptions>& options) {
   if (!find_typed(x, x.arg(0), ValueType::hash)) return;
   if (!options) return reply_error(x, options.error());
-  FieldEdit edit(x.edit(x.arg(0)), x.expiry_ms());
+  FieldEdit edit(x.edit(x.arg(0)), x);
   x.reply().array(options->fields.size());
   for (std::string_view field : options->fields) {
     if (const auto value = edit.find(field)) {
@@ -134,7 +136,7 @@ void hsetex(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
   if (options->key_must_exist == (*record == nullptr)) return x.reply().integer(0);
-  FieldEdit edit(x.edit_or_create(x.arg(0), ValueType::hash), x.expiry_ms());
+  FieldEdit edit(x.edit_or_create(x.arg(0), ValueType::hash), x);
   const auto pairs = options->fields;
   for (size_t i = 0; options->must_exist && i < pairs.size(); i += 2) {
     if (edit.find(pairs[i]).has_value() != *options->must_exist) return x.reply().integer(0);

@@ -171,6 +171,28 @@ bool is_packed_in_redis(const Value& value, int64_t now_ms) {
   return encoding_of(value.sorted_set()) == "listpack";
 }
 
+std::vector<int64_t> intset_members(const SetValue& set, uint16_t feature_level) {
+  std::vector<int64_t> members;
+  if (set.size() > packed_integers_max || !level_has(feature_level, Feature::redis_order))
+    return {};
+  set.visit_while(0, [&](const ElementText& one) {
+    const auto number = parse_integer(one.view());
+    if (number) members.push_back(*number);
+    return number.has_value();
+  });
+  if (members.size() < set.size()) return {};
+  std::ranges::sort(members);
+  return members;
+}
+
+bool reply_as_intset(Execution& x, const SetValue& set) {
+  const std::vector<int64_t> members = intset_members(set, x.feature_level());
+  if (members.empty()) return false;
+  x.reply().set(members.size());
+  for (const int64_t member : members) x.reply().bulk(IntegerText(member).view());
+  return true;
+}
+
 std::span<const CommandDefinition> object_commands() { return object_definitions; }
 
 }  // namespace coterie::state

@@ -50,6 +50,62 @@ class RedisResults : public ::testing::Test {
   SessionId session_;
 };
 
+TEST_F(RedisResults, SmallHashesKeepTheOrderOfInsertion) {
+  run({"hset", "h", "e", "1", "a", "2", "d", "3", "7", "4"});
+  run({"hsetnx", "h", "c", "5"});
+  run({"hincrby", "h", "b", "6"});
+  run({"hdel", "h", "a"});
+  run({"hsetex", "h", "FIELDS", "2", "a", "7", "e", "8"});
+  reload();
+  run({"restore", "copy", "0", ask({"dump", "h"}).text});
+  EXPECT_EQ(run({"hkeys", "copy"}), "*[$e $d $7 $c $b $a ]");
+  run({"hexpire", "h", "100", "FIELDS", "2", "d", "c"});
+  run({"hpersist", "h", "FIELDS", "1", "d"});
+  EXPECT_EQ(run({"hscan", "h", "0", "COUNT", "1", "NOVALUES"}), "*[$0 *[$c $e $7 $b $a $d ] ]");
+}
+
+TEST_F(RedisResults, SmallSetsOfIntegersAreAnsweredByValue) {
+  run({"sadd", "s", "10", "-3", "9", "x", "200", "0"});
+  run({"srem", "s", "x"});
+  for (const char* command : {"smembers", "sunion", "sinter", "sdiff"})
+    EXPECT_EQ(run({command, "s"}), "*[$-3 $0 $9 $10 $200 ]") << command;
+  EXPECT_EQ(run({"sscan", "s", "0", "MATCH", "*0"}), "*[$0 *[$0 $10 $200 ] ]");
+}
+
+// Near the limits, a replica that has loaded a snapshot may hold a hash in the other form.
+TEST(HashOrder, IsTheSameOnAReplicaThatKeepsRestarting) {
+  for (const int level : {17, int{feature_level_known}}) {
+    for (const int filling : {0, 60, 502, 518}) {
+      Random random(7);
+      LogDriver steady, restarting;
+      steady.feature_level = restarting.feature_level = static_cast<uint16_t>(level);
+      steady.acknowledge_all = restarting.acknowledge_all = true;
+      const SessionId first = steady.open(1), second = restarting.open(1);
+      const auto agree = [&](const LogDriver::Words& words) {
+        return steady.run(first, words) == restarting.run(second, words);
+      };
+      ASSERT_TRUE(agree({"eval", "for i = 1, ARGV[1] do redis.call('hset', 'h', i, i) end", "0",
+                         std::to_string(filling)}));
+      for (int step = 0; step < 200; ++step) {
+        const std::string field = "f" + std::to_string(random.below(16));
+        const LogDriver::Words changes[] = {
+            {"hset", "h", field, "v"},
+            {"hset", "h", field, std::string(random.chance(0.03) ? 200 : 1, 'v')},
+            {"hdel", "h", field},
+            {"hexpire", "h", "100", "FIELDS", "1", field},
+            {"hpersist", "h", "FIELDS", "1", field}};
+        ASSERT_TRUE(agree(changes[random.below(std::size(changes))]));
+        if (step % 5 != 0) continue;
+        ASSERT_TRUE(agree({"hkeys", "h"}) && agree({"hscan", "h", "0"}) &&
+                    agree({"hscan", "h", "1"}))
+            << level << " " << filling << " " << step;
+        restarting.state = load(snapshot_of(restarting.state, random), random).value();
+        ASSERT_EQ(restarting.state.digest(), steady.state.digest());
+      }
+    }
+  }
+}
+
 TEST_F(RedisResults, TimeRisesWithEachRequestAndStandsWithinIt) {
   EXPECT_EQ(run({"time"}), "*[$1 $0 ]");
   EXPECT_EQ(eval("return {redis.call('time')[2], redis.call('time')[2]}"), "*[$1 $1 ]");

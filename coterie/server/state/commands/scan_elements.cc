@@ -74,6 +74,7 @@ std::optional<ElementScan> ElementScan::begin(Execution& x, const Record* record
     x.note_work(all * x.command().script_cost.steps_per_unit *
                 (1 + options->pattern.value_or("").size() / 32));
   }
+  scan.is_whole_ = *cursor == 0 && scan.count_ >= all;
   return scan;
 }
 

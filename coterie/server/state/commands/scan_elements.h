@@ -41,6 +41,7 @@ class ElementScan {
                                           std::string_view names_only = {});
 
   const ScanOptions& options() const { return options_; }
+  bool is_whole() const { return is_whole_; }  // it begins at 0, and COUNT covers all elements
 
   // Ends the call after COUNT of these elements, unless it ends before. As in Redis, a small value comes
   // whole whatever COUNT is.
@@ -91,6 +92,7 @@ class ElementScan {
   }
 
   ScanOptions options_;
+  bool is_whole_ = false;
   uint64_t count_ = 0;
   uint64_t cursor_ = 0;
   uint64_t end_ = positions;

@@ -1,9 +1,10 @@
 // Sets (values/set.h), and the commands on them. Members are answered in hash order, the same on
-// every node.
+// every node. Only small sets of integers are answered by value.
 #include <algorithm>
 #include <vector>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/object.h"
 #include "coterie/server/state/commands/scan_elements.h"
 
 namespace coterie::state {
@@ -91,7 +92,7 @@ void smismember(Execution& x) {
 
 void smembers(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::set);
-  if (!record) return;
+  if (!record || (*record != nullptr && reply_as_intset(x, (*record)->value.set()))) return;
   reply_elements(x, *record, &ReplyBuilder::set,
                  [](const Value& value, const Range& range, ReplyBuilder& reply) {
                    value.set().visit(range.first, range.count,
@@ -167,9 +168,13 @@ void sscan(Execution& x) {
     if (scan->matches(member.view())) ++found;
   });
   scan->reply_header(x.reply(), found);
-  set.visit(ranks.first, ranks.count, [&](const ElementText& member) {
+  const auto write = [&](const ElementText& member) {
     if (scan->matches(member.view())) x.reply().bulk(member.view());
-  });
+  };
+  const auto integers =
+      scan->is_whole() ? intset_members(set, x.feature_level()) : std::vector<int64_t>();
+  if (integers.empty()) set.visit(ranks.first, ranks.count, write);
+  for (const int64_t member : integers) write(ElementText(member));
 }
 
 constexpr KeySpecification keys_of_smove[] = {{.flags = key_rw | key_access | key_delete},

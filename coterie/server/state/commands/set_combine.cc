@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/object.h"
 #include "coterie/server/state/commands/sieve.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -63,7 +64,7 @@ std::optional<Value> combined_sets(Execution& x, SetCombination how,
 
 void read_combined_sets(Execution& x, SetCombination how) {
   const auto result = combined_sets(x, how, x.args());
-  if (!result) return;
+  if (!result || reply_as_intset(x, result->set())) return;
   x.reply().set(result->set().size());
   result->set().visit_while(
       0, [&](const ElementText& member) { return x.reply().bulk(member.view()), true; });

@@ -48,7 +48,7 @@ auto PackedElements<arity>::search(uint64_t place, std::string_view name, bool l
 
 template <unsigned arity>
 auto PackedElements<arity>::find(std::string_view name) const -> std::optional<Cursor> {
-  if (size() <= compared_max) return items_.find<arity>(PackedItem::of_text(name));
+  if (size() <= compared_max || !is_sorted()) return items_.find<arity>(PackedItem::of_text(name));
   const auto [at, found] = search(hash_of(name), name, /*last_first=*/false);
   return found ? std::optional(at) : std::nullopt;
 }
@@ -79,6 +79,15 @@ bool PackedElements<arity>::insert(Cursor before,
   }
   if (size() == elements_max || bytes > text_bytes_max) return false;
   items_.splice(before, 0, added, bytes);
+  return true;
+}
+
+template <unsigned arity>
+bool PackedElements<arity>::append(const std::array<std::string_view, arity>& element) {
+  const bool breaks_order =
+      is_sorted() && size() > 0 && hash_of(text(seek(size() - 1)).view()) >= hash_of(element[0]);
+  if (!insert(items_.end(), element)) return false;
+  if (breaks_order) items_.mark();
   return true;
 }
 

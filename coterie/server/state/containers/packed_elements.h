@@ -4,6 +4,7 @@
 // Sets and hashes keep the order that their trees have, by the hash of the name (its place), then by
 // the name. The hashes are not stored. They are spread evenly, so an interpolation search computes
 // about three of them (Perl, Itai & Avni 1978, "Interpolation search: a log log N search").
+// Once append() has broken that order, a search compares all names.
 #pragma once
 
 #include <array>
@@ -57,13 +58,16 @@ class PackedElements {
     for (Cursor at = seek(first); at.index < items_.size() && visit(at);) at = next_element(at);
   }
 
-  // REQUIRES: the elements are in the order of their places.
+  // Of a set or a hash. False says nothing about the order, and may differ between replicas.
+  bool is_sorted() const { return !items_.is_marked(); }
   std::optional<Cursor> find(std::string_view name) const;
+  // REQUIRES: is_sorted()
   Position locate(std::string_view name) const;
   uint64_t rank_of_place(uint64_t place) const;  // how many have a lower one
 
   // Changes. False: it would exceed a limit, and nothing is changed. REQUIRES: no views into this
   [[nodiscard]] bool insert(Cursor before, const std::array<std::string_view, arity>& element);
+  [[nodiscard]] bool append(const std::array<std::string_view, arity>& element);  // to a hash
   [[nodiscard]] bool replace_text(Cursor at, std::string_view fresh);
   void erase(Cursor at);
   void narrow() { items_.narrow(); }

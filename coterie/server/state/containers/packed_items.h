@@ -91,6 +91,9 @@ class PackedItems {
     if (header_ == nullptr) return "";
     return {tags() + header_->tag_bytes(header_->count), header_->trailer_bytes()};
   }
+  // One bit that the owner keeps. REQUIRES: mark() directly follows a splice(), so nothing is shared
+  void mark() { header_->marked = 1; }
+  bool is_marked() const { return header_ != nullptr && header_->marked != 0; }
   void defragment(Mover& mover);
 
  private:
@@ -102,7 +105,8 @@ class PackedItems {
     uint16_t item_bytes = 0;
     uint16_t text_bytes = 0;
     uint16_t width : 4 = 0;  // of every item; 0: there are tags
-    uint16_t trailer_words : 12 = 0;
+    uint16_t trailer_words : 11 = 0;
+    uint16_t marked : 1 = 0;
 
     size_t tag_bytes(size_t items) const { return width == 0 ? items : 0; }
     unsigned bytes_for(const PackedItem& item) const;

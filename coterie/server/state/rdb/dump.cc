@@ -163,10 +163,10 @@ class ValueReader {
   // `deadline_ms`: 0 for none.
   void add_field(Value& value, std::string_view field, std::string_view text,
                  uint64_t deadline_ms) {
-    in_.require(
-        deadline_ms <= HashValue::deadline_ms_max &&
-        value.hash().set(field, text,
-                         deadline_ms == 0 ? no_deadline : static_cast<int64_t>(deadline_ms)));
+    in_.require(deadline_ms <= HashValue::deadline_ms_max &&
+                value.hash().set(field, text,
+                                 deadline_ms == 0 ? no_deadline : static_cast<int64_t>(deadline_ms),
+                                 field_order_at(in_.feature_level())));
   }
 
   template <class Elements>

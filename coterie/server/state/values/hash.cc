@@ -172,21 +172,28 @@ int64_t HashValue::last_deadline_ms() const {
   return has_deadlines() && expiring_size() == size() ? deadline_at(size() - 1) : no_deadline;
 }
 
-bool HashValue::set(std::string_view field, std::string_view value, int64_t deadline_ms) {
+HashValue HashValue::sorted_by_place() const {
+  HashValue sorted = *this;
+  if (is_packed()) sorted.form_.packed().sort_by_place();
+  return sorted;
+}
+
+bool HashValue::set(std::string_view field, std::string_view value, int64_t deadline_ms,
+                    FieldOrder order) {
   if (COTERIE_MUTANT("hset-keeps-field-deadline") && deadline_ms == no_deadline)
     deadline_ms = this->deadline_ms(field);
   if (is_packed()) {
-    if (const auto is_new = form_.packed().set(field, value, deadline_ms)) return *is_new;
+    if (const auto is_new = form_.packed().set(field, value, deadline_ms, order)) return *is_new;
   }
   const bool is_new = form_.large_for_write().set(field, value, deadline_ms);
   pack_if_small();
   return is_new;
 }
 
-void HashValue::set_deadline(std::string_view field, int64_t deadline_ms) {
+void HashValue::set_deadline(std::string_view field, int64_t deadline_ms, FieldOrder order) {
   if (is_packed())
-    return form_.packed().set_deadline(PackedFields::index_of(packed().locate(field).at),
-                                       deadline_ms);
+    return form_.packed().set_deadline(PackedFields::index_of(*packed().find(field)), deadline_ms,
+                                       order);
   Trees& own = form_.large_for_write();
   own.insert(own.take(field), deadline_ms);
 }
@@ -267,6 +274,20 @@ bool HashValue::defragment(Mover& mover) {
                        [&] { return own->by_deadline.defragment(mover); });
 }
 
+// 0 for the order of the places, so that both forms and all feature levels agree on such a hash.
+uint64_t HashValue::order_digest() const {
+  if (packed().is_sorted()) return 0;
+  Digest order;
+  uint64_t last = 0;
+  bool rises = true;
+  visit(expiring_size(), size(), [&](const FieldText& one) {
+    const uint64_t place = HashTraits::place(one.field.view());
+    rises = std::exchange(last, place) <= place && rises;
+    order.add(place);
+  });
+  return rises ? 0 : order.value();
+}
+
 uint64_t HashValue::digest() const {
   if (!is_packed())
     return trees().persistent.digest() + (has_deadlines() ? trees().expiring.digest() : 0);
@@ -275,7 +296,7 @@ uint64_t HashValue::digest() const {
     if (deadline_ms == no_deadline) return persistent += HashTraits::digest(element), true;
     return expiring += ExpiringFieldTraits::digest(element, deadline_ms), true;
   });
-  return tree::whole_digest(size() - expiring_size(), persistent) +
+  return tree::whole_digest(size() - expiring_size(), persistent) + order_digest() +
          (has_deadlines() ? tree::whole_digest(expiring_size(), expiring) : 0);
 }
 
@@ -305,7 +326,7 @@ bool HashValue::read_element(snapshot::FrameReader& in, bool with_deadline) {
   const int64_t deadline = with_deadline ? in.get<int64_t>() : no_deadline;
   if (deadline != no_deadline && (deadline <= 0 || deadline > deadline_ms_max)) return false;
   const std::string_view field = in.get_bytes();
-  return set(field, in.get_bytes(), deadline);
+  return set(field, in.get_bytes(), deadline, FieldOrder::by_insertion);
 }
 
 }  // namespace coterie::state

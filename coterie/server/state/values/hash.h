@@ -1,8 +1,8 @@
 // A hash: fields with values (commands/hash.cc), of which some may have a deadline
 // (commands/hash_expiry.cc).
 //
-// A small hash is packed (packed_fields.h). In any other, the fields without a
-// deadline are in one tree, in the order of their hashes, and the others in two more, by field and by
+// A small hash is packed (packed_fields.h), and can keep the order of insertion. In any other, the fields
+// without a deadline are in one tree, in the order of their hashes, and the others in two more, by field and by
 // deadline. An expired field stays until remove_expired() takes it. Ranks go by deadline, so the live
 // fields are always those from rank expired() on: counting, listing and picking them never walks
 // over expired ones.
@@ -72,8 +72,8 @@ struct ExpiringFieldTraits : HashTraits {
 class HashValue {
  public:
   using Packed = PackedFields::Pairs;
-  // The fields with a deadline, or those without one, in the order of their hashes and with ranks of
-  // their own. Valid until the hash is changed.
+  // The fields with a deadline, or those without one, with ranks of their own. Valid until the hash is
+  // changed. Places, and the order of the expiring fields, are defined only after sorted_by_place().
   class Part {
    public:
     Part(const HashValue& hash, bool expiring);
@@ -119,6 +119,7 @@ class HashValue {
                     [&](const HashField& one, int64_t) { return visit(one.text()), --count > 0; });
     }
   }
+  HashValue sorted_by_place() const;
   Part persistent_fields() const { return {*this, false}; }
   Part expiring_fields() const { return {*this, true}; }
   // REQUIRES: !is_packed()
@@ -138,9 +139,12 @@ class HashValue {
   // Changes. REQUIRES: the views are none into this hash; a deadline is no_deadline, or from 1 to
   // deadline_ms_max.
   // True: the field is new.
-  bool set(std::string_view field, std::string_view value, int64_t deadline_ms = no_deadline);
-  void set_deadline(std::string_view field, int64_t deadline_ms);  // REQUIRES: it is there
-  bool erase(std::string_view field);                              // false: it is not there
+  bool set(std::string_view field, std::string_view value, int64_t deadline_ms = no_deadline,
+           FieldOrder order = FieldOrder::by_place);
+  // REQUIRES: it is there
+  void set_deadline(std::string_view field, int64_t deadline_ms,
+                    FieldOrder order = FieldOrder::by_place);
+  bool erase(std::string_view field);                      // false: it is not there
   uint64_t remove_expired(int64_t now_ms, uint64_t most);  // the earliest first; returns how many
 
   // What each type of value has; see value.h. If has_deadlines(), each element is written with one.
@@ -188,6 +192,7 @@ class HashValue {
   uint64_t text_bytes() const { return is_packed() ? packed().text_bytes() : trees().texts.bytes; }
   int64_t deadline_at(uint64_t rank) const;  // REQUIRES: rank < expiring_size()
   void pack_if_small();
+  uint64_t order_digest() const;  // REQUIRES: is_packed()
 
   // As Trees::visit(), with a FieldText.
   template <class Visit>

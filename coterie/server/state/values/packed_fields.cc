@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/values/deadlines.h"
@@ -17,6 +19,10 @@ constexpr unsigned field_index_bits = 16;
 PackedFields::Expiry expiry_in(std::string_view words, uint64_t rank) {
   const auto word = load_le<uint64_t>(words.data() + rank * sizeof(uint64_t));
   return {static_cast<int64_t>(word >> field_index_bits), static_cast<uint16_t>(word)};
+}
+
+uint64_t expiry_word(PackedFields::Expiry expiry) {
+  return static_cast<uint64_t>(expiry.deadline_ms) << field_index_bits | expiry.index;
 }
 
 // By bisection. REQUIRES: those for which it holds come first
@@ -75,20 +81,63 @@ int64_t PackedFields::deadline_ms(size_t index) const {
 }
 
 std::optional<bool> PackedFields::set(std::string_view field, std::string_view value,
-                                      int64_t deadline_ms) {
-  const auto [place, found] = pairs_.locate(field);
-  if (!(found ? pairs_.replace_text(pairs_.next_text(place), value)
-              : pairs_.insert(place, {field, value})))
-    return std::nullopt;
-  if (!has_deadlines() && deadline_ms == no_deadline) return !found;
-  if (!found && !COTERIE_MUTANT("packed-deadline-changes-field")) shift_indexes(index_of(place), 1);
-  set_deadline(index_of(place), deadline_ms);
+                                      int64_t deadline_ms, FieldOrder order) {
+  if (!is_small()) order = FieldOrder::by_place;
+  const std::optional<Pairs::Cursor> found = pairs_.find(field);
+  size_t index = found ? index_of(*found) : static_cast<size_t>(pairs_.size());
+  if (found) {
+    if (!pairs_.replace_text(pairs_.next_text(*found), value)) return std::nullopt;
+  } else if (order == FieldOrder::by_insertion) {
+    if (!pairs_.append({field, value})) return std::nullopt;
+  } else {
+    sort_by_place();
+    const Pairs::Cursor place = pairs_.locate(field).at;
+    if (!pairs_.insert(place, {field, value})) return std::nullopt;
+    index = index_of(place);
+    shift_indexes(index, 1);
+  }
+  if (has_deadlines() || deadline_ms != no_deadline) set_deadline(index, deadline_ms, order);
+  if (!is_small()) sort_by_place();
   return !found;
 }
 
-void PackedFields::set_deadline(size_t index, int64_t deadline_ms) {
+// A snapshot does not tell where a field with a deadline stands among the others. So one that loses
+// its deadline is placed anew.
+void PackedFields::set_deadline(size_t index, int64_t deadline_ms, FieldOrder order) {
+  if (!store_deadline(index, deadline_ms) || deadline_ms != no_deadline) return;
+  order == FieldOrder::by_insertion&& is_small() ? move_to_end(index) : sort_by_place();
+}
+
+void PackedFields::move_to_end(size_t index) {
+  const Pairs::Cursor at = pairs_.seek(index);
+  const std::string field(pairs_.text(at).view()), value(pairs_.text(pairs_.next_text(at)).view());
+  erase(at);
+  const bool fits = pairs_.append({field, value});
+  COTERIE_ASSERT(fits);
+}
+
+void PackedFields::sort_by_place() {
+  if (pairs_.is_sorted()) return;
+  PackedFields sorted;
+  pairs_.visit(0, [&](Pairs::Cursor one) {
+    return sorted
+        .set(pairs_.text(one).view(), pairs_.text(pairs_.next_text(one)).view(), no_deadline)
+        .has_value();
+  });
+  uint64_t all[Pairs::elements_max];
+  for (size_t rank = 0; rank < expiring_size(); ++rank) {
+    const Expiry one = expiry_at(rank);
+    all[rank] = expiry_word(
+        {one.deadline_ms,
+         index_of(sorted.pairs_.locate(pairs_.text(pairs_.seek(one.index)).view()).at)});
+  }
+  if (has_deadlines()) sorted.store({all, expiring_size()});
+  *this = std::move(sorted);
+}
+
+bool PackedFields::store_deadline(size_t index, int64_t deadline_ms) {
   const size_t old = rank_of(index), count = expiring_size();
-  if (old == count && deadline_ms == no_deadline) return;
+  if (old == count && deadline_ms == no_deadline) return false;
   uint64_t all[Pairs::elements_max];
   std::memcpy(all, words().data(), words().size());
   uint64_t* end = old < count ? std::copy(all + old + 1, all + count, all + old) : all + count;
@@ -96,15 +145,16 @@ void PackedFields::set_deadline(size_t index, int64_t deadline_ms) {
     size_t rank = rank_for({deadline_ms, index});
     if (rank > old) --rank;
     std::copy_backward(all + rank, end, end + 1);
-    all[rank] = static_cast<uint64_t>(deadline_ms) << field_index_bits | index;
+    all[rank] = expiry_word({deadline_ms, index});
     ++end;
   }
   store({all, end});
+  return old < count;
 }
 
 void PackedFields::erase(Pairs::Cursor field) {
-  if (has_deadlines()) set_deadline(index_of(field), no_deadline);
-  shift_indexes(index_of(field), -1);
+  if (has_deadlines()) store_deadline(index_of(field), no_deadline);
+  if (!COTERIE_MUTANT("packed-deadline-changes-field")) shift_indexes(index_of(field), -1);
   pairs_.erase(field);
 }
 

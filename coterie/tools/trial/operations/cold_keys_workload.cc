@@ -1,5 +1,8 @@
 // The other clients keep changing a few small keys. Only with keys that rest do snapshots become increments,
-// values grow cold, and slots move in several pieces. The oracle judges all replies.
+// values grow cold, and slots move in several pieces. The oracle judges all replies, except for the order
+// of small collections, which its model does not know.
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "coterie/tools/trial/operations/workloads.h"
@@ -21,6 +24,12 @@ class ColdKeysWorkload final : public Workload {
       const uint64_t number = talk.random().below(knobs.cold_keys);
       for (const uint64_t bytes : {66'000u, 10u}) writes.push_back(write(talk, number, bytes));
     }
+    Talk::Words fields{"HSET", "ordered-hash"}, members{"SADD", "ordered-set"};
+    for (const std::string& name : ordered_names()) {
+      fields.insert(fields.end(), {name, std::string(40, 'v')});
+      members.insert(members.begin() + 2, name);
+    }
+    writes.insert(writes.end(), {fields, members});
     talk.insist(writes, {});
   }
 
@@ -34,9 +43,20 @@ class ColdKeysWorkload final : public Workload {
   void close(Talk& talk) override {
     for (uint64_t number = 0; number < talk.plan().knobs.cold_keys; ++number)
       talk.ask({{"DUMP", key(number)}});
+    for (const Talk::Words& read :
+         {Talk::Words{"HKEYS", "ordered-hash"}, Talk::Words{"SMEMBERS", "ordered-set"}}) {
+      talk.ask({read}, [&talk, read](const Told& told) {
+        // Another client may have flushed or evicted it.
+        const auto& names = told.value.elements;
+        if (!names.empty() && !std::ranges::equal(names, ordered_names(), {}, &resp::Value::text))
+          talk.wrong(read[0] + " has lost the order that Redis has");
+      });
+    }
   }
 
  private:
+  static Talk::Words ordered_names() { return {"-5", "1", "2", "3", "10", "11", "20", "100"}; }
+
   static std::string key(uint64_t number) {
     return tagged(number / 5, fmt::format("cold{}", number));
   }

@@ -35,8 +35,9 @@ void load_whole(const Value& value, int64_t now_ms, uint64_t bytes_max, Row& row
   if (value.is(ValueType::json)) return row.set("$", Datum::of(json::print(value.json().root())));
   const size_t named = row.cells.size();
   uint64_t bytes = 0;
-  for (const HashValue::Part& part :
-       {value.hash().persistent_fields(), value.hash().expiring_fields()}) {
+  const HashValue& hash = value.hash();
+  const HashValue sorted = hash.has_deadlines() ? hash.sorted_by_place() : HashValue();
+  for (const HashValue::Part& part : {hash.persistent_fields(), sorted.expiring_fields()}) {
     part.visit(0, part.size(), now_ms, [&](const FieldText& one) {
       if (bytes > bytes_max ||
           std::ranges::count(std::span(row.cells).first(named), one.field.view(), &Cell::name) > 0)
