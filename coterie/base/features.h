@@ -121,7 +121,8 @@ enum class Feature : uint16_t {
   eviction_at_ceiling = 18,
   feeds_on_disk = 18,
   portable_arithmetic = 18,
-  redis_order = 18,  // of small hashes, and of small sets of integers
+  read_only_requests = 18,  // transactions and scripts that only read need no entry
+  redis_order = 18,         // of small hashes, and of small sets of integers
   redis_results = 18,
   rising_time = 18,
   script_kills = 18,

@@ -161,6 +161,9 @@ void measure_plain(Meter& meter) {
     measure("`GET` of 1 MB", {{"GET", "large"}});
     measure("a script that writes", {script_on("a", "b")});
     measure("a `MULTI` that only reads", {{"MULTI"}, {"GET", "a"}, {"GET", "b"}, {"EXEC"}});
+    const std::string reader = "#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1])";
+    meter.ask(client, {{"SCRIPT", "LOAD", reader}});
+    measure("a script with `no-writes`", {{"EVAL", reader, "1", "a"}});
     measure("`PUBLISH`", {{"PUBLISH", "news", text(100)}});
     meter.measure(std::string("`WATCH`, `GET`, `EXEC`") + place, [&, at = client] {
       meter.ask(at, {{"WATCH", "a"}});

@@ -17,6 +17,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/scripting/function_stats.h"
+#include "coterie/server/state/scripting/script_info.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::server {
@@ -95,6 +96,7 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
     const uint64_t window_bytes = services.clients().output().window_bytes();
     return pipeline.read_through_log(command, args, window_bytes) ? Outcome::done : Outcome::held;
   }
+  if (client.info().stale_reads && pipeline.holds_stale_reads()) return Outcome::held;
   if (client.info().bounded_reads) [[unlikely]] {
     if (const auto stopped = services.bounded_reads().stop_read(client)) return *stopped;
   }
@@ -102,6 +104,23 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   pipeline.defer_read(command, args);
   if (avoids_log) pipeline.decide_reads(Route::read);
   return Outcome::done;
+}
+
+// False: it has to go through the log.
+bool reads_with_script(Services& services, Client& client, const CommandDefinition& command,
+                       Words args) {
+  Pipeline& pipeline = client.pipeline();
+  const state::State* known = services.view().local_state();
+  if (pipeline.replies().log_under_way() > 0 || known == nullptr ||
+      !state::is_script_served_as_read(*known, command, args))
+    return false;
+  // READONLY does not weaken these commands.
+  if (client.info().stale_reads) {
+    pipeline.ask_read(command, client.info().db, args, false, nullptr);
+  } else {
+    pipeline.defer_read(command, args);
+  }
+  return true;
 }
 
 Outcome dispatch_write(Services& services, Client& client, const CommandDefinition& command,
@@ -132,6 +151,8 @@ Outcome dispatch(Services& services, Client& client, const CommandDefinition& co
   const Words args = words.subspan(command.name_words);
   const CommandClass kind = class_of_request(command, args);
   if (kind == CommandClass::read) return dispatch_read(services, client, command, args);
+  if (command.reach == state::Reach::script && reads_with_script(services, client, command, args))
+    return Outcome::done;
   return dispatch_write(services, client, command, args, kind == CommandClass::blocking);
 }
 

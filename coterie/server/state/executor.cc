@@ -189,7 +189,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     return;
   }
   if (command.number == number::keys_in_slot) return reply_keys_in_slot(state, db, args, reply);
-  if (class_of_request(command, args) != CommandClass::read) {
+  if (class_of_request(command, args) != CommandClass::read && command.reach != Reach::script) {
     return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
   }
   if (!is_known_at(command, state.feature_level)) {  // as through the log, but there is more to say

@@ -205,12 +205,15 @@ void run_handler(Execution& execution);
 // The same, unless the command is part of a rehearsal, which then executes it.
 void run_function(Execution& execution);
 
-// Serves a command of class read, and number::revisions. `large`: for a reply that is not to be
+// Serves a read, a script that cannot write, and number::revisions. `large`: for a reply that is not to be
 // written at once (large_reply.h); `args` live as long as what it holds then. `executor`: that of
 // the entry, if the read stands in one. `user`: as for State::read().
 void run_read(const StateData& state, std::optional<uint64_t> chance,
               const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
               ReplyBuilder& reply, LargeReplyUse* large = nullptr, Executor* executor = nullptr,
               uint32_t user = 0);
+// Serves the queued commands of a transaction that only reads (execution/read_only_requests.h).
+void read_transaction(const StateData& state, uint64_t chance, std::string_view commands,
+                      ReplyBuilder& reply, uint32_t user);
 
 }  // namespace coterie::state

@@ -6,6 +6,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
@@ -17,6 +18,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
@@ -162,6 +164,33 @@ bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const 
     return false;
   }
   return true;
+}
+
+void read_transaction(const StateData& state, uint64_t chance, std::string_view commands,
+                      ReplyBuilder& reply, uint32_t user) {
+  std::vector<CommandView> reads;
+  while (!commands.empty()) {
+    const auto queued = CommandView::check(commands);
+    if (!queued || command_by_number(queued->command()) == nullptr)
+      return reply.error("ERR malformed transaction");
+    commands.remove_prefix(reads.emplace_back(*queued).size_bytes());
+  }
+  reply.limit_to(working_bytes(state));
+  reply.array(reads.size());
+  const size_t reserve = reserve_of_each(reply, reads.size());
+  std::vector<std::string_view> args;
+  for (size_t i = 0; i < reads.size() && !reply.too_large(); ++i) {
+    const CommandDefinition& command = *command_by_number(reads[i].command());
+    const uint8_t db = reads[i].db();
+    reads[i].args(args);
+    ReplyBuilder own(64, share_of(reply, reads.size() - i - 1, reserve));
+    if (state.users == nullptr ||
+        !refuse_command(state, user, command, db, args, DeniedRequest::Context::multi, own)) {
+      const Observation observation(state.observer, command, db, args, own);
+      run_read(state, mix_seed(chance, i), command, db, args, own, nullptr, nullptr, user);
+    }
+    reply.raw(own.view());
+  }
 }
 
 void Executor::run_transaction(const CommandDefinition& transaction,

@@ -58,6 +58,8 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
       reply_group_probe(*impl_, !args.empty(), reply);
     } else if (definition.number == number::read_part && args.size() == 1) {
       reply.share(answer_read_part(*impl_, args[0], chance));
+    } else if (definition.number == number::exec && args.size() == 2) {
+      read_transaction(*impl_, chance, args[1], reply, user);
     } else if (definition.number == number::room_report) {
       reply.share(GroupExecutor::tell_room(*impl_));
     } else if (definition.number == number::key_usage && args.size() == 1) {

@@ -76,7 +76,8 @@ class State {
   // Tries the next entry on a copy. Returns the calls at which its scripts must stop (lost_values.h).
   std::vector<uint64_t> calls_meeting_lost_values(const Entry& entry) const;
 
-  // Serves a command of class read from this state. `args` without the name. `chance`: any number,
+  // Serves a command of class read, or a request of execution/read_only_requests.h, from this state.
+  // `args` without the name. `chance`: any number,
   // for a command that picks at random. `user`: the account that a script acts for. The command
   // itself is checked by refuse_read() (access.h).
   Reply read(const CommandDefinition& definition, uint8_t db,

@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/scripting/script_info.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/workload/model_call.h"
 
@@ -80,6 +81,9 @@ void ConnectionCheck::sent(const Words& words) {
     request.may_write = transaction_->may_write;
     request.encoded = exec_request(db_, transaction_->encoded).text();
     request.any_reply_across_groups = transaction_->any_reply_across_groups;
+    request.any_reply_as_read = transaction_->any_reply_as_read;
+    if (!transaction_->needs_entry && !transaction_->queued.empty())
+      request.read = oracle_.begin_read({db_, words, {}, transaction_->queued});
   } else if (command != nullptr && is_data_command(*command) &&
              state::arity_fits(*command, words.size())) {
     const auto args = std::span(views).subspan(command->name_words);
@@ -91,15 +95,23 @@ void ConnectionCheck::sent(const Words& words) {
     whole.encoded += encoded.view();
     whole.may_write |= !command->has(state::flag_readonly);
     whole.any_reply_across_groups |= has_free_reply_across_groups(words);
+    const bool reads = class_of_request(*command, args) == state::CommandClass::read;
+    const bool runs_script = command->reach == state::Reach::script;
+    whole.any_reply_as_read |=
+        has_free_reply(words) || (runs_script && std::ranges::count(words, "TIME") > 0);
     if (transaction_) {
+      transaction_->queued.push_back({db_, words, model_command(*command, db_, args)});
+      transaction_->needs_entry |= !reads || runs_script;
       transaction_->name += name;
       transaction_->any_reply |= publishes;
     } else {
       request.name = name;
       request.command = model_command(*command, db_, args);
       request.any_reply = publishes;
-      if (class_of_request(*command, args) == state::CommandClass::read) {
-        request.read = oracle_.begin_read({db_, words, request.command});
+      if (reads || runs_script) request.read = oracle_.begin_read({db_, words, request.command});
+      if (runs_script && state::is_read_only_script(oracle_.state(), *command, args))
+        request.may_write = false;
+      if (reads) {
         request.any_reply = has_free_reply(words);
         request.cached = tracking_ && (opted_ ? *tracking_ == "OPTIN" : *tracking_ != "OPTIN");
       }
@@ -258,10 +270,11 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
                                                               const resp::Value& value) const {
   const Position after = std::max(request.sent_at, last_), up_to = latest();
   std::optional<Span> span;
-  const auto consider = [&](std::span<const Oracle::Outcome> outcomes, Position least) {
+  const auto consider = [&](std::span<const Oracle::Outcome> outcomes, Position least,
+                            bool any_reply = false) {
     for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Oracle::Outcome::to);
          it != outcomes.end() && it->from <= up_to; ++it) {
-      if (!request.any_reply && as_received(it->reply, protocol_) != value) continue;
+      if (!request.any_reply && !any_reply && as_received(it->reply, protocol_) != value) continue;
       const Span own{std::max(it->from, after), std::min(it->to, up_to)};
       if (own.earliest > own.latest) continue;
       span = span ? Span{std::min(span->earliest, own.earliest), std::max(span->latest, own.latest)}
@@ -269,7 +282,9 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
     }
   };
   consider(oracle_.outcomes(request.name), oracle_.is_sharded() ? after : after + 1);
-  if (request.read != nullptr) consider(request.read->outcomes, after);
+  // With watched keys, a transaction is always in the log.
+  if (request.words[0] == "EXEC" && !watched_.empty()) return span;
+  if (request.read != nullptr) consider(request.read->outcomes, after, request.any_reply_as_read);
   if (request.read != nullptr && !span) consider(request.read->when_overdue, after);
   return span;
 }

@@ -54,6 +54,9 @@ class ConnectionCheck final : public Wiretap {
     bool any_reply_across_groups = false;
     bool may_write = false;
     std::shared_ptr<const Moments> moments = {};  // unless it may write
+    std::vector<Oracle::Read> queued = {};        // of a transaction
+    bool needs_entry = false;                     // one of those is no plain read
+    bool any_reply_as_read = false;
   };
   struct Span {
     Position earliest = 0, latest = 0;

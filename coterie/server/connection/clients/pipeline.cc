@@ -183,6 +183,8 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
                         std::unique_ptr<ReplyPlan> plan) {
   COTERIE_ASSERT(replies_.log_under_way() == 0);
   decide_reads(Route::read);
+  if (plan != nullptr) owner_.begin_plan(replies_.end_sequence(), *plan);
+  holds_stale_reads_ = holds_stale_reads_ || !stale;
   const uint64_t sequence = owe_reply(args);
   replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = shared_.known_users.caller(owner_.info());
@@ -295,7 +297,7 @@ void Pipeline::flush() {
   if (waiting()) return;
   if (barrier_)
     owner_.info().last_active = shared_.context.now().monotonic;  // it was waiting, not idle
-  barrier_ = blocking_ = false;
+  barrier_ = blocking_ = holds_stale_reads_ = false;
   largest_write_bytes_ = 0;
 }
 

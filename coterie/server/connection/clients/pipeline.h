@@ -19,6 +19,7 @@
 //      the change (subscription_reports.h). Meanwhile only more of their kind are started.
 //   7. Commands that were recalled for lack of room still count as under way. They are asked again in
 //      their order, and until then nothing else is started.
+//   8. A stale read is held back behind a linearizable one, which may see a newer state.
 #pragma once
 
 #include <algorithm>
@@ -92,6 +93,7 @@ class Pipeline {
   // Commands are under way, or replies wait for them.
   bool waiting() const { return !replies_.empty(); }
   bool reads_under_way() const { return replies_.reads_under_way() > 0; }
+  bool holds_stale_reads() const { return holds_stale_reads_; }  // rule 8
   bool blocked() const { return blocking_; }  // by a command that waits for others
   // Whether another command may be started, as far as that does not depend on the command.
   bool has_room(const ConnectionLimits& limits) const {
@@ -186,6 +188,7 @@ class Pipeline {
   uint64_t largest_write_bytes_ = 0;  // since nothing was under way
   Instant input_at_;
   const state::CommandDefinition* timed_ = nullptr;  // until it is owed a reply
+  bool holds_stale_reads_ = false;
   bool barrier_ = false;   // rule 4: nothing is started until replies_ is empty
   bool blocking_ = false;  // the barrier is a command that waits for others
 };

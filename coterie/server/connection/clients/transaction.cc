@@ -5,6 +5,7 @@
 
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/execution/read_only_requests.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -23,7 +24,7 @@ void Transaction::begin(uint8_t db) {
 void Transaction::end() {
   active_ = false;
   broken_ = false;
-  only_state_ = true;
+  only_state_ = only_reads_ = true;
   rolls_back_ = false;
   state_commands_ = 0;
   bytes_ = 0;
@@ -48,6 +49,7 @@ void Transaction::queue_state(const state::CommandDefinition& command,
   if (broken_) return;
   const size_t size = state::encode_command(encoded_, command.number, db_, args);
   ++state_commands_;
+  only_reads_ = only_reads_ && state::is_read_in_transaction(command, args);
   if (command.number == state::number::onerror) rolls_back_ = true;
   add_item({}, size);
 }

@@ -53,6 +53,7 @@ class Transaction {
   // The database that commands queued now will act on.
   uint8_t db() const { return db_; }
   bool only_state() const { return only_state_; }
+  bool only_reads() const { return only_reads_; }  // see state::is_read_in_transaction
   bool rolls_back() const { return rolls_back_; }  // it began with ONERROR ROLLBACK
 
   void begin(uint8_t db);
@@ -79,6 +80,7 @@ class Transaction {
   bool active_ = false;
   bool broken_ = false;
   bool only_state_ = true;
+  bool only_reads_ = true;
   bool rolls_back_ = false;
   uint8_t db_ = 0;
   size_t state_commands_ = 0;

@@ -12,6 +12,7 @@
 #include "coterie/server/connection/services/reply_plans.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
 
 namespace coterie::server {
 
@@ -35,7 +36,18 @@ void exec_here(LocalCall& call, ReplyPlan plan) {
   call.services.other_nodes().answer(call.client, plan, std::move(reply));
 }
 
-void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
+// Behind a write it goes through the log, as other reads do.
+Route route_of_exec(const LocalCall& call) {
+  const Client& client = call.client;
+  const state::State* known = call.services.view().local_state();
+  const bool reads = client.transaction().has_state_commands() &&
+                     client.transaction().only_reads() && client.watches().empty() &&
+                     client.pipeline().replies().log_under_way() == 0 && known != nullptr &&
+                     known->has(Feature::read_only_requests);
+  return reads ? Route::read : Route::log;
+}
+
+void exec_in_state(LocalCall& call, ExecPlan plan, bool only_state, Route route) {
   Client& client = call.client;
   const state::CommandDefinition* exec = state::command_by_number(state::number::exec);
   COTERIE_ASSERT(exec != nullptr);
@@ -44,7 +56,11 @@ void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
   const bool holds = has_local_items(plan.items);
   std::unique_ptr<ReplyPlan> reply_plan;
   if (!only_state) reply_plan = std::make_unique<ReplyPlan>(std::move(plan));
-  client.pipeline().ask_log(*exec, client.info().db, args, std::move(reply_plan));
+  if (route == Route::read) {
+    client.pipeline().ask_read(*exec, client.info().db, args, false, std::move(reply_plan));
+  } else {
+    client.pipeline().ask_log(*exec, client.info().db, args, std::move(reply_plan));
+  }
   if (holds) client.pipeline().hold_what_follows();
 }
 
@@ -59,13 +75,14 @@ Outcome run_exec(LocalCall& call) {
   Transaction& transaction = client.transaction();
   if (!transaction.active()) return call.refuse("ERR EXEC without MULTI");
   if (!transaction.broken() && !client.watches().failed()) {
-    if (client.pipeline().reads_under_way()) return Outcome::held;
+    const Route route = route_of_exec(call);
+    if (route == Route::log && client.pipeline().reads_under_way()) return Outcome::held;
     const bool only_state = transaction.only_state();
     ExecPlan plan{transaction.take_items()};
     if (!transaction.has_state_commands() && client.watches().empty()) {
       exec_here(call, std::move(plan));
     } else {
-      exec_in_log(call, std::move(plan), only_state);
+      exec_in_state(call, std::move(plan), only_state, route);
     }
   } else if (transaction.broken()) {
     call.reply.error("EXECABORT Transaction discarded because of previous errors.");

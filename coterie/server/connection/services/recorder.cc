@@ -178,16 +178,16 @@ void Recorder::logged(std::string_view text) {
 
 Outcome Recorder::run_local(const state::CommandDefinition& command, LocalCall& call) {
   const ReplyQueue& replies = call.client.pipeline().replies();
-  const size_t writes_before = replies.log_under_way();
+  const auto under_way = [&] { return replies.log_under_way() + replies.reads_under_way(); };
+  const size_t before = under_way();
   const Instant began = process_.monotonic();
   if (command.local == nullptr) {
     reply_help(*context_.commands().find(call.words[0]), call.reply);
   } else if (local_part(command).run(call) == Outcome::held) {
     return Outcome::held;
   }
-  // A transaction that went to the log is recorded when it is applied.
-  if (replies.log_under_way() > writes_before && command.has(state::flag_runs_transaction))
-    return Outcome::done;
+  // A transaction that went to the state is recorded when it is executed.
+  if (under_way() > before && command.has(state::flag_runs_transaction)) return Outcome::done;
   ObservedCall done{command, call.client.info().db, call.words.subspan(command.name_words)};
   done.spent = process_.monotonic() - began;
   measurements_.response_times.set_time(began + done.spent);

@@ -26,6 +26,18 @@ bool is_any_overdue(const state::State& state, int64_t time_ms) {
   return time_ms > state.now_ms() && time_ms >= state.data().keyspace.next_deadline_ms();
 }
 
+OverdueUse overdue_use_of_all(const state::State& state, std::string_view commands,
+                              OverdueTimes times, std::vector<std::string_view>& args) {
+  OverdueUse use = OverdueUse::none;
+  for (std::string_view rest = commands; !rest.empty();) {
+    const auto read = state::CommandView::check(rest);
+    if (!read || read->command() == state::number::read_part) break;
+    use = std::max(use, use_of_overdue_keys(state, *read, times, args));
+    rest.remove_prefix(read->size_bytes());
+  }
+  return use;
+}
+
 OverdueUse overdue_use_of_part(const state::State& state, const state::ReadPart& part,
                                OverdueTimes times, std::vector<std::string_view>& args) {
   for (uint8_t db = 0; db < state::databases; ++db) {
@@ -35,14 +47,7 @@ OverdueUse overdue_use_of_part(const state::State& state, const state::ReadPart&
     if (std::ranges::any_of(part.keys, overdue) || std::ranges::any_of(part.whole_keys, overdue))
       return OverdueUse::contents;
   }
-  OverdueUse use = OverdueUse::none;
-  for (std::string_view rest = part.commands.view(); !rest.empty();) {
-    const auto read = state::CommandView::check(rest);
-    if (!read || read->command() == state::number::read_part) break;
-    use = std::max(use, use_of_overdue_keys(state, *read, times, args));
-    rest.remove_prefix(read->size_bytes());
-  }
-  return use;
+  return overdue_use_of_all(state, part.commands.view(), times, args);
 }
 
 }  // namespace
@@ -56,6 +61,8 @@ OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandVi
     const auto part = from_wire<state::ReadPart>(Payload::copy_of(read.arg(0)));
     return part ? overdue_use_of_part(state, *part, times, args) : OverdueUse::none;
   }
+  if (read.command() == state::number::exec && read.argc() == 2)
+    return overdue_use_of_all(state, read.arg(1), times, args);
   read.args(args);
   if (!state::arity_fits(*command, args.size() + command->name_words)) return OverdueUse::none;
   for (const state::ArgumentRun& run : state::keys_of_request(*command, args).keys) {

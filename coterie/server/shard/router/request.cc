@@ -123,7 +123,10 @@ GroupId Request::group_without_leader(Routing& routing) const {
 }
 
 bool Request::reads_without_locks(const Routing& routing) const {
-  return only_reads && !needs_rehearsal && routing.has(Feature::reads_without_locks);
+  // If a function turns out to write, its run gives way to a transaction.
+  const bool is_expected_to_read = past_log && command->reach == state::Reach::script;
+  return (only_reads || is_expected_to_read) && !needs_rehearsal &&
+         routing.has(Feature::reads_without_locks);
 }
 
 bool Request::knows_scripts(const Routing& routing) {

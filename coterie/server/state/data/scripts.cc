@@ -49,6 +49,12 @@ const Script* ScriptCache::use(const Script& script, const Rules& rules) {
   return insert(std::move(used));
 }
 
+bool ScriptCache::is_near_eviction(const Script& script, const Rules& rules) const {
+  const Kind& own = script.is_loaded() ? loaded_ : evaluated_;
+  return (own.queue.size() >= scripts_max / 2 || own.bytes >= rules.room_bytes / 2) &&
+         own.last_turn() - script.turn > own.queue.size() / 2;
+}
+
 uint64_t ScriptCache::next_turn(bool loaded) const {
   return (loaded ? loaded_.last_turn() | Script::loaded_mark : evaluated_.last_turn()) + 1;
 }

@@ -66,6 +66,8 @@ class ScriptCache {
                             uint64_t& steps_left);
   // Puts off the eviction of one of its scripts. Returns where that is afterwards.
   const Script* use(const Script& script, const Rules& rules);
+  // Whether its kind fills half of its room, and the script is among the older half.
+  bool is_near_eviction(const Script& script, const Rules& rules) const;
 
   uint64_t size() const { return scripts_.size(); }
   uint64_t bytes() const { return loaded_.bytes + evaluated_.bytes; }

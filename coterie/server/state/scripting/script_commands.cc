@@ -79,9 +79,20 @@ void run_kept(Execution& x, script::Invocation invocation, const Script& kept) {
   run_script(x, invocation, kept.flags);
 }
 
+// A read cannot add to the cache, so it does not depend on it.
+void run_source(Execution& x, script::Invocation invocation) {
+  const auto flags = script::script_flags(x.arg(0));
+  if (!flags) return x.reply().error(flags.error().message);
+  const script::Sha1 sha1 = script::sha1_of_source(x.arg(0));
+  invocation.source = x.arg(0);
+  invocation.name = invocation.source_name = sha1.text();
+  run_script(x, invocation, *flags);
+}
+
 void eval(Execution& x) {
   const auto invocation = invocation_of(x, errors::not_an_integer);
   if (!invocation) return;
+  if (x.executor() == nullptr) return run_source(x, *invocation);
   if (const auto added = add_script(x, ScriptCache::From::eval)) run_kept(x, *invocation, **added);
 }
 
@@ -575,6 +586,18 @@ bool is_read_only_script(const State& state, const CommandDefinition& command,
     flags = (*data.libraries.find(found->library.view())->functions)[found->number].flags;
   }
   return (flags.value_or(0) & script::flag_no_writes) != 0;
+}
+
+bool is_script_served_as_read(const State& state, const CommandDefinition& command,
+                              std::span<const std::string_view> args) {
+  const StateData& data = state.data();
+  if (!data.has(Feature::read_only_requests) || !is_read_only_script(state, command, args))
+    return false;
+  if (command.run == fcall) return true;
+  const Script* kept = command.run == eval
+                           ? data.scripts.find(script::sha1_of_source(args[0]).text())
+                           : find_script(data, args[0]);
+  return kept != nullptr && !data.scripts.is_near_eviction(*kept, script_cache_rules(data));
 }
 
 }  // namespace coterie::state

@@ -20,6 +20,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/execution/read_only_requests.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/scripting/function_stats.h"
 #include "coterie/server/state/scripting/long_scripts.h"
@@ -454,6 +455,8 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const bool read_only_command = (x.command().flags & flag_readonly) != 0;
   const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
   const bool allow_oom = (flags.value_or(0) & script::flag_allow_oom) != 0;
+  if (x.executor() == nullptr && !read_only_command && !no_writes)
+    return x.reply().error(script_now_writes_error);
   if (flags && !no_writes) {
     if (read_only_command)
       return x.reply().error("ERR Can not execute a script with write flag using *_ro command.");

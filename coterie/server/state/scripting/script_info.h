@@ -14,6 +14,10 @@ namespace coterie::state {
 bool is_read_only_script(const State& state, const CommandDefinition& command,
                          std::span<const std::string_view> args);
 
+// Whether it also leaves nothing to do for an entry: the cache has the script, and is not about to evict it.
+bool is_script_served_as_read(const State& state, const CommandDefinition& command,
+                              std::span<const std::string_view> args);
+
 struct ScriptCounts {
   uint64_t scripts = 0;
   uint64_t libraries = 0;

@@ -9,6 +9,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/execution/read_only_requests.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -37,6 +38,24 @@ uint64_t contents_of(const state::State& state) {
   digest.add(static_cast<uint64_t>(state.next_deadline_ms()));
   digest.add(state.memory_bytes());
   return digest.value();
+}
+
+// A transaction answers what its commands answer by themselves. Empty: only an entry can execute it.
+Reply reply_to_read(const state::State& state, const Oracle::Read& read) {
+  if (read.queued.empty()) {
+    const Reply reply = read_from(state, read.db, read.words);
+    return reply.view().substr(1).starts_with(state::script_now_writes_error) ? Reply() : reply;
+  }
+  ReplyBuilder replies;
+  replies.array(read.queued.size());
+  for (const Oracle::Read& one : read.queued) replies.raw(reply_to_read(state, one).view());
+  return replies.take();
+}
+
+bool lists_keys(const Oracle::Read& read) {
+  const std::string& name = read.command.name;
+  return name == "scan" || name == "keys" || name == "dbsize" ||
+         std::ranges::any_of(read.queued, lists_keys);
 }
 
 std::vector<std::string> names_in(std::string_view commands);
@@ -367,6 +386,8 @@ void Oracle::note_moment() {
 bool Oracle::can_answer(const Read& read) const {
   const auto& shard = state().data().shard;
   if (shard == nullptr) return this == shared_.oracles_[0];
+  if (!read.queued.empty())
+    return std::ranges::all_of(read.queued, [this](const Read& one) { return can_answer(one); });
   const auto is_free = [&](std::string_view key) {
     const state::KeyPlace place(key);
     const state::Keyspace& keys = state().data().keyspace;
@@ -385,13 +406,14 @@ bool Oracle::can_answer(const Read& read) const {
 
 void Oracle::execute(Read& read) {
   const Position now = shared_.position_;
-  const Reply reply = can_answer(read) ? read_from(state(), read.db, read.words) : Reply();
+  const Reply reply = can_answer(read) ? reply_to_read(state(), read) : Reply();
   if (reply.empty() || state::is_shard_answer(reply)) {
     if (read.executed_by == this) read.executed_by = nullptr;
   } else if (std::exchange(read.executed_by, this) != this ||
              read.outcomes.back().reply != reply.view()) {
     // A group's model has only some of the keys.
-    if (!is_sharded() || !read.command.keys.empty()) judged_.judge_read(read.command, reply.view());
+    if (read.queued.empty() && (!is_sharded() || !read.command.keys.empty()))
+      judged_.judge_read(read.command, reply.view());
     read.outcomes.push_back({now, now, std::string(reply.view())});
   }
   if (read.executed_by != nullptr) read.outcomes.back().to = now;
@@ -401,8 +423,7 @@ void Oracle::execute(Read& read) {
 // While no entry is committed, these commands leave out the keys whose time is over by the node's clock.
 void Oracle::execute_when_overdue(Read& read) const {
   constexpr int64_t outage_ms_max = 5'000;
-  const std::string& name = read.command.name;
-  if (name != "scan" && name != "keys" && name != "dbsize") return;
+  if (!lists_keys(read)) return;
   state::StateData later = state().data();
   later.activity = nullptr;
   for (state::Keyspace rest = later.keyspace;
@@ -410,7 +431,7 @@ void Oracle::execute_when_overdue(Read& read) const {
     later.now_ms = std::max(later.now_ms, rest.next_deadline_ms());
     rest.remove_expired(later.now_ms, UINT64_MAX);
     rest.remove_expired_fields(later.now_ms, UINT64_MAX, later.revision);
-    const Reply reply = read_from(state::State(state::StateData(later)), read.db, read.words);
+    const Reply reply = reply_to_read(state::State(state::StateData(later)), read);
     read.when_overdue.push_back({shared_.position_, shared_.position_, reply.text()});
   }
 }

@@ -43,6 +43,7 @@ class Oracle {
     size_t db = 0;
     std::vector<std::string> words;
     workload::model::Command command;
+    std::vector<Read> queued = {};  // if it is an EXEC
     std::vector<Outcome> outcomes = {};
     // Of one that lists or counts keys: what it answers once the next deadlines are overdue.
     std::vector<Outcome> when_overdue = {};
