@@ -83,6 +83,8 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "backup-without-read-index", "a backup lacks"},
         {"backups", "shard-backup-without-locks", "holds a part of a transaction"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
+        {"snapshots", "mixed-hash-forgets-order", "has lost the order"},
+        {"sessions", "mixed-transaction-reads-stale", "EXEC is answered"},
         {"progress", "mixed-waiter-times-out-late", "BLPOP at node"}}) {
     PlanOptions options;
     options.shards = 3;  // or hunt() would replace the options for a bug of sharding
