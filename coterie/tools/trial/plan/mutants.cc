@@ -176,7 +176,7 @@ constexpr MutantDescription descriptions[] = {
      "a write to a string in pages stops at the end of its first page"},
     {"hset-keeps-field-deadline", "server/state", "HSET leaves a field its old deadline"},
     {"packed-deadline-changes-field", "server/state",
-     "a new field of a small hash shifts deadlines to other fields"},
+     "a deletion in a small hash shifts deadlines to other fields"},
     {"persisted-key-evicted", "server/state",
      "a key that lost its deadline after the leader chose it is evicted as volatile"},
     {"push-wakes-one-waiter", "server/state", "a push serves only the first client in the line"},
