@@ -15,6 +15,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
+#include "coterie/base/readable.h"
 #include "coterie/operate/import/survey.h"
 
 namespace coterie::cli {
@@ -47,7 +48,7 @@ void switch_on_signals() {
 }
 
 void end_on_unreadable_file(int /*number*/) {
-  write_from_signal("coterie import: the RDB file has shrunk or become unreadable while in use\n");
+  write_from_signal("coterie import: the file has shrunk or become unreadable while in use\n");
   std::_Exit(exit_input_output);
 }
 
@@ -67,7 +68,8 @@ ImportFlags::ImportFlags(Flags& flags) {
   if (const char* directory = std::getenv("TMPDIR"); directory != nullptr && *directory != '\0')
     spool = directory;
   flags.text("--from", "SOURCE", from,
-             "an RDB file, or a server: redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for "
+             "an RDB file, an append-only file, its manifest, a folder with one of these, or a "
+             "server: redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for "
              "TLS. Of a Redis Cluster, any node");
   flags.on("--follow", follow, "keep applying the server's writes until Ctrl-C, SIGTERM or SIGHUP");
   flags.on("--dry-run", dry_run, "read and check everything, and write nothing");
@@ -95,9 +97,8 @@ ImportFlags::ImportFlags(Flags& flags) {
 }
 
 std::string ImportFlags::mistake() const {
-  if (from.empty()) return "--from is needed: an RDB file, or redis://HOST:PORT";
-  if (from == "-")
-    return "an RDB file is read twice, so it cannot come through a pipe: name the file";
+  if (from.empty()) return "--from is needed: a file or folder of Redis, or redis://HOST:PORT";
+  if (from == "-") return "a file is read twice, so it cannot come through a pipe: name the file";
   if (replace && merge) return "--replace and --merge exclude each other";
   if (follow && scan) return "--scan sees no later writes, so it excludes --follow";
   if (patience_s < 1 || patience_s > 86'400) return "--patience is from 1 to 86400 seconds";
@@ -178,6 +179,9 @@ void print_import_json(const importer::Report& report, bool dry_run) {
                            {"commands", report.commands},
                            {"commands_left_out", report.commands_left_out},
                            {"failed_commands", report.failed_commands}};
+  boost::json::array& files = json["files"].emplace_array();
+  for (const std::string& path : report.files) files.emplace_back(readable(path, path.size()));
+  json["torn_bytes"] = report.torn_bytes;
   json["left_out"] = findings_as_json(report.left_out);
   json["refusals"] = boost::json::value_from(report.refusals);
   json["notes"] = boost::json::value_from(report.notes);
@@ -195,7 +199,7 @@ void print_import_text(const importer::Report& report, bool dry_run) {
   const auto row = [](std::string_view name, const auto& text) {
     std::puts(fmt::format("{:<14}{}", name, text).c_str());
   };
-  if (!written || report.full_copies > 0 || report.method == "file") {
+  if (!written || report.full_copies > 0 || !report.files.empty()) {
     row(written ? "copied" : "to copy",
         fmt::format("{} keys ({} of memory), {} function libraries", report.keys,
                     importer::mebibytes(report.estimated_bytes), report.libraries));
@@ -205,14 +209,20 @@ void print_import_text(const importer::Report& report, bool dry_run) {
     row(written ? "left out" : "cannot take", importer::describe(finding));
   if (written && report.method == "psync")
     row("followed", fmt::format("{} commands", report.commands));
+  if (report.method == "aof")
+    row(written ? "replayed" : "to replay", fmt::format("{} commands", report.commands));
+  if (report.torn_bytes > 0)
+    row("left out", fmt::format("a torn end of {} bytes", report.torn_bytes));
   if (report.commands_left_out > 0)
     row("left out", fmt::format("{} commands for databases above 15", report.commands_left_out));
   if (report.failed_commands > 0) row("failed", fmt::format("{} commands", report.failed_commands));
   for (const std::string& note : report.notes) row("note", note);
   if (!written) return;
+  if (!report.comparison && report.method == "aof") return;  // only a snapshot can be compared
   if (!report.comparison) return row("not compared", "because of --compare never");
   const importer::Findings& differences = report.comparison->differences;
-  row("compared", fmt::format("{} keys: {}", report.comparison->keys,
+  row("compared", fmt::format("{} keys{}: {}", report.comparison->keys,
+                              report.method == "aof" ? " before the replay" : "",
                               differences.empty() ? "no differences" : "THE TWO SIDES DIFFER"));
   for (const auto& finding : differences) row("different", importer::describe(finding));
 }
@@ -221,7 +231,7 @@ void print_import_text(const importer::Report& report, bool dry_run) {
 
 int import_data(Arguments arguments) {
   Flags flags(import_name,
-              "Copies the data of Redis or Valkey into a cluster, from an RDB file or "
+              "Copies the data of Redis or Valkey into a cluster, from its files or "
               "from a running server, and compares both sides.");
   ImportFlags given(flags);
   ClusterFlags cluster(flags, ClusterFlags::Use::importing);
@@ -240,7 +250,7 @@ int import_data(Arguments arguments) {
   if (!target) return failure(target.error(), exit_code_for_login(target.error()));
   if (const Result<void> one = check_one_cluster(*target); !one)
     return failure(one.error(), exit_no);
-  if (!given.is_server()) flags.warn_unused({"--spool"}, "with an RDB file");
+  if (!given.is_server()) flags.warn_unused({"--spool"}, "with a file");
   const Result<client::RedisUrl> source =
       given.is_server() ? given.source_url() : client::RedisUrl();
   if (!source) return failure(source.error(), exit_code_for_login(source.error()));

@@ -13,6 +13,7 @@ from beside_redis import RedisServer
 from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 
 FAR_MS = 4_000_000_000_000
+APPEND_ONLY = ["--appendonly", "yes", "--appendfsync", "always"]
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
 
 
@@ -115,6 +116,11 @@ class ImportTest(ClusterTest):
     def saved(self, server):
         server.client.execute_command("SAVE")
         return pathlib.Path(server.directory) / "dump.rdb"
+
+    def rewrite(self, server):
+        """Lets it write a new base of its append-only files."""
+        run(server.client, "BGREWRITEAOF")
+        wait_until(lambda: b"aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0" in run(server.client, "INFO persistence")[0], "the rewrite to end")
 
     def imported(self, result):
         """Checks that it has succeeded, and returns the report."""

@@ -12,7 +12,7 @@ import redis
 
 from certificates import Authority
 from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_until
-from importing import FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
+from importing import APPEND_ONLY, FAR_MS, LIBRARY, Importer, ImportTest, contents, fill, run
 
 
 def writes(server):
@@ -304,6 +304,21 @@ class EngineCases:
     """For each release of Redis and Valkey. `newer` are commands that Debian's Redis does not know."""
 
     newer = ()
+
+    def test_append_only_files_in_each_form(self):
+        node = self.cluster(1)[1]
+        target = self.target(node)
+        for preamble in ("no base", "yes", "no"):
+            with self.subTest(preamble=preamble):
+                source = self.redis(*APPEND_ONLY)
+                fill(source.client)
+                run(source.client, *self.newer)
+                if preamble != "no base":
+                    run(source.client, f"CONFIG SET aof-use-rdb-preamble {preamble}")
+                    self.rewrite(source)
+                run(source.client, *REWRITTEN)
+                self.imported(Importer(self, source.directory, node, "--replace").result())
+                self.assertEqual(contents(target), contents(source.client))
 
     def test_file_scan_stream_and_the_way_back(self):
         node, source = self.cluster(1)[1], self.redis()

@@ -1,14 +1,10 @@
-// See full_copy.h. The import of a file is here too, because it is little more.
+// See full_copy.h.
 #include "coterie/operate/import/full_copy.h"
 
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-
-#include "coterie/base/readable.h"
-#include "coterie/operate/import/compare.h"
-#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::importer {
 
@@ -40,7 +36,7 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
       return "the source must be copied again, which would overwrite what others have written to "
              "its keys in the target. To accept that, run the import again with --merge --force";
     }
-    if (!repeats || options.force || report.method == "file") return {};
+    if (!repeats || options.force || origin.primaries == 0) return {};
     return "an earlier copy of this source is mixed with other keys, so keys that the source has "
            "deleted since would stay: add --force to accept that";
   }
@@ -198,50 +194,6 @@ Result<void> finish_import(Target& target, Report& report) {
   if (report.failed_commands > 0 && !target.first_failure().empty())
     report.notes.push_back("the first command that failed: " + target.first_failure());
   return {};
-}
-
-Result<Report> import_file(const std::string& path, const Options& given) {
-  Options options = given;
-  COTERIE_TRY(file, MappedFile::open(path));
-  const auto of_file = [&](const Error& error) {
-    return fail(error.fault, fmt::format("{} {}", readable(path), error.message));
-  };
-  if (const auto reader = RdbReader::open(file.bytes()); !reader) return of_file(reader.error());
-  Target target(options);
-  COTERIE_CHECK(target.connect());
-  COTERIE_TRY(status, target.status());
-  Result<Survey> survey = survey_rdb(file.bytes(), target.now_ms(), false, options);
-  if (!survey) return of_file(survey.error());
-  const FullCopy copy{file, *std::move(survey)};
-  Report report;
-  report.method = "file";
-  add_to_report({&copy, 1}, report);
-
-  const std::string source =
-      fmt::format("a file of {} bytes, {:016x}", file.bytes().size(), copy.survey.checksum);
-  inherit_merge(status, source, options);
-  uint64_t offset = 0;
-  if (can_resume(status, source, options)) {
-    COTERIE_TRY(taken_over, target.begin(source, true));
-    report.resumed = can_resume(taken_over, source, options);
-    if (report.resumed)
-      offset = static_cast<uint64_t>(state::parse_integer(taken_over.position).value_or(0));
-  }
-  if (report.resumed) {
-    options.say("resuming an import that was interrupted at " + mebibytes(offset));
-  } else {
-    const Origin origin{.name = source, .may_replace = replace_is_new(status, source, options)};
-    COTERIE_TRY(begun, begin_full_copy(origin, target, options, report));
-    if (!begun) return report;
-  }
-  target.position = [&offset] { return std::to_string(offset); };
-  COTERIE_CHECK(write_full_copy(copy, offset, target, options));
-  if (options.compare != Options::Compare::never) {
-    COTERIE_TRY(comparison, compare_with_file(file.bytes(), copy.survey, target, options));
-    report.comparison = std::move(comparison);
-  }
-  COTERIE_CHECK(finish_import(target, report));
-  return report;
 }
 
 }  // namespace coterie::importer

@@ -1,4 +1,4 @@
-// Copies the data of Redis or Valkey into a cluster, from an RDB file or from a running server
+// Copies the data of Redis or Valkey into a cluster, from its files or from a running server
 // (docs/operate/migration.md). Nothing is written until all of the copy has been read and examined. An import
 // that was interrupted is resumed by running it again.
 #pragma once
@@ -57,7 +57,9 @@ struct Comparison {
 };
 
 struct Report {
-  std::string method;  // "file", "psync" or "scan"
+  std::string method;              // "file" (RDB), "aof", "psync" or "scan"
+  std::vector<std::string> files;  // that were read, in order
+  uint64_t torn_bytes = 0;         // left out at the end of the last of them
   bool resumed = false;
   uint64_t full_copies = 0;
   // Of the last full copy.
@@ -66,7 +68,7 @@ struct Report {
   uint64_t estimated_bytes = 0;  // as the memory limit counts them
   uint64_t storable_bytes = 0;   // the part of that which tiering keeps on the disk
   Findings left_out;
-  // Of the replication stream.
+  // Of the replication stream, or of append-only files.
   uint64_t commands = 0;
   uint64_t commands_left_out = 0;  // for databases above 15
   uint64_t failed_commands = 0;    // with `force`
@@ -77,7 +79,7 @@ struct Report {
 };
 
 // Refusals and differences are in the report. After an error the import can be run again.
-Result<Report> import_file(const std::string& path, const Options& given);
+Result<Report> import_file(const std::string& path, const Options& options);  // see source_files.h
 Result<Report> import_server(const client::RedisUrl& source, const Options& options);
 
 }  // namespace coterie::importer

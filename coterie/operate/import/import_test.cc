@@ -71,8 +71,15 @@ TEST(RdbFiles, ModulesAreNamedAndSlotNumbersAreNotUsed) {
   EXPECT_EQ(describe(*survey.obstacles.begin()), "values of the module type AAAAAAAAA: 1 ('m\\n')");
 }
 
-TEST(RdbFiles, TheBaseOfAnAofAndDamageWithoutAChecksumAreRefused) {
-  EXPECT_TRUE(refusal(file_of(10, "\xfa\x08"s + "aof-base\xc0\1")).starts_with("is the beginning"));
+TEST(RdbFiles, SayWhetherTheyBeginAnAof) {
+  EXPECT_EQ(aof_mark_of(file_of(10, "\xfa\x08"s + "aof-base\xc0\1")), AofMark::base);
+  EXPECT_EQ(aof_mark_of(file_of(10, "\xfa\x08"s + "aof-base\xc0\0"s)), AofMark::none);
+  const std::string preamble = file_of(9, "\xfa\x0c"s + "aof-preamble\xc0\1" + string_item);
+  EXPECT_EQ(aof_mark_of(preamble + "*1\r\n"), AofMark::preamble);
+  EXPECT_EQ(size_of_leading_rdb(preamble + "*1\r\n").value(), preamble.size());
+}
+
+TEST(RdbFiles, DamageWithoutAChecksumIsRefused) {
   const std::string member_twice = "\2\1s\2\1a\1a";
   EXPECT_EQ(surveyed(file_of(9, member_twice)).value().obstacles.size(), 1u);
   EXPECT_EQ(refusal("REDIS0009" + member_twice + '\xff' + std::string(8, '\0')),

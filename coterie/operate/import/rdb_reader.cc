@@ -129,8 +129,9 @@ bool skip_value(rdb::Reader& in, uint8_t encoding, uint16_t version) {
   return true;
 }
 
-constexpr std::string_view load_the_aof =
-    "start Redis with the AOF, and import from that server or from the file that its SAVE writes";
+bool begins_as_rdb(std::string_view file) {
+  return file.starts_with("REDIS") || file.starts_with("VALKEY");
+}
 
 std::string what_file_is(std::string_view file) {
   using namespace std::string_view_literals;
@@ -140,10 +141,9 @@ std::string what_file_is(std::string_view file) {
   for (const auto& [magic, name] : packers) {
     if (file.starts_with(magic)) return fmt::format("is compressed with {}: unpack it first", name);
   }
-  if (file.starts_with('*') || file.starts_with("#TS:") || file.starts_with("file "))
-    return fmt::format("belongs to an append-only file (AOF): {}", load_the_aof);
   if (file.empty()) return "is empty";
-  return "is not an RDB file: it begins neither with REDIS nor with VALKEY";
+  return "is not an RDB file or an append-only file: it does not begin with REDIS, VALKEY or a "
+         "whole command";
 }
 
 uint64_t stored_checksum(std::string_view bytes) {
@@ -159,7 +159,7 @@ RdbReader::RdbReader(std::string_view file, uint16_t version)
 
 Result<RdbReader> RdbReader::open(std::string_view file) {
   const bool of_valkey = file.starts_with("VALKEY");
-  if (!of_valkey && !file.starts_with("REDIS")) return fail(Fault::invalid, what_file_is(file));
+  if (!begins_as_rdb(file)) return fail(Fault::invalid, what_file_is(file));
   if (file.size() < rdb::file_header_bytes)
     return fail(Fault::corrupt, "is truncated: it ends within its header");
   uint16_t version = 0;
@@ -185,6 +185,11 @@ tl::unexpected<Error> RdbReader::failure(std::string_view unknown) const {
   const bool has_end = static_cast<uint8_t>(file_[end - 1]) == rdb::opcode_end;
   if (has_end && !unknown.empty() && (stored == 0 || stored == rdb::checksum(file_.substr(0, end))))
     return fail(Fault::invalid, fmt::format("has, at byte {}, {}", item_offset_, unknown));
+  if (!has_end && aof_mark_ == AofMark::preamble) {  // whose end is not that of the file
+    return fail(
+        Fault::corrupt,
+        fmt::format("is damaged or truncated in the item at byte {}: copy it again", item_offset_));
+  }
   if (has_end) {
     return fail(Fault::corrupt,
                 fmt::format("is damaged at or before byte {}: copy it again", offset()));
@@ -251,11 +256,8 @@ Result<bool> RdbReader::take(uint8_t opcode, RdbItem& item) {
 Result<bool> RdbReader::take_auxiliary(RdbItem& item) {
   const std::string name = in_.string();
   std::string text = in_.string();
-  if ((name == "aof-base" || name == "aof-preamble") && text == "1") {
-    return fail(Fault::invalid, fmt::format("is the beginning of an append-only file (AOF), and "
-                                            "lacks the later writes: {}",
-                                            load_the_aof));
-  }
+  if (name == "aof-base" && text == "1") aof_mark_ = AofMark::base;
+  if (name == "aof-preamble" && text == "1") aof_mark_ = AofMark::preamble;
   if (name == "repl-stream-db")
     stream_db_ =
         static_cast<uint64_t>(std::max<int64_t>(state::parse_integer(text).value_or(0), 0));
@@ -292,6 +294,22 @@ Result<uint64_t> RdbReader::check_end() const {
       (rest.size() == mark_bytes && rest.find_first_not_of("0123456789abcdef") == rest.npos))
     return computed;
   return fail(Fault::corrupt, fmt::format("is damaged: {} bytes follow its end", rest.size()));
+}
+
+AofMark aof_mark_of(std::string_view file) {
+  Result<RdbReader> reader = RdbReader::open(file);
+  if (!reader) return AofMark::none;
+  RdbItem first;  // the mark stands before it
+  return reader->next(first) ? reader->aof_mark() : AofMark::none;
+}
+
+Result<uint64_t> size_of_leading_rdb(std::string_view file) {
+  if (!begins_as_rdb(file)) return 0;
+  COTERIE_TRY(reader, RdbReader::open(file));
+  for (RdbItem item;;) {
+    COTERIE_TRY(found, reader.next(item));
+    if (!found) return std::min<uint64_t>(reader.offset() + checksum_bytes, file.size());
+  }
 }
 
 Result<EncodedValue> value_in_payload(std::string_view payload) {

@@ -31,6 +31,9 @@ struct RdbItem {
   EncodedValue value;                        // points into the file
 };
 
+// What an RDB file says of itself. Commands follow a preamble in the same file, and a base in others.
+enum class AofMark : uint8_t { none, preamble, base };
+
 class RdbReader {
  public:
   // `file` outlives the reader. Fault::invalid says what it is instead of an RDB file.
@@ -40,6 +43,7 @@ class RdbReader {
   // Fault::invalid: it is sound, but has something that cannot be skipped.
   Result<bool> next(RdbItem& item);
   uint64_t offset() const { return file_.size() - in_.remaining(); }
+  AofMark aof_mark() const { return aof_mark_; }  // as far as it has been read
 
   // REQUIRES of these: next() has returned false
   // Checks the checksum, and that nothing follows it. Returns a checksum even if the file has none.
@@ -60,7 +64,12 @@ class RdbReader {
   state::rdb::Reader in_;
   uint64_t item_offset_ = 0;
   uint64_t db_ = 0, stream_db_ = 0;
+  AofMark aof_mark_ = AofMark::none;
 };
+
+AofMark aof_mark_of(std::string_view file);
+// Of the RDB file with which `file` begins, whose checksum is not checked. 0: there is none.
+Result<uint64_t> size_of_leading_rdb(std::string_view file);
 
 // The value in a reply of DUMP. Fault::corrupt: it is too short to be one.
 Result<EncodedValue> value_in_payload(std::string_view payload);

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -17,6 +19,15 @@ namespace {
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(names, [&](auto name) { return state::same_word(word, name); });
+}
+
+bool is_of_any_db(std::string_view name) {
+  return is_one_of(name, {"flushall", "swapdb", "function", "script", "publish"});
+}
+
+bool is_long_string(Words words) {
+  return is_one_of(words[0], {"set"}) && words.size() >= 3 && !fits_a_step(words) &&
+         fits_a_step(words.first(2));
 }
 
 }  // namespace
@@ -86,6 +97,23 @@ Result<void> Replay::emit(Words words) {
                std::exchange(joined_, in_transaction_));
 }
 
+bool Replay::leave_out(Words words) {
+  const state::CommandDefinition* command = state::command_table().find(words);
+  std::string_view obstacle;
+  if (db_ >= state::databases && !is_of_any_db(words[0])) {
+    obstacle = "commands for databases above 15";
+  } else if (command == nullptr || command->run == nullptr || is_one_of(words[0], {"cluster"})) {
+    obstacle = "commands that Coterie lacks";
+  } else if (!fits_a_step(words) && !is_long_string(words)) {
+    obstacle = "commands that are too large for one request";
+  } else {
+    return false;
+  }
+  const Words name_and_key = words.first(std::min<size_t>(words.size(), 2));
+  report_.left_out[std::string(obstacle)].add(fmt::format("{}", fmt::join(name_and_key, " ")), db_);
+  return true;
+}
+
 Result<void> Replay::pass_on(Words words) {
   const std::string_view name = words[0];
   if (is_one_of(name, {"ping", "replconf"})) return {};
@@ -95,8 +123,13 @@ Result<void> Replay::pass_on(Words words) {
   }
   if (is_one_of(name, {"publish"}) && words.size() == 3 && words[1] == "__sentinel__:hello")
     return {};
-  const bool of_any_db = is_one_of(name, {"flushall", "swapdb", "function", "script", "publish"});
-  if (db_ >= state::databases && !of_any_db) {
+  if (role_.of_files && is_one_of(name, {"restore-asking"})) {  // a key has come with its slot
+    std::vector<std::string_view> plain(words.begin(), words.end());
+    plain[0] = "RESTORE";
+    return pass_on(plain);
+  }
+  if (role_.of_files && leave_out(words)) return {};
+  if (db_ >= state::databases && !is_of_any_db(name)) {
     if (role_.force) return ++report_.commands_left_out, Result<void>();
     return fail(Fault::refused,
                 fmt::format("the source writes to database {}, and Coterie has only 0 to 15. With "
@@ -110,12 +143,10 @@ Result<void> Replay::pass_on(Words words) {
                             "had before. End the import with COTERIE IMPORT END, and begin anew",
                             readable(name)));
   }
-  const bool is_long_string = is_one_of(name, {"set"}) && words.size() >= 3 &&
-                              !fits_a_step(words) && fits_a_step(words.first(2));
   const bool is_about_slots =
       (role_.in_cluster && (empties || is_one_of(name, {"restore-asking"}))) ||
       is_one_of(name, {"cluster", "sflush", "trimslots"});
-  if (is_about_slots || (!is_long_string && !fits_a_step(words))) {
+  if (is_about_slots || (!is_long_string(words) && !fits_a_step(words))) {
     needs_full_copy_ = true;
     return fail(Fault::io, fmt::format("has run {}, which {}", readable(name),
                                        is_about_slots ? "concerns the slots of one primary"
@@ -123,7 +154,7 @@ Result<void> Replay::pass_on(Words words) {
   }
   ++report_.commands;
   if (removal_by(words) != Removal::named) ++writes_;
-  if (is_long_string) return pass_on_long_string(words);
+  if (is_long_string(words)) return pass_on_long_string(words);
   if (is_one_of(name, {"xadd", "xtrim"}) && words.size() > 2) return pass_on_stream_write(words);
   return is_one_of(name, {"function"}) && words.size() > 1 ? pass_on_function(words) : emit(words);
 }
@@ -164,7 +195,7 @@ Result<void> Replay::pass_on_stream_write(Words words) {
   if (is_idempotent && !rest.empty() && rest[0] == "*") return {};
   plain.insert(plain.end(), rest.begin(), rest.end());
   COTERIE_CHECK(emit(plain));
-  if (message.empty()) return {};
+  if (message.empty() || rest.empty()) return {};
   joined_ = true;
   const std::string_view record[] = {"XIDMPRECORD", words[1], message[0], message[1], rest[0]};
   return emit(record);

@@ -1,4 +1,5 @@
-// Turns one primary's replication stream into commands for the target. It does no I/O.
+// Turns one primary's replication stream, or an append-only file, into commands for the target. It
+// does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,8 @@ class Replay {
     bool leads_functions = true;  // each primary of a cluster sends the same changes of functions
     bool merges = false;          // the target holds keys of its own
     bool force = false;
+    // No new full copy can help, so what the target cannot take is added to Report::left_out.
+    bool of_files = false;
   };
 
   Replay(int64_t offset, uint64_t db, Role role, Sink sink, Report& report);
@@ -34,6 +37,8 @@ class Replay {
   // Passes on what has been fed, but nothing that begins at `limit` or later. A transaction is passed
   // on when it is complete.
   Result<void> run(int64_t limit);
+  // Instead of those two, for a command that has been parsed. `end`: the offset behind it.
+  Result<void> take(Words words, int64_t end);
 
   // All before this offset has been passed on, and nothing behind it. Both hold during a call of the
   // sink as well, and a Replay that begins with them continues this one.
@@ -49,7 +54,7 @@ class Replay {
     int64_t end = 0;
   };
 
-  Result<void> take(Words words, int64_t end);
+  bool leave_out(Words words);
   Result<void> pass_on(Words words);
   Result<void> pass_on_function(Words words);
   Result<void> pass_on_stream_write(Words words);

@@ -39,10 +39,10 @@ Result<MappedFile> MappedFile::open(const std::string& path) {
     return fail(Fault::not_found, fmt::format("cannot read {}: {}", readable(path), reason));
   }
   struct stat facts {};
-  Result<MappedFile> file = fail(
-      Fault::invalid, fmt::format("{} is not a regular file: name the RDB file itself. It is read "
-                                  "twice, so it cannot come through a pipe",
-                                  readable(path)));
+  Result<MappedFile> file =
+      fail(Fault::invalid, fmt::format("{} is not a regular file: name the file itself. It is read "
+                                       "twice, so it cannot come through a pipe",
+                                       readable(path)));
   if (fstat(descriptor, &facts) == 0 && S_ISREG(facts.st_mode))
     file = of_descriptor(descriptor, static_cast<uint64_t>(facts.st_size));
   ::close(descriptor);
@@ -54,12 +54,18 @@ Result<MappedFile> MappedFile::of_descriptor(int descriptor, uint64_t size) {
   if (size == 0) return file;
   void* data = mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor, 0);
   if (data == MAP_FAILED)
-    return fail(Fault::no_space, "cannot map the RDB file into memory: " + system_reason(errno));
+    return fail(Fault::no_space, "cannot map the file into memory: " + system_reason(errno));
   madvise(data, size, MADV_SEQUENTIAL);
   file.data_.reset(static_cast<const char*>(data),
                    [data, size](const char*) { munmap(data, size); });
   file.size_ = size;
   return file;
+}
+
+MappedFile MappedFile::first(uint64_t size) const {
+  MappedFile part = *this;
+  part.size_ = bytes().substr(0, size).size();
+  return part;
 }
 
 Result<std::unique_ptr<SpoolFile>> SpoolFile::create(const std::string& directory) {

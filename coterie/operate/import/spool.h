@@ -20,6 +20,7 @@ class MappedFile {
   static Result<MappedFile> of_descriptor(int descriptor, uint64_t size);
 
   std::string_view bytes() const { return {data_.get(), size_}; }
+  MappedFile first(uint64_t size) const;  // at most so many of its bytes
 
  private:
   std::shared_ptr<const char> data_;
