@@ -96,7 +96,9 @@ std::optional<std::string_view> body_of(std::string_view payload, uint16_t featu
   if (payload.size() < version_bytes + checksum_bytes) return std::nullopt;
   Reader in(payload);
   const std::string_view body = in.raw(payload.size() - version_bytes - checksum_bytes);
-  const uint64_t version = in.little_endian(version_bytes);
+  uint64_t version = in.little_endian(version_bytes);
+  if (version == version_of_redis_8_10 && level_has(feature_level, Feature::redis_results))
+    version = version_of_redis_8_8;  // it only adds encodings
   const bool of_level_5 = version == version_of_redis_8_8 || version == version_of_valkey_9;
   if (of_level_5 ? !level_has(feature_level, Feature::newer_dumps) : version > version_of_redis_8_6)
     return std::nullopt;

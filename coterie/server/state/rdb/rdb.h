@@ -18,6 +18,7 @@ inline constexpr uint16_t version_of_redis_7_0 = 10;
 inline constexpr uint16_t version_of_redis_7_4 = 12;
 inline constexpr uint16_t version_of_redis_8_6 = 13;
 inline constexpr uint16_t version_of_redis_8_8 = 14;
+inline constexpr uint16_t version_of_redis_8_10 = 15;
 // Valkey counts on from here, and gives the encodings from 22 on meanings of its own.
 inline constexpr uint16_t version_of_valkey_9 = 80;
 
