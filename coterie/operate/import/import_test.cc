@@ -11,6 +11,7 @@
 #include "coterie/operate/import/replay.h"
 #include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/rdb_file.h"
+#include "coterie/server/state/rdb/rdb_packed.h"
 
 namespace coterie::importer {
 namespace {
@@ -56,7 +57,7 @@ TEST(RdbFiles, TheHeaderDecidesWhatType22AndOpcode243Mean) {
   const std::string metadata = "\xf3\1name\2\5\0"s + string_item;
   EXPECT_EQ(surveyed(file_of(13, metadata)).value().keys, 1u);
   EXPECT_TRUE(refusal(file_of(80, metadata)).starts_with("has, at byte 9, a slot migration"));
-  EXPECT_TRUE(refusal(file_of(15, "")).starts_with("has version 15 of the RDB format of Redis"));
+  EXPECT_TRUE(refusal(file_of(16, "")).starts_with("has version 16 of the RDB format of Redis"));
   EXPECT_TRUE(refusal(file_of(81, "")).starts_with("has version 81 of the RDB format of Valkey"));
 }
 
@@ -84,6 +85,33 @@ TEST(RdbFiles, DamageWithoutAChecksumIsRefused) {
   EXPECT_EQ(surveyed(file_of(9, member_twice)).value().obstacles.size(), 1u);
   EXPECT_EQ(refusal("REDIS0009" + member_twice + '\xff' + std::string(8, '\0')),
             "is damaged: the value at byte 9 cannot be decoded");
+}
+
+std::string listpack_of(std::initializer_list<std::string_view> elements) {
+  state::rdb::ListpackWriter packed;
+  for (const std::string_view element : elements) packed.string(element);
+  state::rdb::Writer out;
+  out.string(packed.take());
+  return out.take();
+}
+
+const std::string plain_hash_payload = payload_of({14, 4, "\2\1f\1x\1g\1y"});
+
+TEST(RdbFiles, HashesWithTemplatesBecomePlainOnes) {
+  const std::string shared = "\xf2\7\2\1f\1g", values = listpack_of({"7", "x", "y"});
+  for (const std::string& hash :
+       {"\x1d\1h\0"s + listpack_of({"f", "g"}) + values, "\x1e\1h" + values,
+        "\x1f\1h\1\2\1f\1g\1x\1y"s, "\x20\1h\7\1x\1y"s}) {
+    const std::string file = file_of(15, shared + hash + string_item);
+    EXPECT_EQ(surveyed(file).value().keys, 2u);
+    RdbItem item;
+    ASSERT_TRUE(RdbReader::open(file)->next(item));
+    EXPECT_EQ(payload_of(item.value), plain_hash_payload);
+    EXPECT_FALSE(surveyed(file_of(14, hash)));
+  }
+  for (const std::string& bad : {shared, "\x20\1h\6\1x\1y"s, "\x1e\1h" + listpack_of({"7", "x"}),
+                                 "\x1e\1h" + listpack_of({"7", "x", "y", "z"})})
+    EXPECT_TRUE(refusal(file_of(15, shared + bad)).starts_with("is damaged"));
 }
 
 struct Replayed {
@@ -148,6 +176,15 @@ TEST(Replays, DropTheOptionsThatOnlyReplicasAccept) {
             (std::vector<std::string>{"0: XADD s MINID = 1 2-0 limit 1",
                                       "0: XTRIM s MAXLEN = 1 ACKED", "0: XADD s 3-0 f v",
                                       "+0: XIDMPRECORD s p m 3-0", "0: XADD s MAXLEN 9 4-0 f v"}));
+}
+
+TEST(Replays, RestoreAHashWithATemplateAndNoChecksum) {
+  const std::string body = "\x1f\1\2\1f\1g\1x\1y\x0f\0"s, damaged = body + "checksum";
+  Replayed replayed;
+  ASSERT_TRUE(replayed.take(stream_of(
+      {{"RESTORE", "h", "0", body + std::string(8, '\0')}, {"RESTORE", "h", "0", damaged}})));
+  EXPECT_EQ(replayed.lines,
+            (std::vector{"0: RESTORE h 0 " + plain_hash_payload, "0: RESTORE h 0 " + damaged}));
 }
 
 TEST(Replays, StopAtWhatWouldHitOtherKeysOrHasNoPlace) {

@@ -2,6 +2,7 @@
 #include "coterie/operate/import/rdb_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -150,6 +151,11 @@ uint64_t stored_checksum(std::string_view bytes) {
   return rdb::Reader(bytes).little_endian(checksum_bytes);
 }
 
+EncodedValue expanded_hash(std::string bytes) {
+  const auto kept = std::make_shared<const std::string>(std::move(bytes));
+  return {rdb::version_of_redis_8_10, HashTemplates::plain_encoding, *kept, kept};
+}
+
 }  // namespace
 
 RdbReader::RdbReader(std::string_view file, uint16_t version)
@@ -168,12 +174,12 @@ Result<RdbReader> RdbReader::open(std::string_view file) {
     version = static_cast<uint16_t>(version * 10 + (digit - '0'));
   }
   if (of_valkey ? version == rdb::version_of_valkey_9
-                : version >= first_version_with_checksum && version <= rdb::version_of_redis_8_8)
+                : version >= first_version_with_checksum && version <= rdb::version_of_redis_8_10)
     return RdbReader(file, version);
   return fail(
       Fault::invalid,
       fmt::format(
-          "has version {1} of the RDB format of {0}. Those of Redis 5 to 8.8 (up to 14) and of "
+          "has version {1} of the RDB format of {0}. Those of Redis 5 to 8.10 (up to 15) and of "
           "Valkey 9 (80) can be read",
           of_valkey ? "Valkey" : "Redis", version));
 }
@@ -248,6 +254,9 @@ Result<bool> RdbReader::take(uint8_t opcode, RdbItem& item) {
       if (version_ == rdb::version_of_valkey_9)
         return failure("a slot migration that was under way: save it again when that has ended");
       return skip_key_metadata(in_), false;
+    case HashTemplates::opcode:
+      if (version_ == rdb::version_of_redis_8_10) return templates_.add(in_), false;
+      [[fallthrough]];
     default:
       return take_key(opcode, item);
   }
@@ -270,11 +279,13 @@ Result<bool> RdbReader::take_auxiliary(RdbItem& item) {
 Result<bool> RdbReader::take_key(uint8_t encoding, RdbItem& item) {
   item.db = db_;
   item.name = in_.string();
+  if (HashTemplates::are_used_by(encoding, version_))
+    return item.value = expanded_hash(templates_.expand(in_, encoding)), true;
   const uint64_t begin = offset();
   if (!skip_value(in_, encoding, version_)) {
-    return failure(
-        fmt::format("the type or opcode {}, which no release of {} writes", encoding,
-                    version_ == rdb::version_of_valkey_9 ? "Valkey 9.0 or 9.1" : "Redis 5 to 8.8"));
+    return failure(fmt::format(
+        "the type or opcode {}, which no release of {} writes", encoding,
+        version_ == rdb::version_of_valkey_9 ? "Valkey 9.0 or 9.1" : "Redis 5 to 8.10"));
   }
   item.value = {version_, encoding, file_.substr(begin, offset() - begin)};
   return true;
@@ -323,14 +334,29 @@ Result<EncodedValue> value_in_payload(std::string_view payload) {
     skip_key_metadata(in);
     encoding = in.byte();
   }
-  return EncodedValue{version, encoding, body.substr(body.size() - in.remaining())};
+  if (!HashTemplates::are_used_by(encoding, version))
+    return EncodedValue{version, encoding, body.substr(body.size() - in.remaining())};
+  in.lift_totals();
+  EncodedValue hash = expanded_hash(HashTemplates().expand(in, encoding));
+  if (in.require(in.remaining() == 0)) return hash;
+  return fail(Fault::corrupt, "a reply of DUMP has a malformed hash template");
 }
 
 std::string payload_of(const EncodedValue& value) {
   rdb::Writer out;
   out.byte(value.encoding);
   out.raw(value.bytes);
-  return out.take_payload(value.version);
+  return out.take_payload(value.version == rdb::version_of_redis_8_10 ? rdb::version_of_redis_8_8
+                                                                      : value.version);
+}
+
+std::optional<std::string> older_payload(std::string_view payload) {
+  const Result<EncodedValue> value = value_in_payload(payload);
+  if (!value || value->version != rdb::version_of_redis_8_10) return std::nullopt;
+  const size_t end = payload.size() - checksum_bytes;
+  const uint64_t stored = stored_checksum(payload.substr(end));
+  if (stored != 0 && stored != rdb::checksum(payload.substr(0, end))) return std::nullopt;
+  return payload_of(*value);
 }
 
 std::string foreign_type_of(const EncodedValue& value) {

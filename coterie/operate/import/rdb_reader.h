@@ -1,13 +1,16 @@
-// Reads an RDB file of Redis 5 to 8.8 or Valkey up to 9.1, an item at a time (docs/formats/rdb.md).
-// It finds where each value ends without decoding it, so it takes no memory that grows with the file.
+// Reads an RDB file of Redis 5 to 8.10 or Valkey up to 9.1, an item at a time (docs/formats/rdb.md).
+// It finds where each value ends without decoding it, so only hash templates take memory that grows with the file.
 // The bytes may be anything. Errors continue the sentence "The file ...".
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/operate/import/hash_templates.h"
 #include "coterie/server/state/rdb/rdb.h"
 #include "coterie/server/state/values/deadlines.h"
 
@@ -18,6 +21,7 @@ struct EncodedValue {
   uint16_t version = 0;
   uint8_t encoding = 0;
   std::string_view bytes = {};
+  std::shared_ptr<const std::string> expanded = {};  // holds the bytes of a hash with a template
 };
 
 struct RdbItem {
@@ -64,6 +68,7 @@ class RdbReader {
   state::rdb::Reader in_;
   uint64_t item_offset_ = 0;
   uint64_t db_ = 0, stream_db_ = 0;
+  HashTemplates templates_;
   AofMark aof_mark_ = AofMark::none;
 };
 
@@ -71,9 +76,13 @@ AofMark aof_mark_of(std::string_view file);
 // Of the RDB file with which `file` begins, whose checksum is not checked. 0: there is none.
 Result<uint64_t> size_of_leading_rdb(std::string_view file);
 
-// The value in a reply of DUMP. Fault::corrupt: it is too short to be one.
+// The value in a reply of DUMP. Fault::corrupt: it is malformed.
 Result<EncodedValue> value_in_payload(std::string_view payload);
+// Version 15 becomes 14, which every cluster takes.
 std::string payload_of(const EncodedValue& value);
+// The same for the payload of a replicated RESTORE or FUNCTION RESTORE, which also gets the checksum
+// that Redis may have left out. None: it has another version, or is damaged.
+std::optional<std::string> older_payload(std::string_view payload);
 
 // "arrays", "values of the module type MBbloom--". Empty: Coterie has this type.
 std::string foreign_type_of(const EncodedValue& value);

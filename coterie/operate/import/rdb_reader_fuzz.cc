@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace rdb = coterie::state::rdb;
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   coterie::importer::check(bytes);
-  for (const uint16_t version : {rdb::version_of_redis_8_8, rdb::version_of_valkey_9})
+  for (const uint16_t version : {rdb::version_of_redis_8_10, rdb::version_of_valkey_9})
     coterie::importer::check(rdb::file_header(version) + bytes + '\xff' + std::string(8, '\0'));
   return 0;
 }

@@ -30,6 +30,14 @@ bool is_long_string(Words words) {
          fits_a_step(words.first(2));
 }
 
+// Beyond the words if there is none.
+size_t place_of_payload(Words words) {
+  if (is_one_of(words[0], {"restore"})) return 3;
+  const bool restores_functions =
+      is_one_of(words[0], {"function"}) && words.size() > 1 && is_one_of(words[1], {"restore"});
+  return restores_functions ? 2 : words.size();
+}
+
 }  // namespace
 
 Removal removal_by(Words words) {
@@ -127,6 +135,13 @@ Result<void> Replay::pass_on(Words words) {
     std::vector<std::string_view> plain(words.begin(), words.end());
     plain[0] = "RESTORE";
     return pass_on(plain);
+  }
+  if (const size_t at = place_of_payload(words); at < words.size()) {
+    if (const std::optional<std::string> payload = older_payload(words[at])) {
+      std::vector<std::string_view> older(words.begin(), words.end());
+      older[at] = *payload;
+      return pass_on(older);
+    }
   }
   if (role_.of_files && leave_out(words)) return {};
   if (db_ >= state::databases && !is_of_any_db(name)) {
