@@ -185,6 +185,7 @@ void print_import_json(const importer::Report& report, bool dry_run) {
   json["left_out"] = findings_as_json(report.left_out);
   json["refusals"] = boost::json::value_from(report.refusals);
   json["notes"] = boost::json::value_from(report.notes);
+  json["copied_again"] = report.comparison ? report.comparison->copied_again.count : 0;
   json["comparison"] = nullptr;
   if (report.comparison) {
     json["comparison"] =
@@ -220,6 +221,8 @@ void print_import_text(const importer::Report& report, bool dry_run) {
   if (!written) return;
   if (!report.comparison && report.method == "aof") return;  // only a snapshot can be compared
   if (!report.comparison) return row("not compared", "because of --compare never");
+  if (const importer::Finding& again = report.comparison->copied_again; again.count > 0)
+    row("copied again", importer::describe({"keys that differed at first", again}));
   const importer::Findings& differences = report.comparison->differences;
   row("compared", fmt::format("{} keys{}: {}", report.comparison->keys,
                               report.method == "aof" ? " before the replay" : "",

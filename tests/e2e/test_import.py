@@ -5,6 +5,7 @@ import os
 import pathlib
 import random
 import shutil
+import struct
 import subprocess
 import unittest
 
@@ -149,6 +150,16 @@ class Servers(ImportTest):
         self.assertEqual(self.imported(Importer(self, source.url, node).result())["full_copies"], 1)
         self.assertEqual(contents(target), contents(source.client))
         self.assertEqual(run(target, "COTERIE IMPORT STATUS")[0][:2], [b"source", b""])
+
+    def test_keys_that_the_stream_has_not_made_equal_are_copied_again(self):
+        node, source = self.cluster(1)[1], self.redis()
+        fill(source.client)
+        run(source.client, ("RPUSH", "large", *(os.urandom(3_000) for _ in range(600))))
+        importer = Importer(self, source.url, node, "--follow").wait_following()
+        unreplicated = "redis.set_repl(redis.REPL_NONE) redis.call(unpack(ARGV))"
+        run(source.client, *(("EVAL", unreplicated, 0, *one.split()) for one in ("DEL plain", "SET new 1", "LPOP large", "PERSIST expiring")))
+        self.assertEqual(self.imported(importer.switch())["copied_again"], 4)
+        self.assertEqual(contents(self.target(node)), contents(source.client))
 
     def test_differences_are_reported_and_an_emptied_source_erases_nothing(self):
         node, source = self.cluster(1)[1], self.redis()
@@ -381,6 +392,16 @@ class EngineRedis8(EngineCases, ImportTest):
         run(source.client, "ARSET sparse 0 y", "INCR other")
         self.assertEqual(self.imported(importer.switch())["failed_commands"], 1)
         self.assertEqual(run(self.target(node), "KEYS *", "GET other"), [[b"other"], b"2"])
+
+    def test_vectors_that_are_added_while_following_end_up_equal(self):
+        node, source, numbers = self.cluster(1)[1], self.redis(), random.Random(1)
+        importer = Importer(self, source.url, node, "--follow").wait_following()
+        for kind in ("Q8", "NOQUANT", "BIN"):
+            for count, dimensions in ((20, 32), (300, 4_000)):  # the larger sets are copied in parts
+                for i in range(count):
+                    vector = struct.pack(f"<{dimensions}f", *(numbers.random() - 0.5 for _ in range(dimensions)))
+                    run(source.client, ("VADD", f"{kind}:{count}", "FP32", vector, i, kind))
+        self.assertGreater(self.imported(importer.switch())["copied_again"], 0)
 
     def test_large_values_go_in_parts(self):
         node, source = self.cluster(1)[1], self.redis("--rdbcompression", "no")

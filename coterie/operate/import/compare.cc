@@ -23,6 +23,32 @@ constexpr int64_t clock_margin_ms = 2'000;
 constexpr std::string_view only_in_target = "keys that only the target has";
 constexpr std::string_view other_deadline = "keys with another expiry time";
 
+// REQUIRES: it has a payload
+RdbItem item_of(uint64_t db, const Sample& sample) {
+  return {.name = sample.key,
+          .db = db,
+          .deadline_ms = sample.deadline_ms,
+          .value = value_in_payload(*sample.payload).value_or(EncodedValue())};
+}
+
+// Writes nothing if the value cannot be imported.
+Result<void> write_sample(uint64_t db, const Sample& sample, Target& target) {
+  const std::string_view removal[] = {"DEL", sample.key};
+  if (!sample.payload) return target.add(db, removal);
+  const RdbItem item = item_of(db, sample);
+  if (const Examination found = examine_key(item); found.is_empty || !found.obstacle.empty())
+    return {};
+  // The stream cannot be resumed on half a value, so steps that end within one store no position.
+  const auto position = target.position;
+  Result<void> written = write_key(item, [&](Words words) {
+    Result<void> added = target.add(db, words);
+    target.position = [] { return std::string(); };
+    return added;
+  });
+  target.position = position;
+  return written;
+}
+
 // Empty: there is none. `tolerance_ms`: for deadlines.
 std::string_view difference_of(uint64_t db, const Sample& original, const Sample& copy,
                                int64_t horizon_ms, int64_t tolerance_ms) {
@@ -38,11 +64,7 @@ std::string_view difference_of(uint64_t db, const Sample& original, const Sample
   if (is_gone(original, theirs) && is_gone(copy, ours)) return {};
   if (!original.payload) return only_in_target;
   if (!copy.payload) {
-    RdbItem item;
-    item.name = original.key;
-    item.db = db;
-    item.value = value_in_payload(*original.payload).value_or(EncodedValue());
-    const bool was_left_out = !examine_key(item).obstacle.empty();
+    const bool was_left_out = !examine_key(item_of(db, original)).obstacle.empty();
     return was_left_out ? "" : "keys that are missing in the target";
   }
   if (!theirs || !ours || theirs->digest != ours->digest) return "keys with another value";
@@ -198,21 +220,43 @@ class ServerComparer {
       COTERIE_CHECK(catch_up_(index, places[first]));
       const auto group = std::span<const Sample>(samples.keys).subspan(first, end - first);
       COTERIE_TRY(verdicts, comparer_.judge(db, group, samples.time_ms, tolerance_ms(index)));
-      for (size_t i = 0; i < group.size(); ++i)
-        COTERIE_CHECK(settle(primary, db, group[i], verdicts[i]));
+      std::vector<Sample> differing;
+      for (size_t i = 0; i < group.size(); ++i) {
+        COTERIE_TRY(is_settled, settle(primary, db, group[i], verdicts[i]));
+        if (!is_settled) differing.push_back(std::move(samples.keys[first + i]));
+      }
+      COTERIE_CHECK(copy_again(db, differing, samples.time_ms, tolerance_ms(index)));
+    }
+    return {};
+  }
+
+  // A command that computes, such as VADD, may round differently here. What a client has written
+  // differs as well, and must stay. REQUIRES: the target is at the place where `originals` were read
+  Result<void> copy_again(uint64_t db, std::span<const Sample> originals, int64_t time_ms,
+                          int64_t tolerance) {
+    if (originals.empty()) return {};
+    COTERIE_TRY(status, target_.status());
+    if (status.shared) return comparer_.record(db, originals, time_ms, tolerance);
+    for (const Sample& original : originals) COTERIE_CHECK(write_sample(db, original, target_));
+    COTERIE_TRY(verdicts, comparer_.judge(db, originals, time_ms, tolerance));
+    for (size_t i = 0; i < verdicts.size(); ++i) {
+      if (verdicts[i].empty()) comparer_.result.copied_again.add(originals[i].key, db);
+      comparer_.note(verdicts[i], originals[i].key, db);
     }
     return {};
   }
 
   // A time to live in the stream of an old server has begun later here, by the lag of the import.
-  Result<void> settle(const Primary& primary, uint64_t db, const Sample& original,
+  // False: the key differs in another way.
+  Result<bool> settle(const Primary& primary, uint64_t db, const Sample& original,
                       std::string_view verdict) {
     if (verdict != other_deadline || primary.has_exact_deadlines() ||
         original.deadline_ms == state::no_deadline)
-      return comparer_.note(verdict, original.key, db), Result<void>();
+      return verdict.empty();
     const std::string deadline = std::to_string(original.deadline_ms);
     const std::string_view words[] = {"PEXPIREAT", original.key, deadline};
-    return target_.add(db, words);
+    COTERIE_CHECK(target_.add(db, words));
+    return true;
   }
 
   Source& source_;

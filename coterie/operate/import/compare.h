@@ -19,7 +19,8 @@ using CatchUp = std::function<Result<void>(size_t primary, const StreamPlace& pl
 
 // With `catch_up` the source may be written meanwhile. A key that differs is then read again together
 // with its place in the stream, and compared when the target is at that very place. So even a key
-// that changes all the time is compared.
+// that changes all the time is compared. If it still differs, it is copied again and compared once
+// more, unless others have written to the target.
 Result<Comparison> compare_with_server(Source& source, const CatchUp& catch_up, Target& target,
                                        const Options& options);
 

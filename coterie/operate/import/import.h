@@ -54,6 +54,7 @@ std::string describe(const Findings::value_type& finding);
 struct Comparison {
   uint64_t keys = 0;
   Findings differences;
+  Finding copied_again;  // keys that differed at first, and are equal now
 };
 
 struct Report {
