@@ -62,6 +62,7 @@ struct ImportFlags {
   std::string compare = "end", spool = "/var/tmp";
   uint64_t patience_s = 60;
   bool follow = false, scan = false, replace = false, merge = false, force = false, dry_run = false;
+  bool copy_settings = false, copy_users = false;
 };
 
 ImportFlags::ImportFlags(Flags& flags) {
@@ -80,6 +81,10 @@ ImportFlags::ImportFlags(Flags& flags) {
       "leave out what cannot be imported, and go on when a command fails or the data may not fit");
   flags.choice("--compare", {"end", "early", "never"}, compare,
                "when both sides are compared; early: before following, for a short switch");
+  flags.on("--copy-settings", copy_settings,
+           "also copy the server's eviction policy, notifications and similar settings");
+  flags.on("--copy-users", copy_users,
+           "also create the server's users that the target lacks, except those without a password");
   flags.on("--scan", scan, "copy with SCAN and DUMP without trying PSYNC");
   flags.text("--spool", "DIR", spool, "where a server's copy and writes wait to be applied");
   flags.number("--patience", "SECONDS", patience_s,
@@ -107,6 +112,8 @@ std::string ImportFlags::mistake() const {
     return "--from-cacert and --from-cert are for TLS: write --from rediss://HOST:PORT";
   if (!is_server() && (follow || scan || !(user + password_file).empty()))
     return "--follow, --scan and a login are for a server: write --from redis://HOST:PORT";
+  if (!is_server() && (copy_settings || copy_users))
+    return "files hold no settings and no users: to copy them, write --from redis://HOST:PORT";
   return "";
 }
 
@@ -137,6 +144,8 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
   options.force = given.force;
   options.dry_run = given.dry_run;
   options.patience = seconds(static_cast<int64_t>(given.patience_s));
+  options.copy_settings = given.copy_settings;
+  options.copy_users = given.copy_users;
   options.scan = given.scan;
   options.spool_directory = given.spool;
   if (given.follow) options.switch_over = &import_switches;
@@ -158,6 +167,14 @@ boost::json::array findings_as_json(const importer::Findings& findings) {
                                       {"count", found.count},
                                       {"examples", boost::json::value_from(found.examples)}});
   }
+  return all;
+}
+
+boost::json::array mismatches_as_json(const std::vector<importer::Mismatch>& mismatches) {
+  boost::json::array all;
+  for (const importer::Mismatch& one : mismatches)
+    all.push_back(
+        boost::json::object{{"name", one.name}, {"what", one.text}, {"copied", one.copied}});
   return all;
 }
 
@@ -185,6 +202,8 @@ void print_import_json(const importer::Report& report, bool dry_run) {
   json["left_out"] = findings_as_json(report.left_out);
   json["refusals"] = boost::json::value_from(report.refusals);
   json["notes"] = boost::json::value_from(report.notes);
+  json["settings"] = mismatches_as_json(report.settings);
+  json["users"] = mismatches_as_json(report.users);
   json["copied_again"] = report.comparison ? report.comparison->copied_again.count : 0;
   json["comparison"] = nullptr;
   if (report.comparison) {
@@ -217,6 +236,8 @@ void print_import_text(const importer::Report& report, bool dry_run) {
   if (report.commands_left_out > 0)
     row("left out", fmt::format("{} commands for databases above 15", report.commands_left_out));
   if (report.failed_commands > 0) row("failed", fmt::format("{} commands", report.failed_commands));
+  for (const importer::Mismatch& setting : report.settings) row("settings", setting.line());
+  for (const importer::Mismatch& user : report.users) row("users", user.line());
   for (const std::string& note : report.notes) row("note", note);
   if (!written) return;
   if (!report.comparison && report.method == "aof") return;  // only a snapshot can be compared

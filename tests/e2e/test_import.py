@@ -331,6 +331,14 @@ class EngineCases:
                 self.imported(Importer(self, source.directory, node, "--replace").result())
                 self.assertEqual(contents(target), contents(source.client))
 
+    def test_settings_and_users_are_equal_once_they_are_copied(self):
+        node, source = self.cluster(1)[1], self.redis("--notify-keyspace-events", "KEA", "--acl-pubsub-default", "resetchannels", "--maxclients", 50)
+        run(source.client, "ACL SETUSER shop on >secret ~shop:* &news +@all -@dangerous")
+        report = self.imported(Importer(self, source.url, node, "--copy-settings", "--copy-users").result())
+        self.assertEqual([(one["name"], one["copied"]) for one in report["settings"] + report["users"]], [("notify-keyspace-events", True), ("shop", True)])
+        report = Importer(self, source.url, node, "--dry-run").result()[1]
+        self.assertEqual(report["settings"] + report["users"], [])
+
     def test_file_scan_stream_and_the_way_back(self):
         node, source = self.cluster(1)[1], self.redis()
         target = self.target(node)

@@ -30,7 +30,8 @@ struct Options {
   Duration patience = seconds(60);  // with a source or a target that does not answer
 
   // For a running server.
-  bool scan = false;  // do not try PSYNC
+  bool scan = false;                               // do not try PSYNC
+  bool copy_settings = false, copy_users = false;  // otherwise their differences are only named
   std::string spool_directory = "/var/tmp";
   const std::atomic<bool>* switch_over = nullptr;  // follow until it is set. nullptr: do not follow
 
@@ -57,6 +58,15 @@ struct Comparison {
   Finding copied_again;  // keys that differed at first, and are equal now
 };
 
+// A setting or a user in which the two sides differ.
+struct Mismatch {
+  std::string line() const { return name.empty() ? text : name + ": " + text; }
+
+  std::string name;  // empty: none could be compared
+  std::string text;  // how it differs, and what was done or can be done
+  bool copied = false;
+};
+
 struct Report {
   std::string method;              // "file" (RDB), "aof", "psync" or "scan"
   std::vector<std::string> files;  // that were read, in order
@@ -76,6 +86,7 @@ struct Report {
 
   std::vector<std::string> refusals;  // why it has not begun, each with what to do. Empty: it has
   std::vector<std::string> notes;
+  std::vector<Mismatch> settings, users;
   std::optional<Comparison> comparison;
 };
 

@@ -12,6 +12,8 @@
 #include "coterie/operate/import/lineage.h"
 #include "coterie/operate/import/replay.h"
 #include "coterie/operate/import/replication.h"
+#include "coterie/operate/import/settings.h"
+#include "coterie/operate/import/users.h"
 
 namespace coterie::importer {
 
@@ -56,6 +58,7 @@ class ServerImport {
   Result<void> catch_up();
   Result<void> follow();
   Result<void> compare();
+  Result<void> compare_configuration(bool may_write);
   Result<void> follow_and_compare();
   uint64_t writes() const;
 
@@ -130,7 +133,7 @@ Result<void> ServerImport::attempt() {
   report_.method = replicates ? "psync" : "scan";
   if (!replicates || replications_[0]->has_full_copy()) {
     COTERIE_TRY(written, write_copies());
-    if (!written) return {};
+    if (!written) return options_.dry_run ? compare_configuration(false) : Result<void>();
   }
   if (replicates) {
     begin_replays();
@@ -139,6 +142,7 @@ Result<void> ServerImport::attempt() {
     COTERIE_CHECK(compare());
   }
   COTERIE_CHECK(source_.check_layout());
+  COTERIE_CHECK(compare_configuration(true));  // last, so that the copy raises no notifications
   return finish_import(target_, report_);
 }
 
@@ -316,6 +320,9 @@ Result<void> ServerImport::catch_up() {
 }
 
 Result<void> ServerImport::follow() {
+  COTERIE_CHECK(compare_configuration(false));  // while there is time to act
+  for (const Mismatch& setting : report_.settings) options_.say("settings: " + setting.line());
+  for (const Mismatch& user : report_.users) options_.say("users: " + user.line());
   options_.say(
       "caught up and following. To switch, stop the writers and press Ctrl-C (or send TERM)");
   Instant look_at;
@@ -357,6 +364,14 @@ Result<void> ServerImport::compare() {
   const Error& error = comparison.error();
   if (error.fault != Fault::refused) return tl::unexpected(error);
   return fail(error.fault, "while comparing (which --compare never leaves out): " + error.message);
+}
+
+Result<void> ServerImport::compare_configuration(bool may_write) {
+  COTERIE_TRY(settings, compare_settings(source_.primaries[0], target_, options_, may_write));
+  COTERIE_TRY(users, compare_users(source_.primaries[0], target_, options_, may_write));
+  report_.settings = std::move(settings);
+  report_.users = std::move(users);
+  return {};
 }
 
 uint64_t ServerImport::writes() const {

@@ -45,6 +45,7 @@ class Primary {
   bool has_exact_deadlines() const;
 
   Result<resp::Value> ask(std::initializer_list<std::string_view> words);  // errors as faults
+  Result<std::vector<resp::Value>> ask(const Requests& requests) { return ask_in(db_, requests); }
   Result<StreamPlace> place();
   Result<std::vector<uint64_t>> databases();  // that may have keys
   // The next keys of a database. `cursor` is "0" at the beginning, and again at the end.
