@@ -37,7 +37,7 @@ const std::string increment = "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n";
 TEST(AppendOnlyFiles, CanBeTornAtAnyByteWithOrWithoutZeros) {
   std::string whole;
   for (const std::string& unit :
-       {increment, std::string("#TS:1700000000\r\n"),
+       {increment, std::string("#TS:1700000000\r\n"), increment,
         "*1\r\n$5\r\nMULTI\r\n" + increment + "#TS:1700000001\r\n*1\r\n$4\r\nexec\r\n",
         increment}) {
     for (size_t cut = 0; cut < unit.size(); ++cut) {

@@ -102,13 +102,16 @@ class AppendOnly(ImportTest):
     def test_no_command_is_applied_twice_after_interruptions(self):
         rounds = 20_000
         work = commands("MULTI", "INCR count", "RPUSH list " + "x" * 100, "EXEC") * rounds
-        manifest = self.parts(commands("SELECT 15") + work, b"", work)
+        manifest = self.parts(commands("SELECT 15") + work, b"", work + commands("DEL other"))
         run(self.client, "CONFIG SET maxmemory 1mb")
         self.assertIn("OOM", self.load(manifest)[1]["error"])
         run(self.client, "CONFIG SET maxmemory 4mb")  # so it cannot end before it is killed
         importer = Importer(self, manifest, self.node)
         wait_until(lambda: run(self.client, "EXISTS count") == [1], "the import to reach the last file")
         importer.kill()
+        self.node.kill()
+        self.node.start()
+        wait_until(lambda: run(self.client, "EXISTS count") == [1], "the node to be back")
         run(self.client, "CONFIG SET maxmemory 0")
         self.assertTrue(self.imported(self.load(manifest))["resumed"])
         for db in (0, 15):

@@ -224,6 +224,8 @@ TEST_F(Dumps, NewerVersionsAndShortBackLengthsBeginWithFeatureLevel5) {
     const std::string payload = payload_of(from_hex("00 0161"), version);
     EXPECT_FALSE(restore_value(payload, 0, 4));
     EXPECT_EQ(restore_value(payload, 0, 5).has_value(), version == 14 || version == 80);
+    EXPECT_EQ(restore_value(payload, 0, 17).has_value(), version == 14 || version == 80);
+    EXPECT_EQ(restore_value(payload, 0, 18).has_value(), version <= 15 || version == 80);
   }
   for (const rdb::BackLength form : {rdb::BackLength::padded, rdb::BackLength::shortest}) {
     rdb::ListpackWriter members(form);
