@@ -5,33 +5,60 @@
 #include <utility>
 
 #include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/rdb/linked_vectors.h"
 #include "coterie/server/state/rdb/rdb_file.h"
+#include "coterie/server/state/rdb_survey.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
+
+namespace {
+
+void write_rdb_key(const Record& record, uint8_t encoding, rdb::Writer& out) {
+  if (record.deadline_ms() != no_deadline) {
+    out.byte(rdb::opcode_deadline_ms);
+    out.little_endian(static_cast<uint64_t>(record.deadline_ms()), 8);
+  }
+  out.byte(encoding);
+  out.string(record.key());
+}
+
+}  // namespace
+
+RdbExport::RdbExport(const StateData& state, bool with_keys, rdb::Target target)
+    : keys_(with_keys ? RdbKeys(state, target) : RdbKeys(StateData(), target)),
+      file_(state, state.now_ms, target) {}
 
 std::string RdbExport::next(size_t bytes) {
   if (file_.has_begun()) {
     std::string piece = keys_.next(bytes);
     return file_.add(std::move(piece), keys_.complete());
   }
-  keys_.seek_version(bytes);
+  keys_.survey(bytes);
   if (!keys_.version()) return {};
-  file_.need_version(*keys_.version());
+  file_.expect(*keys_.version(), keys_.manifest());
   return file_.begin();
 }
 
-RdbFile::RdbFile(Libraries libraries, int64_t now_ms)
-    : libraries_(std::move(libraries)),
+RdbFile::RdbFile(const StateData& state, int64_t now_ms, rdb::Target target)
+    : target_(target),
+      libraries_(survey_libraries(state.libraries, target, manifest_)),
       now_ms_(now_ms),
-      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {}
+      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {
+  if (target.is_named()) survey_cluster(state, manifest_);
+}
+
+void RdbFile::expect(uint16_t version, const rdb::Manifest& keys) {
+  version_ = std::max(version_, version);
+  manifest_.add(keys);
+}
 
 std::string RdbFile::begin() {
   rdb::Writer out;
   out.raw(rdb::file_header(version_));
-  out.byte(rdb::opcode_auxiliary);
-  out.string("ctime");
-  out.string(std::to_string(now_ms_ / 1'000));
+  rdb::write_auxiliary("ctime", std::to_string(now_ms_ / 1'000), out);
+  manifest_.write_remarks(out);
+  if (target_.is_named()) manifest_.write_totals(out);
   for (uint64_t rank = 0; rank < libraries_.size(); ++rank) {
     out.byte(rdb::opcode_library);
     out.string(libraries_.at(rank).source.view());
@@ -49,16 +76,20 @@ std::string RdbFile::add(std::string keys, bool is_last) {
   return keys + out.take();
 }
 
-RdbKeys::RdbKeys(Keyspace keyspace, int64_t now_ms)
-    : keyspace_(std::move(keyspace)), now_ms_(now_ms), version_(rdb::version_of_redis_6) {
+RdbKeys::RdbKeys(const StateData& state, rdb::Target target)
+    : keyspace_(state.keyspace),
+      now_ms_(state.now_ms),
+      target_(target),
+      version_(target.file_version().value_or(rdb::version_of_redis_6)) {
+  if (target.is_named()) survey_group(state, manifest_);
   keyspace_.release_deadlines();
 }
 
 std::optional<uint16_t> RdbKeys::version() const {
-  return stage_ == Stage::version ? std::nullopt : std::optional(version_);
+  return stage_ == Stage::survey ? std::nullopt : std::optional(version_);
 }
 
-void RdbKeys::seek_version(size_t bytes) {
+void RdbKeys::survey(size_t bytes) {
   if (walk(bytes)) return;
   db_ = 0;
   stage_ = Stage::keys;
@@ -66,7 +97,7 @@ void RdbKeys::seek_version(size_t bytes) {
 
 std::string RdbKeys::next(size_t bytes) {
   if (!walk(bytes)) stage_ = Stage::complete;
-  if (!complete() && out_.size() == 0) {  // it has found only expired keys
+  if (!complete() && out_.size() == 0) {  // it has only skipped keys, or linked vectors
     out_.byte(rdb::opcode_database);
     out_.length(static_cast<uint64_t>(std::max(selected_db_, 0)));
   }
@@ -87,6 +118,9 @@ bool RdbKeys::walk(size_t bytes) {
   for (work_ = 0; work_ < bytes;) {
     if (value_) {
       continue_value();
+    } else if (vectors_) {
+      work_ += vectors_->advance(out_);
+      if (vectors_->complete()) vectors_.reset();
     } else if (db_ == databases) {
       return false;
     } else if (slot_ == slots || keyspace_.records(db_) == 0) {
@@ -100,10 +134,10 @@ bool RdbKeys::walk(size_t bytes) {
       keyspace_.visit_slot(db_, slot_, rank_, [&](const Record& record) {
         ++rank_;
         take(record);
-        return !value_ && work_ < bytes;
+        return !value_ && !vectors_ && work_ < bytes;
       });
-      // The search for the version reads only streams, and learns only now that it needs these blocks.
-      if (stage_ == Stage::version && value_ &&
+      // The survey reads only streams, and learns only now that it needs these blocks.
+      if (stage_ == Stage::survey && value_ &&
           value_->value().footprint().storable > value_->value().footprint().unstored)
         break;
     }
@@ -112,36 +146,48 @@ bool RdbKeys::walk(size_t bytes) {
 }
 
 void RdbKeys::take(const Record& record) {
-  constexpr uint64_t work_of_any_key = 32, step_bytes = 16'384, step_max = 256;
+  constexpr uint64_t work_of_any_key = 32;
   work_ += work_of_any_key;
-  const Value& value = record.value;
-  const bool may_raise_version =
-      value.is(ValueType::stream) ||
-      (record.has_field_deadlines() && version_ < rdb::version_of_redis_7_4);
-  if (record.expired(now_ms_) || (stage_ == Stage::version && !may_raise_version)) return;
-  value_.emplace(value, now_ms_);
-  version_ = std::max(version_, value_->version());
-  const uint64_t element_bytes = 1 + value.content_bytes() / value.elements();
-  step_ = std::clamp<uint64_t>(step_bytes / element_bytes, 1, step_max);
-  if (stage_ == Stage::version) {
-    if (!value.is(ValueType::stream))
-      value_.reset();  // only a stream's blocks can raise it further
-    return;
+  if (record.expired(now_ms_)) return;
+  if (stage_ == Stage::survey) return survey_record(record);
+  if (is_exported(record.value.type(), target_)) return write_record(record);
+  work_ += record.value.content_bytes();  // want_values() has counted it, and fetched no further
+}
+
+void RdbKeys::survey_record(const Record& record) {
+  survey_key(record, db_, now_ms_, target_, manifest_);
+  if (target_.file_version()) return;
+  if (record.value.is(ValueType::stream)) {
+    begin_value(record.value);  // any of its blocks can raise the version
+  } else if (record.has_field_deadlines() && version_ < rdb::version_of_redis_7_4) {
+    version_ = std::max(version_, Dump(record.value, now_ms_).version());
   }
+}
+
+void RdbKeys::write_record(const Record& record) {
   if (std::exchange(selected_db_, db_) != db_) {
     out_.byte(rdb::opcode_database);
     out_.length(db_);
   }
-  if (record.deadline_ms() != no_deadline) {
-    out_.byte(rdb::opcode_deadline_ms);
-    out_.little_endian(static_cast<uint64_t>(record.deadline_ms()), 8);
-  }
-  const std::string beginning = value_->take_part();  // the key follows the encoding
-  out_.raw(std::string_view(beginning).substr(0, 1));
-  out_.string(record.key());
-  out_.raw(std::string_view(beginning).substr(1));
   work_ += record.key().size();
+  if (record.value.is(ValueType::vector_set) && !target_.is_coterie()) {
+    rdb::Writer key;
+    write_rdb_key(record, rdb::LinkedVectors::encoding, key);
+    vectors_ = std::make_shared<rdb::LinkedVectors>(record.value.as<VectorSetValue>(), key.take());
+    return;
+  }
+  begin_value(record.value);
+  const std::string beginning = value_->take_part();
+  write_rdb_key(record, static_cast<uint8_t>(beginning[0]), out_);
+  out_.raw(std::string_view(beginning).substr(1));
   continue_value();
+}
+
+void RdbKeys::begin_value(const Value& value) {
+  constexpr uint64_t step_bytes = 16'384, step_max = 256;
+  value_.emplace(value, now_ms_, feature_level_known, target_);
+  const uint64_t element_bytes = 1 + value.content_bytes() / value.elements();
+  step_ = std::clamp<uint64_t>(step_bytes / element_bytes, 1, step_max);
 }
 
 void RdbKeys::continue_value() {

@@ -8,6 +8,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/connection/clients/client.h"
+#include "coterie/server/node/messages/rdb_request.h"
 
 namespace coterie::server {
 
@@ -16,7 +17,7 @@ constexpr size_t rdb_piece_bytes = 128u << 10;
 }
 
 void RdbTransfer::begin(const state::StateData& state, uint64_t seed) {
-  file_.emplace(state, wants_keys);
+  file_.emplace(state, wants_keys, target);
   table_ = state.stored_values;
   if (wants_keys && table_ != nullptr) values_ = std::make_shared<state::ReadAhead>();
   draw_mark(seed);
@@ -48,8 +49,9 @@ void RdbTransfer::ask_for_piece(Client& client, node::Durability& node) {
   using enum node::BackupRequest::Kind;
   if (client.pipeline().waiting()) return;
   client.info().reads_backup = true;
-  const node::Ticket ticket =
-      node.read_backup(client.info().id, {std::exchange(has_asked_, true) ? next : rdb});
+  const node::Ticket ticket = node.read_backup(client.info().id, std::exchange(has_asked_, true)
+                                                                     ? node::BackupRequest{next}
+                                                                     : node::rdb_request(target));
   FunctionPlan plan{[this, &client](const Reply& answer) {
     if (is_relayed_) relay(client, answer);
     return reply_ok();

@@ -1,4 +1,4 @@
-// An RDB file for `redis-cli --rdb`, sent as a Redis primary sends it without a disk: "$EOF:", a mark,
+// An RDB file for an export, sent as a Redis primary sends it without a disk: "$EOF:", a mark,
 // the file, and the mark again. The connection asks for the next piece when its socket has taken the
 // last one, so the file is never in memory.
 #pragma once
@@ -20,6 +20,7 @@ struct RdbTransfer {
   bool takes_mark = false;  // capa eof
   bool wants_only_file = false;
   bool wants_keys = true;
+  state::rdb::Target target;
 
   // Freezes the state. `seed`: any number that a client cannot foresee.
   void begin(const state::StateData& state, uint64_t seed);

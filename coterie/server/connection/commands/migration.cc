@@ -126,6 +126,11 @@ Outcome run_replconf(LocalCall& call) {
       asked.wants_only_file = true;
     } else if (same_word(rest[0], "rdb-filter-only") && same_word(rest[1], "functions")) {
       asked.wants_keys = false;
+    } else if (same_word(rest[0], "rdb-for")) {
+      const auto target = state::rdb::Target::parse(rest[1]);
+      if (!target)
+        return call.refuse("ERR rdb-for takes " + std::string(state::rdb::Target::names_hint));
+      asked.target = *target;
     } else {
       return refuse_replication(call);
     }

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/node/messages/rdb_request.h"
 #include "coterie/server/node/replica/backup_readers.h"
 
 namespace coterie::shard {
@@ -115,7 +116,17 @@ void ClusterBackups::on_piece(Reader& reader, const CopyMessage& message) {
 void ClusterBackups::on_rdb_piece(Reader& reader, const node::GroupPiece& piece, bool ends_pass) {
   state::RdbFile& file = *reader.file;
   if (file.has_begun()) return answer(reader, file.add(piece.data.text(), ends_pass));
-  file.need_version(static_cast<uint16_t>(piece.digest));
+  if (piece.last) {
+    // A node of an earlier release ignores the target, and sends no manifest.
+    const auto manifest = from_wire<state::rdb::Manifest>(piece.data);
+    if (!manifest && node::rdb_target_of(reader.request).is_named()) {
+      return refuse(
+          reader,
+          fmt::format("ERR a node of group {} cannot export for a target: upgrade all nodes",
+                      piece.group));
+    }
+    file.expect(static_cast<uint16_t>(piece.digest), manifest.value_or(state::rdb::Manifest()));
+  }
   answer(reader, ends_pass ? file.begin() : "");
 }
 
@@ -140,7 +151,8 @@ void ClusterBackups::send_first(Reader& reader) {
   about.position.stamp_ms = time_ms;
   reader.group = list.groups.front();
   reader.ended = about.last = reader.request.kind == point;
-  if (reader.request.kind == rdb) reader.file.emplace(control.data().libraries, time_ms);
+  if (reader.request.kind == rdb)
+    reader.file.emplace(control.data(), time_ms, node::rdb_target_of(reader.request));
   answer(reader, reader.request.kind == snapshot
                      ? std::string(node::groups_magic) + to_wire(list).text()
                      : "");

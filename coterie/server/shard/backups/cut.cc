@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/messages/rdb_request.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -226,7 +227,8 @@ void Cut::freeze() {
                         {.kind = CopyMessage::Kind::freeze,
                          .cut = id_,
                          .group = group,
-                         .for_rdb = request_.kind == node::BackupRequest::Kind::rdb});
+                         .for_rdb = request_.kind == node::BackupRequest::Kind::rdb,
+                         .rdb_target = node::rdb_target_of(request_).number()});
   }
   enter(Stage::freezing, patience_ / freeze_requests_max);
 }

@@ -30,7 +30,7 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
     const state::State& state = *groups_.local_state(request.group);
     Copy& copy = copies_[key];
     if (request.for_rdb) {
-      copy.rdb.emplace(state.data().keyspace, state.now_ms());
+      copy.rdb.emplace(state.data(), state::rdb::Target::of_number(request.rdb_target));
     } else {
       copy.source.emplace(state);
     }
@@ -82,9 +82,10 @@ void FrozenCopies::make_piece(Copy& copy) const {
     return;
   } else if (!copy.rdb->version()) {
     copy.rdb_values.go_on();
-    copy.rdb->seek_version(piece_bytes_);
+    copy.rdb->survey(piece_bytes_);
     copy.newest.digest = copy.rdb->version().value_or(0);
     copy.newest.last = copy.rdb->version().has_value();
+    if (copy.newest.last) copy.newest.data = to_wire(copy.rdb->manifest());
     return;
   } else {
     copy.rdb_values.go_on();

@@ -36,8 +36,9 @@ struct CopyMessage {
   node::GroupPiece piece = {};      // for `lost`, its data name the keys whose values are damaged
   node::LogPosition position = {};  // for `frozen`
   // For `freeze`. The copy is then read twice: first its pieces are empty, and the last of these has the
-  // version of RDB as its digest. The further ones hold the keys.
+  // version of RDB as its digest and the manifest as its data. The further ones hold the keys.
   bool for_rdb = false;
+  uint32_t rdb_target = 0;  // rdb::Target::number()
 };
 
 void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message);

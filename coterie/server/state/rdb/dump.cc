@@ -279,8 +279,11 @@ Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t f
   return value;
 }
 
-Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
-    : value_(std::move(value)), feature_level_(feature_level), end_(value_.elements()) {
+Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level, rdb::Target target)
+    : value_(std::move(value)),
+      feature_level_(feature_level),
+      target_(target),
+      end_(value_.elements()) {
   switch (value_.type()) {
     case ValueType::string:
       out_.byte(plain_string);
@@ -290,10 +293,7 @@ Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
       out_.length(value_.as<PagedString>().size());
       return;
     case ValueType::json:
-      out_.byte(of_module);
-      out_.length(module_id_of_documents);
-      out_.length(module_string_mark);
-      out_.length(value_.json().root().weight().text_bytes);
+      begin_document();
       return;
     case ValueType::vector_set:
     case ValueType::bloom_filter:
@@ -314,40 +314,56 @@ Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
       begin_hash(now_ms);
       break;
     case ValueType::stream: {
-      const rdb::StreamFormat format = rdb::format_for(value_.stream().get());
+      const Stream& stream = value_.stream().get();
+      const rdb::StreamFormat format = target_.stream_format(stream);
       out_.byte(static_cast<uint8_t>(format));
-      version_ = rdb::first_version_with(format);
-      end_ = value_.stream().get().entries.blocks().size();
+      if (!target_.file_version()) version_ = rdb::first_version_with(format);
+      end_ = stream.entries.blocks().size();
     }
   }
   out_.length(end_ - next_);
+}
+
+void Dump::begin_document() {
+  out_.byte(target_.has_documents() ? of_module : plain_string);
+  if (target_.has_documents()) {
+    out_.length(module_id_of_documents);
+    out_.length(module_string_mark);
+  }
+  out_.length(value_.json().root().weight().text_bytes);
 }
 
 void Dump::begin_hash(int64_t now_ms) {
   const HashValue& hash = value_.hash();
   next_ = hash.expired(now_ms);
   const int64_t first = hash.deadline_ms(hash.at(next_).field.view());
-  if (first == no_deadline) return out_.byte(plain_hash);
+  if (first == no_deadline || !target_.has_field_deadlines()) return out_.byte(plain_hash);
   first_deadline_ms_ = first;
+  if (version() == rdb::version_of_valkey_9) return out_.byte(expiring_hash_of_valkey);
   version_ = rdb::version_of_redis_7_4;
   out_.byte(expiring_hash);
   out_.little_endian(static_cast<uint64_t>(first), 8);
 }
 
 void Dump::write_field(const FieldText& field) {
-  if (first_deadline_ms_ != 0) {
-    const int64_t deadline = value_.hash().deadline_ms(field.field.view());
+  const bool is_timed = first_deadline_ms_ != 0;
+  const bool deadline_follows = is_timed && version() == rdb::version_of_valkey_9;
+  const int64_t deadline = is_timed ? value_.hash().deadline_ms(field.field.view()) : no_deadline;
+  if (is_timed && !deadline_follows) {
     out_.length(deadline == no_deadline ? 0
                                         : static_cast<uint64_t>(deadline - first_deadline_ms_) + 1);
   }
   out_.string(field.field.view());
   out_.string(field.value.view());
+  if (deadline_follows)
+    out_.little_endian(deadline == no_deadline ? UINT64_MAX : static_cast<uint64_t>(deadline), 8);
 }
 
 // A server that expects the other form of a back length aborts when it reads the stream. The version
 // makes all of those refuse the payload instead.
 void Dump::write_block(const StreamBlock& block) {
-  if (!level_has(feature_level_, Feature::newer_dumps)) {
+  if (!level_has(feature_level_, Feature::newer_dumps) ||
+      target_.back_length() == rdb::BackLength::padded) {
     rdb::write_stream_block(block, rdb::BackLength::padded, out_);
   } else if (rdb::write_stream_block(block, rdb::BackLength::shortest, out_)) {
     version_ = rdb::version_of_redis_8_8;
@@ -363,7 +379,7 @@ bool Dump::advance_document(uint64_t elements) {
                         std::min<uint64_t>(elements, UINT32_MAX) * element_bytes, piece);
   out_.raw(piece);
   if (!complete) return false;
-  out_.length(module_end_mark);
+  if (target_.has_documents()) out_.length(module_end_mark);
   next_ = end_;
   return true;
 }
@@ -411,7 +427,7 @@ bool Dump::advance(uint64_t elements) {
     case ValueType::stream: {
       const Stream& stream = value_.stream().get();
       if (count > 0) write_block(*stream.entries.blocks().at(first));
-      if (next_ == end_) rdb::write_stream_end(stream, out_);
+      if (next_ == end_) rdb::write_stream_end(stream, target_.stream_format(stream), out_);
     }
   }
   return next_ == end_;

@@ -11,6 +11,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/rdb/rdb.h"
+#include "coterie/server/state/rdb/target.h"
 #include "coterie/server/state/values/value.h"
 
 namespace coterie::state {
@@ -29,8 +30,11 @@ constexpr std::optional<uint64_t> version_of_document(uint64_t module_id) {
 // Writes a payload, a part at a time. The bytes do not depend on the sizes of the parts.
 class Dump {
  public:
-  // Expired fields of a hash are left out. REQUIRES: some element is left
-  Dump(Value value, int64_t now_ms, uint16_t feature_level = feature_level_known);
+  // Expired fields of a hash are left out. So is what the target lacks of a hash or a stream, and a
+  // document becomes a string if it must. Vector sets and filters always have Coterie's own form.
+  // REQUIRES: some element is left
+  Dump(Value value, int64_t now_ms, uint16_t feature_level = feature_level_known,
+       rdb::Target target = {});
 
   bool advance(uint64_t elements);  // by as many, or by a block of a stream. True: it is complete
   const Value& value() const { return value_; }
@@ -38,10 +42,11 @@ class Dump {
   size_t size() const { return out_.size(); }
   // For files, instead of take(): the bytes since the last call, and the version that they need.
   std::string take_part() { return out_.take(); }
-  uint16_t version() const { return version_; }
-  std::string take() { return out_.take_payload(version_); }
+  uint16_t version() const { return target_.file_version().value_or(version_); }
+  std::string take() { return out_.take_payload(version()); }
 
  private:
+  void begin_document();
   void begin_hash(int64_t now_ms);
   void write_field(const FieldText& field);
   void write_block(const StreamBlock& block);
@@ -49,10 +54,11 @@ class Dump {
 
   Value value_;
   uint16_t feature_level_;
+  rdb::Target target_;
   rdb::Writer out_;
   uint16_t version_ = rdb::version_of_redis_6;
   uint64_t next_ = 0, end_ = 0;    // ranks of elements; of a stream those of its blocks
-  int64_t first_deadline_ms_ = 0;  // of the fields of a hash; 0: none has one
+  int64_t first_deadline_ms_ = 0;  // of the fields of a hash; 0: none is written
   json::PrintPosition printed_;    // of a document
 };
 

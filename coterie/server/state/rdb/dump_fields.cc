@@ -13,17 +13,8 @@ namespace coterie::state::rdb {
 
 namespace {
 
-// Nine letters of six bits each, and the version 0.
-constexpr uint64_t module_id_named(std::string_view name) {
-  constexpr std::string_view letters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  uint64_t id = 0;
-  for (const char letter : name) id = id << 6 | letters.find(letter);
-  return id << 10;
-}
 constexpr uint64_t own_vector_sets = module_id_named("coterie-v"),
-                   own_bloom_filters = module_id_named("coterie-b"),
-                   vector_sets_of_redis = module_id_named("vectorset");
+                   own_bloom_filters = module_id_named("coterie-b");
 
 uint64_t module_number(Reader& in) {
   return in.require(in.length() == module_number_mark) ? in.length() : 0;
@@ -59,15 +50,15 @@ std::optional<search::Vector> vector_of_redis(std::string_view raw, size_t dimen
 
 // As Redis 8.8 was seen to write it. The numbers behind each vector are its links, and at last its factors.
 void read_vector_set_of_redis(Reader& in, VectorSetValue& fields) {
-  constexpr uint64_t has_attributes = 2;  // the other flag is for REDUCE
   const uint64_t dimensions = module_number(in), count = module_number(in);
   const auto quantization = static_cast<search::Quantization>(module_number(in) % 256);
   const uint64_t flags = module_number(in);
   in.require(dimensions - 1 < search::limits::dimensions &&
-             quantization <= search::Quantization::signs && (flags & ~has_attributes) == 0);
+             quantization <= search::Quantization::signs &&
+             (flags & ~vectors_have_attributes) == 0);
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     const std::string name = module_string(in),
-                      attributes = flags == has_attributes ? module_string(in) : "",
+                      attributes = flags == vectors_have_attributes ? module_string(in) : "",
                       packed = module_string(in);
     uint64_t factors = 0;
     for (uint64_t left = module_number(in); left > 0 && in.ok(); --left)

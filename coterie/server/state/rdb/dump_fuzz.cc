@@ -1,8 +1,9 @@
 // Any bytes as a payload of RESTORE, under a checksum that is right: an error, or a value that a
-// snapshot can hold and that comes back from its own dump.
+// snapshot can hold and that comes back from its own dump. They are also read as the beginning of an export.
 #include "coterie/base/assert.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/rdb/manifest.h"
 
 namespace coterie::state {
 namespace {
@@ -31,6 +32,7 @@ void check_in_snapshot(const Value& stream) {
 }
 
 void check(std::string_view body) {
+  rdb::Manifest::read(body);
   rdb::Writer payload;
   payload.raw(body);
   const auto value = restore_value(payload.take_payload(rdb::version_of_redis_8_8), now_ms);

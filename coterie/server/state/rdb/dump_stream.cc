@@ -38,10 +38,24 @@ void write_all(const Tree& tree, Writer& out, Write&& write) {
   tree.visit(0, [&](const auto& element) { return write(element), true; });
 }
 
+// Released entries count as delivered in 1970, so that XAUTOCLAIM still takes them at once.
+StreamGroup with_released_assigned(const StreamGroup& group) {
+  StreamGroup changed = group;
+  group.pending().visit(0, [&](const PendingEntry& entry) {
+    if (entry.is_released())
+      changed.assign(entry.id, changed.consumer("coterie-released"), 0, entry.deliveries);
+    return true;
+  });
+  return changed;
+}
+
 void write_group(const StreamGroup& group, StreamFormat format, Writer& out) {
+  if (format < StreamFormat::redis_8_8 && group.released() > 0)
+    return write_group(with_released_assigned(group), format, out);
   out.string(group.name.view());
   write_id(group.last_delivered, out);
-  out.length(group.entries_read.value_or(entries_read_unknown));
+  if (format >= StreamFormat::redis_7_0)
+    out.length(group.entries_read.value_or(entries_read_unknown));
   write_all(group.pending(), out, [&](const PendingEntry& entry) {
     write_raw_id(entry.id, out);
     write_time(std::max<int64_t>(entry.delivered_ms, 0), out);
@@ -276,12 +290,14 @@ bool write_stream_block(const StreamBlock& block, BackLength form, Writer& out) 
   return packed.depends_on_form();
 }
 
-void write_stream_end(const Stream& stream, Writer& out) {
-  const StreamFormat format = format_for(stream);
+void write_stream_end(const Stream& stream, StreamFormat format, Writer& out) {
   out.length(stream.entries.size());
-  for (const StreamId id : {stream.last_id, stream.first_id(), stream.highest_deleted})
-    write_id(id, out);
-  out.length(stream.entries_added);
+  write_id(stream.last_id, out);
+  if (format >= StreamFormat::redis_7_0) {
+    write_id(stream.first_id(), out);
+    write_id(stream.highest_deleted, out);
+    out.length(stream.entries_added);
+  }
   write_all(stream.groups.all(), out,
             [&](const StreamGroup& group) { write_group(group, format, out); });
   if (format >= StreamFormat::redis_8_6) write_producers(stream.producers, out);

@@ -23,7 +23,8 @@ StreamFormat format_for(const Stream& stream);
 uint16_t first_version_with(StreamFormat format);  // REQUIRES: format_for() can return it
 // True: only a server that has this form of back lengths can read the block.
 bool write_stream_block(const StreamBlock& block, BackLength form, Writer& out);
-void write_stream_end(const Stream& stream, Writer& out);
+// What the format lacks is left out, but released entries go to the consumer "coterie-released".
+void write_stream_end(const Stream& stream, StreamFormat format, Writer& out);
 
 // Faults are latched in the reader: a format that is none of the above, and all that no commands
 // could have made of a stream.
