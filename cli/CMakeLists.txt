@@ -1,6 +1,6 @@
 # Three programs, with a file for each subcommand. All but main() are libraries, which the tests use too.
 #   coterie            serve/, local/, operate/, recipes/   serves and looks after clusters, and starts the other two
-#   coterie-transfer   transfer/                            backs up, restores, imports and processes data
+#   coterie-transfer   transfer/                            backs up, restores, imports, exports and processes data
 #   coterie-tools      tools/, course/                      simulates, checks, tortures and teaches
 # stand_in/ also belongs to `coterie`, and starts a node from Redis' settings.
 # This folder has the main() of `coterie` and the table of subcommands. common/ has what all three programs share.
@@ -51,7 +51,7 @@ if(COTERIE_LABS AND COTERIE_LINK_COURSE)
 endif()
 
 add_library(coterie_cli_transfer STATIC ${transfer_sources})
-target_link_libraries(coterie_cli_transfer PUBLIC coterie_cli coterie_backup coterie_import coterie_object_store coterie_pipe coterie_map_reduce)
+target_link_libraries(coterie_cli_transfer PUBLIC coterie_cli coterie_backup coterie_import coterie_export coterie_object_store coterie_pipe coterie_map_reduce)
 coterie_precompile(coterie_cli_transfer SETS node)
 coterie_unite(coterie_cli_transfer)
 

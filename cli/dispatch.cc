@@ -55,6 +55,7 @@ constexpr Subcommand for_moving[] = {
     {"backup", nullptr, "back up a running cluster, once or continuously; verify a backup", true},
     {"restore", nullptr, "build a new cluster from a backup, at any point in time", true},
     {"import", nullptr, "copy the data of Redis or Valkey, from a server or an RDB file", true},
+    {"export", nullptr, "write an RDB file for a given version of Redis or Valkey", true},
     {"pipe", nullptr, "copy keys, streams or files into PostgreSQL, files or Coterie, and follow",
      true},
     {"mapreduce", nullptr, "run any programs as mappers and reducers: here, or on a cluster", true},

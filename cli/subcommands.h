@@ -39,6 +39,7 @@ int manage_service(Arguments arguments);
 int back_up(Arguments arguments);
 int restore(Arguments arguments);
 int import_data(Arguments arguments);
+int export_data(Arguments arguments);
 int pipe_data(Arguments arguments);
 int run_mapreduce(Arguments arguments);
 

@@ -78,6 +78,7 @@ class Subcommands(ImageTest):
         node = self.start("serve --data node --tiering yes --audit-log audit.log")
         wait_until(lambda: self.start("status --ready").wait() == 0, "the node to be ready", step_s=0.2)
         self.import_from_redis()
+        self.expect("export --for redis-7.0 --to dump.rdb", "200 keys")
         self.expect("backup --to backup --verify")
         self.expect("backup list --from backup")
         self.expect("backup verify --from backup")

@@ -30,6 +30,10 @@ if(EXISTS ${COTERIE_ENGINES}/redis-py/bin/python)
   set_tests_properties(engines.client_on_redis_py_7 PROPERTIES TIMEOUT 600 ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONDONTWRITEBYTECODE=1")
 endif()
 
+add_test(NAME engines.export COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_export_targets.py)
+set_tests_properties(engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+  ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONPATH=${e2e};PYTHONDONTWRITEBYTECODE=1")
+
 add_test(NAME engines.s3 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_STORE_TEST=$<TARGET_FILE:object_store_test>;PYTHONPATH=${e2e};PYTHONDONTWRITEBYTECODE=1")
