@@ -8,7 +8,6 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/connection/clients/client.h"
-#include "coterie/server/node/messages/rdb_request.h"
 
 namespace coterie::server {
 
@@ -49,9 +48,9 @@ void RdbTransfer::ask_for_piece(Client& client, node::Durability& node) {
   using enum node::BackupRequest::Kind;
   if (client.pipeline().waiting()) return;
   client.info().reads_backup = true;
-  const node::Ticket ticket = node.read_backup(client.info().id, std::exchange(has_asked_, true)
-                                                                     ? node::BackupRequest{next}
-                                                                     : node::rdb_request(target));
+  const node::Ticket ticket = node.read_backup(
+      client.info().id,
+      {.kind = std::exchange(has_asked_, true) ? next : rdb, .rdb_target = target.number()});
   FunctionPlan plan{[this, &client](const Reply& answer) {
     if (is_relayed_) relay(client, answer);
     return reply_ok();

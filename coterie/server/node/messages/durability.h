@@ -37,6 +37,7 @@ struct BackupRequest {
   GroupId group = {};
   bool is_new = false;  // a point has a higher index in the control group than any before
   std::vector<GroupId> left_out = {};  // of a snapshot
+  uint32_t rdb_target = 0;             // state::rdb::Target::number()
 };
 
 // The reply with a piece of an RDB file is one of these bytes, and then the piece.

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/server/node/messages/rdb_request.h"
 #include "coterie/server/node/replica/backup_readers.h"
 
 namespace coterie::shard {
@@ -119,7 +118,7 @@ void ClusterBackups::on_rdb_piece(Reader& reader, const node::GroupPiece& piece,
   if (piece.last) {
     // A node of an earlier release ignores the target, and sends no manifest.
     const auto manifest = from_wire<state::rdb::Manifest>(piece.data);
-    if (!manifest && node::rdb_target_of(reader.request).is_named()) {
+    if (!manifest && state::rdb::Target::of_number(reader.request.rdb_target).is_named()) {
       return refuse(
           reader,
           fmt::format("ERR a node of group {} cannot export for a target: upgrade all nodes",
@@ -152,7 +151,8 @@ void ClusterBackups::send_first(Reader& reader) {
   reader.group = list.groups.front();
   reader.ended = about.last = reader.request.kind == point;
   if (reader.request.kind == rdb)
-    reader.file.emplace(control.data(), time_ms, node::rdb_target_of(reader.request));
+    reader.file.emplace(control.data(), time_ms,
+                        state::rdb::Target::of_number(reader.request.rdb_target));
   answer(reader, reader.request.kind == snapshot
                      ? std::string(node::groups_magic) + to_wire(list).text()
                      : "");

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/messages/rdb_request.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -228,7 +227,7 @@ void Cut::freeze() {
                          .cut = id_,
                          .group = group,
                          .for_rdb = request_.kind == node::BackupRequest::Kind::rdb,
-                         .rdb_target = node::rdb_target_of(request_).number()});
+                         .rdb_target = request_.rdb_target});
   }
   enter(Stage::freezing, patience_ / freeze_requests_max);
 }
