@@ -2,11 +2,12 @@
 
 import os
 import signal
+import socket
 import unittest
 
 from runtime import Host, ImageTest, enter_own_namespaces, run
 from beside_redis import RedisServer
-from harness import wait_until
+from harness import PATIENCE_S, wait_until
 import redis
 
 
@@ -43,7 +44,9 @@ class StandInImage(ImageTest):
     def test_protected_mode_can_be_asked_for(self):
         host = Host("redis")
         self.serve(host, self.site.image_volume("data", "/data"), ["--protected-mode", "yes"])
-        self.assertRaisesRegex(redis.RedisError, "protected mode", redis.Redis(host.address, 6379).ping)
+        with socket.create_connection((host.address, 6379), PATIENCE_S) as link:
+            link.sendall(b"PING\r\n")
+            self.assertIn(b"protected mode", link.recv(1000))
 
 
 if __name__ == "__main__":

@@ -72,6 +72,17 @@ TEST_F(RedisResults, SmallSetsOfIntegersAreAnsweredByValue) {
   EXPECT_EQ(run({"sscan", "s", "0", "MATCH", "*0"}), "*[$0 *[$0 $10 $200 ] ]");
 }
 
+// The node that chose to read may have known an older library, or a script that is now evicted.
+TEST_F(RedisResults, AReadRunsNoFunctionThatMayWriteAndNeedsNoCache) {
+  run({"function", "load", library_});
+  const auto read = [&](const char* command, std::string_view first) {
+    const std::string_view args[] = {first, "0"};
+    return log_.state.read(*find_command(command), 0, args).text();
+  };
+  EXPECT_THAT(read("fcall", "f"), ::testing::StartsWith("-TRYAGAIN not executed"));
+  EXPECT_EQ(read("eval", "#!lua flags=no-writes\nreturn 7"), ":7\r\n");
+}
+
 // Near the limits, a replica that has loaded a snapshot may hold a hash in the other form.
 TEST(HashOrder, IsTheSameOnAReplicaThatKeepsRestarting) {
   for (const int level : {17, int{feature_level_known}}) {
