@@ -36,7 +36,7 @@ class ReadOnlyRequests(ClusterTest):
 
     def test_with_shards(self):
         cluster = self.cluster(shards=2)
-        self.check_no_entries(cluster, lambda: sum(group["applied"] for group in cluster[1].status()["shards"]["groups"]))
+        self.check_no_entries(cluster, lambda: sum(group["applied"] for group in cluster[1].status("DIGEST")["group_digests"]))
 
     def test_permissions_are_checked_again_at_exec(self):
         admin = self.cluster(1)[1].client()
