@@ -123,6 +123,7 @@ enum class Feature : uint16_t {
   portable_arithmetic = 18,
   read_only_requests = 18,  // transactions and scripts that only read need no entry
   redis_order = 18,         // of small hashes, and of small sets of integers
+  redis_followers = 18,
   redis_results = 18,
   rising_time = 18,
   script_kills = 18,

@@ -1,6 +1,7 @@
 // See all_commands.h.
 #include "coterie/server/state/all_commands.h"
 
+#include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/commands/changes/feed_commands.h"
 #include "coterie/server/state/commands/definitions.h"
@@ -69,6 +70,7 @@ const CommandTable& command_table() {
                                         memory_commands(),
                                         prefix_commands(),
                                         backup_commands(),
+                                        follower_mark_commands(),
                                         probe_commands(),
                                         time_reset_commands(),
                                         after_loss_commands(),

@@ -11,6 +11,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
@@ -358,6 +359,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return change_prefixes(state_, args, reply);
     case record_backup_number:
       return record_backup(state_, args, reply);
+    case follower_mark_number:
+      return apply_follower_mark(state_, args, reply);
     case ask_time_reset_number:
       return ask_time_reset(state_, reply);
     default:

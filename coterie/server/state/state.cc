@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
@@ -168,6 +169,8 @@ void State::drop_keys() {
     copies.note_new_state();
     copies.settle(0);
   }
+  if (impl_->observer != nullptr && impl_->observer->follower_marks != nullptr)
+    impl_->observer->follower_marks->clear();
   impl_->keyspace.release_records();
   impl_->keys_dropped = true;
 }

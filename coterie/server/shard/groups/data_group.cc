@@ -61,6 +61,8 @@ DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
       files_(files),
       service_(host.transport, host.control, *this, id) {
   options_.replica.remote_sessions = &service_;
+  if (const state::Observer* of_node = host.clients.observer())
+    service_.observer().follower_marks = of_node->follower_marks;
 }
 
 Result<std::unique_ptr<DataGroup>> DataGroup::start(const GroupHost& host, GroupId id,

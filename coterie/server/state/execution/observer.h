@@ -19,6 +19,7 @@
 namespace coterie::state {
 
 struct DeniedRequest;  // server/state/acl/denial.h
+class FollowerMarks;   // server/state/changes/follower_marks.h
 
 // Whose request is executed.
 struct RequestOrigin {
@@ -79,7 +80,8 @@ class Observer {
   const RequestOrigin& origin() const { return origin_; }
   bool interested() const { return interested_; }
 
-  SessionId own_session;  // set by the node
+  SessionId own_session;                    // set by the node
+  FollowerMarks* follower_marks = nullptr;  // where marks are noted; nullptr: nowhere
 
  protected:
   ~Observer() = default;
