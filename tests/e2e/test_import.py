@@ -287,17 +287,13 @@ class Export(ImportTest):
         self.assertEqual(self.export(follower, "--functions-rdb").returncode, 0)
         self.assertEqual(run(self.open_export().client, "FCALL answer 0", "DBSIZE"), [42, 0])
 
-    def test_replicas_and_users_who_may_not_read_everything_are_refused(self):
+    def test_users_who_may_not_read_everything_are_refused(self):
         node = self.cluster(1)[1]
         run(self.target(node), "SET k v", "ACL SETUSER some on >pw ~k* +@all", "ACL SETUSER admin on >pw ~* +@admin",
             "ACL SETUSER reader on >pw %R~* +sync +replconf +dump")
         for user, refused in [("some", True), ("admin", True), ("reader", False)]:
             ran = self.export(node, "--user", user, "--pass", "pw", "--rdb")
             self.assertEqual(("NOPERM" in ran.stderr, ran.returncode), (refused, int(refused)), ran.stderr)
-        log = self.folder / "replica.log"
-        replica = self.redis("--replicaof", "127.0.0.1", node.resp_port, "--logfile", log)
-        wait_until(lambda: "aborted replication with an error: ERR Coterie replicates through Raft" in log.read_text(), "the replica to be refused")
-        self.assertEqual(run(replica.client, "DBSIZE"), [0])
 
 
 # Commands that a primary changes before it passes them on, or whose results could depend on the server.

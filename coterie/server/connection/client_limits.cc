@@ -95,8 +95,9 @@ void close_idle(Services& services) {
   if (seconds_max == 0) return;
   for (const auto& [id, client] : clients.all()) {
     if (client->pipeline().waiting() || client->paused() || client->output_bytes() > 0 ||
-        client->subscriptions().any() || client->info().monitor || is_throttled(client->info()) ||
-        services.bounded_reads().holds(id) || clients.output().waiting().contains(id) ||
+        client->subscriptions().any() || client->info().monitor || client->info().follows ||
+        is_throttled(client->info()) || services.bounded_reads().holds(id) ||
+        clients.output().waiting().contains(id) ||
         services.now().monotonic - client->info().last_active <= seconds(seconds_max))
       continue;
     services.failovers().close(*client);

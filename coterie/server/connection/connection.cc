@@ -12,6 +12,7 @@
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
 #include "coterie/server/connection/dispatch.h"
+#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/reply_plans.h"
@@ -53,6 +54,7 @@ void Connection::on_disconnect() {
   release_memory();
   services_.counters().output_bytes += outbox_.total_bytes();
   services_.other_nodes().forget(info_.id);
+  services_.followers().forget(info_.id);
   services_.failovers().forget(info_.id);
   services_.bounded_reads().forget(*this);
   services_.tenants().left(*this);
@@ -137,6 +139,11 @@ std::vector<Payload>& Connection::output() {
     }
   }
   return outbox_.next_pieces();
+}
+
+void Connection::on_sent() {
+  note_reading();
+  if (info_.follows) services_.want_turn();
 }
 
 void Connection::on_end_of_input() {

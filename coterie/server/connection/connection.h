@@ -27,7 +27,7 @@ class Connection final : public ByteStream, public Client {
   bool closed() const override { return Client::closed(); }
   bool cut_off() const override { return Client::cut_off(); }
   std::vector<Payload>& output() override;
-  void on_sent() override { note_reading(); }
+  void on_sent() override;
   void on_disconnect() override;  // withdraws all that the client has asked for and registered
 
   // Like output(), but a very large reply comes whole. For hosts that have no socket to wait for.

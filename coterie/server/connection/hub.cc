@@ -10,6 +10,7 @@
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/client_commands.h"
 #include "coterie/server/connection/commands/migration.h"
+#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/pubsub/pubsub.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
@@ -78,6 +79,7 @@ void Hub::turn(Now now) {
   share_input(*this);
   tenants().release_throttled();
   tend_export(*this);
+  followers().turn();
   failovers().turn();
   if (settings().has_cluster_port) update_primaries_if_due(*this, primaries());
   drain().turn();
@@ -111,6 +113,7 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, Reply>> replies) {
       if (client->pipeline().take_answer(sequence, std::move(reply))) answered = client;
     } else {  // the node itself has asked, or the client is gone
       subscription_reports().on_reply(ticket, reply);
+      followers().on_reply(ticket, reply);
       logins().on_reply(ticket, reply);
       bounded_reads().on_reply(ticket, reply);
     }

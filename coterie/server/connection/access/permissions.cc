@@ -109,6 +109,13 @@ bool may_hear_of_all_keys(const ClientInfo& client) {
   return state::acl::allows_every_key(client.account->rules, Access::read);
 }
 
+// The log also holds what was published.
+bool may_read_everything(const ClientInfo& client) {
+  return may_hear_of_all_keys(client) &&
+         (client.account == nullptr ||
+          state::acl::allows_channel(client.account->rules, "*", true));
+}
+
 bool may_monitor(const NodeContext& context, const Account& account) {
   const std::string_view words[] = {"monitor"};
   return !denial_of(context, account, *context.commands().find(words[0]), words);

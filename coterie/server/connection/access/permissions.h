@@ -57,6 +57,7 @@ std::optional<state::DeniedRequest> denial_of(const NodeContext& context,
 // Whether the client may be told the name of this key, or that something has happened to it.
 bool may_hear_of(const ClientInfo& client, std::string_view key);
 bool may_hear_of_all_keys(const ClientInfo& client);
+bool may_read_everything(const ClientInfo& client);  // as a backup does
 
 bool may_monitor(const NodeContext& context, const state::Account& account);
 

@@ -56,6 +56,7 @@ struct ClientInfo {
   bool no_evict = false;
   bool no_touch = false;
   bool reads_backup = false;   // it has sent COTERIE BACKUP
+  bool follows = false;        // its PSYNC was accepted
   bool tracking = false;       // tracking.h
   bool caching_given = false;  // CLIENT CACHING, for the next command
   bool monitor = false;        // Recorder::set_monitor

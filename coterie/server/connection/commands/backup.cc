@@ -8,7 +8,6 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/services/services.h"
-#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/text/numbers.h"
@@ -16,13 +15,6 @@
 namespace coterie::server {
 
 namespace {
-
-// The log also holds what was published.
-bool may_read_everything(const ClientInfo& client) {
-  return may_hear_of_all_keys(client) &&
-         (client.account == nullptr ||
-          state::acl::allows_channel(client.account->rules, "*", true));
-}
 
 std::optional<node::BackupRequest> parse_backup_request(Words args) {
   using enum node::BackupRequest::Kind;

@@ -6,6 +6,7 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/backup.h"
 #include "coterie/server/connection/commands/eventual.h"
+#include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/member.h"
 #include "coterie/server/connection/commands/migration.h"
@@ -207,6 +208,14 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.",
      .arguments = "STATUS | END | BEGIN ... | STEP ...",
      .local = &local_import},
+    {.name = "coterie|followers",
+     .arity = -2,
+     .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .audit = state::Audit::never,
+     .summary = "The Redis servers that follow this node. WAIT answers OK once they have all "
+                "writes\nthat were acknowledged before it.",
+     .arguments = "[WAIT <milliseconds>]",
+     .local = &runs<run_coterie_followers>},
     {.name = "coterie|setquota",
      .arity = -4,
      .flags = changes_limits,

@@ -8,6 +8,7 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
+#include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
@@ -111,8 +112,8 @@ Outcome run_coterie_import(LocalCall& call) {
 
 Outcome refuse_replication(LocalCall& call) {
   return call.refuse(
-      "ERR Coterie replicates through Raft, among the nodes named by --cluster: it is neither a "
-      "replica nor a primary of Redis");
+      "ERR Coterie replicates through Raft, among the nodes named by --cluster: it follows no "
+      "Redis, and a Redis can follow it only with PSYNC");
 }
 
 Outcome run_replconf(LocalCall& call) {
@@ -120,6 +121,7 @@ Outcome run_replconf(LocalCall& call) {
   std::shared_ptr<RdbTransfer>& current = call.client.info().rdb_transfer;
   RdbTransfer asked = current != nullptr ? *current : RdbTransfer();
   for (Words rest = call.words.subspan(1); !rest.empty(); rest = rest.subspan(2)) {
+    const bool is_of_follower = take_option_of_follower(call, rest[0], rest[1]);
     if (same_word(rest[0], "capa")) {
       asked.takes_mark |= same_word(rest[1], "eof");
     } else if (same_word(rest[0], "rdb-only") && rest[1] == "1") {
@@ -131,7 +133,7 @@ Outcome run_replconf(LocalCall& call) {
       if (!target)
         return call.refuse("ERR rdb-for takes " + std::string(state::rdb::Target::names_hint));
       asked.target = *target;
-    } else {
+    } else if (!is_of_follower) {
       return refuse_replication(call);
     }
   }

@@ -7,7 +7,7 @@ namespace coterie::server {
 
 Outcome run_coterie_import(LocalCall& call);
 
-// These two serve exports. A replica is refused: it would get the file, and then no changes.
+// These two serve exports. REPLCONF also passes on what a follower says (following.h).
 Outcome run_replconf(LocalCall& call);
 Outcome run_sync(LocalCall& call);
 Outcome refuse_replication(LocalCall& call);

@@ -8,6 +8,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/commands/migration.h"
 #include "coterie/server/connection/commands/modules.h"
 #include "coterie/server/connection/context/host_process.h"
@@ -268,7 +269,7 @@ constexpr state::KeySpecification migrate_keys[] = {
 
 constexpr CommandDefinition of_replication(
     uint16_t number, std::string_view name, int16_t arity, uint32_t flags,
-    const LocalCommand& local = runs<refuse_replication>,
+    const LocalCommand& local,
     std::string_view summary = "Refused: nodes replicate through Raft.") {
   return {.number = number,
           .name = name,
@@ -283,6 +284,8 @@ bool is_secret_of_migrate(Words args, size_t i) {
   return follows(args, i, "auth") || follows(args, i, "auth2") || follows(args, i, "auth2", 2);
 }
 
+constexpr auto local_replconf =
+    LocalCommand(run_replconf).audited_by({.applies = is_no_acknowledgement});
 constexpr auto local_migrate = LocalCommand(refuse_migrate).hiding(is_secret_of_migrate);
 
 constexpr CommandDefinition server_definitions[] = {
@@ -353,10 +356,11 @@ constexpr CommandDefinition server_definitions[] = {
     of_replication(1121, "replicaof", 3, flag_stale, runs<run_replicaof>),
     of_replication(1122, "slaveof", 3, flag_stale, runs<run_replicaof>),
     of_replication(1123, "sync", 1, not_in_multi, runs<run_sync>,
-                   "Sends an RDB file for an export. Replicas are refused."),
-    of_replication(1124, "psync", -3, not_in_multi),
-    of_replication(1125, "replconf", -1, any_time, runs<run_replconf>,
-                   "Takes the options of coterie export and redis-cli --rdb, and no others."),
+                   "Sends an RDB file for an export."),
+    of_replication(1124, "psync", -3, not_in_multi, runs<run_psync>,
+                   "Lets a Redis or a Valkey follow the cluster."),
+    of_replication(1125, "replconf", -1, any_time, local_replconf,
+                   "Takes the options of an export or of a following Redis."),
     {.number = 1126,
      .name = "migrate",
      .arity = -6,

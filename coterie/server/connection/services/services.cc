@@ -8,6 +8,7 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
+#include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
@@ -45,6 +46,8 @@ Services::Services(Settings settings, const state::CommandTable& commands)
       std::make_unique<Tracking>(*this, clients_, requests_, activity_, failovers_, *redirects_);
   recorder_ = std::make_unique<Recorder>(*this, clients_, measurements_, requests_, *tenants_,
                                          *permissions_);
+  followers_ = std::make_unique<Followers>(*this, clients_);
+  recorder_->follower_marks = &followers_->marks();
 }
 
 Services::~Services() = default;

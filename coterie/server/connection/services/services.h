@@ -28,6 +28,7 @@ class Permissions;   // permissions.h
 class Tenants;       // tenants.h
 class BoundedReads;  // bounded_reads.h
 class Drain;         // drain.h
+class Followers;     // followers.h
 
 class Services : public NodeContext {
  public:
@@ -52,6 +53,7 @@ class Services : public NodeContext {
   Tenants& tenants() const { return *tenants_; }
   BoundedReads& bounded_reads() const { return *bounded_reads_; }
   Drain& drain() const { return *drain_; }
+  Followers& followers() const { return *followers_; }
   Primaries& primaries() const { return *primaries_; }
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
@@ -100,6 +102,7 @@ class Services : public NodeContext {
   Pipeline::Shared of_pipelines_;
   std::unique_ptr<BoundedReads> bounded_reads_;
   std::unique_ptr<Drain> drain_;
+  std::unique_ptr<Followers> followers_;
   std::unique_ptr<Tenants> tenants_;
   std::unique_ptr<Permissions> permissions_;
   std::unique_ptr<Logins> logins_;

@@ -1,0 +1,84 @@
+// See following.h.
+#include "coterie/server/connection/commands/following.h"
+
+#include <algorithm>
+
+#include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/followers/followers.h"
+#include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+void describe_follower(const Follower& follower, Instant now, ReplyBuilder& reply) {
+  const std::optional<Instant> complete_at = follower.complete_at();
+  reply.map(6);
+  reply.bulk("address"), reply.bulk(follower.request().address);
+  reply.bulk("target"), reply.bulk(follower.request().target_name);
+  reply.bulk("state"), reply.bulk(complete_at ? "following" : "starting");
+  reply.bulk("resumed"), reply.boolean(follower.has_resumed());
+  reply.bulk("lag_ms");
+  complete_at ? reply.integer((now - *complete_at).ms()) : reply.null();
+  reply.bulk("losses"), reply.array(follower.losses().size());
+  for (const std::string& line : follower.losses()) reply.bulk(line);
+}
+
+Outcome await_followers(LocalCall& call) {
+  constexpr int64_t day_ms = 86'400'000;
+  const int64_t timeout_ms = state::parse_integer(call.words[3]).value_or(0);
+  if (timeout_ms <= 0 || timeout_ms > day_ms)
+    return call.refuse("ERR WAIT takes a number of milliseconds from 1 to 86400000");
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  Followers& followers = call.services.followers();
+  if (followers.all().empty())
+    return call.refuse(
+        "TRYAGAIN no Redis follows this node: ask the node that its REPLICAOF names");
+  followers.await(call.client, milliseconds(timeout_ms));
+  return Outcome::done;
+}
+
+}  // namespace
+
+Outcome run_psync(LocalCall& call) {
+  Followers& followers = call.services.followers();
+  if (call.words.size() > 3 || !followers.greeting_of(call.client.info().id).is_of_replica()) {
+    return call.refuse(
+        "ERR PSYNC is only for a Redis from 7.0 on or a Valkey that was given REPLICAOF: to copy "
+        "the data once, use `coterie export`");
+  }
+  const auto next_byte = state::parse_integer(call.words[2]);
+  if (!next_byte) return call.refuse(state::errors::not_an_integer);
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  const auto offset = static_cast<uint64_t>(std::clamp<int64_t>(*next_byte, 1, INT64_MAX / 2) - 1);
+  const std::string error = followers.add(call.client, call.words[1], offset);
+  return error.empty() ? Outcome::done : call.refuse(error);
+}
+
+Outcome run_coterie_followers(LocalCall& call) {
+  if (call.words.size() == 4 && same_word(call.words[2], "wait")) return await_followers(call);
+  if (call.words.size() != 2) return call.refuse(syntax_error);
+  if (!may_hear_of_all_keys(call.client.info()))
+    return call.refuse("NOPERM the list names keys: the user must be allowed to read all (%R~*)");
+  const auto& all = call.services.followers().all();
+  call.reply.array(all.size());
+  for (const auto& [id, follower] : all)
+    describe_follower(follower, call.services.now().monotonic, call.reply);
+  return Outcome::done;
+}
+
+bool take_option_of_follower(LocalCall& call, std::string_view option, std::string_view value) {
+  Followers& followers = call.services.followers();
+  const ClientInfo& client = call.client.info();
+  if (!client.follows) return followers.greeting_of(client.id).take(option, value);
+  if (uint64_t offset = 0; same_word(option, "ack") && state::parse_unsigned(value, offset))
+    followers.on_acknowledged(client.id, offset);
+  return true;
+}
+
+bool is_no_acknowledgement(Words args) { return args.empty() || !same_word(args[0], "ack"); }
+
+}  // namespace coterie::server
