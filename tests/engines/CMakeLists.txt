@@ -31,7 +31,8 @@ if(EXISTS ${COTERIE_ENGINES}/redis-py/bin/python)
 endif()
 
 add_test(NAME engines.export COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_export_targets.py)
-set_tests_properties(engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+add_test(NAME engines.following COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_following.py)
+set_tests_properties(engines.following engines.export PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONPATH=${e2e};PYTHONDONTWRITEBYTECODE=1")
 
 add_test(NAME engines.s3 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
