@@ -17,5 +17,4 @@ foreach(path ${tests})
     ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded frameworks.test_search_libraries
-  frameworks.test_fixtures
-  PROPERTIES FIXTURES_REQUIRED node_modules)
+  frameworks.test_fixtures frameworks.test_there_and_back PROPERTIES FIXTURES_REQUIRED node_modules)
