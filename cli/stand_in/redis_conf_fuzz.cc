@@ -12,7 +12,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   for (const auto& directives : {cli::directives_in_text(text, "redis.conf"),
                                  cli::directives_in_flags(cli::words_between_spaces(text))}) {
-    const auto translation = directives.and_then(cli::translate_directives);
+    const auto translation =
+        directives ? cli::translate_directives(*directives) : tl::unexpected(directives.error());
     if (!translation) {
       COTERIE_ASSERT(translation.error().message.find('\n') == std::string::npos);
       continue;

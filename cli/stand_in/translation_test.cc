@@ -17,7 +17,9 @@ using testing::HasSubstr;
 using testing::Not;
 
 Result<Translation> translated(const std::string& text) {
-  return directives_in_text(text, "r.conf").and_then(translate_directives);
+  const auto directives = directives_in_text(text, "r.conf");
+  if (!directives) return tl::unexpected(directives.error());
+  return translate_directives(*directives);
 }
 
 // Or the error.
@@ -59,7 +61,7 @@ TEST(RedisDirectives, AreRefusedWithTheirPlaceAndWithoutTheirValue) {
 TEST(RedisDirectives, ComeAsFlagsToo) {
   const std::vector<std::string> words{"--port 1", "--save", "--requirepass",     "--x y", "--bind",
                                        "a",        "-b",     "--insecure-network"};
-  Translation translation = directives_in_flags(words).and_then(translate_directives).value();
+  Translation translation = translate_directives(directives_in_flags(words).value()).value();
   EXPECT_EQ(translation.settings["listen"].text, "a:1,-b:1,");
   EXPECT_EQ(translation.settings["requirepass"].text, "--x y");
   EXPECT_EQ(translation.settings["insecure-network"].text, "true");
