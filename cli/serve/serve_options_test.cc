@@ -239,7 +239,7 @@ TEST(ServeOptions, AnAddressIsAHostAndAPort) {
       {"http://127.0.0.1:7379", "it begins with http://"},
       {"127.0.0.1:7379/", "the port is not a number"},
       {"127.0.0.1 :7379", "no host has ' '"},
-      {"127,0.0.1:7379", "no host has ','"}};
+      {"127,0.0.1:7379", "'127' is not a valid address"}};
   for (const auto& [text, why] : wrong) {
     ServeSettings settings;
     settings.listen = text;

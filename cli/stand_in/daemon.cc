@@ -15,9 +15,9 @@
 
 #include "cli/common/exit_codes.h"
 #include "coterie/base/readable.h"
-#include "coterie/base/unix_address.h"
 #include "coterie/os/child.h"
 #include "coterie/os/files.h"
+#include "coterie/os/unix_address.h"
 
 namespace coterie::cli {
 

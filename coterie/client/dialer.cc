@@ -9,8 +9,8 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
-#include "coterie/base/unix_address.h"
 #include "coterie/client/threads.h"
+#include "coterie/os/unix_address.h"
 #include "coterie/server/tls/session.h"
 
 namespace coterie::client {

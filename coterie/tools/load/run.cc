@@ -7,10 +7,10 @@
 #include <mutex>
 #include <utility>
 
-#include "coterie/base/unix_address.h"
 #include "coterie/client/redis_link.h"
 #include "coterie/client/stream.h"
 #include "coterie/os/process.h"
+#include "coterie/os/unix_address.h"
 #include "coterie/tools/load/worker.h"
 
 namespace coterie::load {

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/base/unix_address.h"
+#include "coterie/os/unix_address.h"
 
 namespace coterie::world {
 
