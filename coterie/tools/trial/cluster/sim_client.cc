@@ -90,8 +90,6 @@ void SimClient::connected(uint64_t connection) {
   if (make_tap_) tap_ = make_tap_(at_);
   sent_until_ = simulation_.now() + hop;
   const auto receive = [this, connection, node = at_](std::string bytes, bool closed) {
-    // A real process ends where it halts. This one finishes its turn, which no check sees.
-    if (simulation_.stop_reason(node)) return;
     const node::ControlGroup* answering =
         static_cast<ServedNode*>(simulation_.process(node))->node();
     const node::Replica* replica = answering == nullptr ? nullptr : answering->replica();

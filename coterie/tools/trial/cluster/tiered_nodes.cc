@@ -54,8 +54,13 @@ node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& 
   tiering.halt = [this, &world, id = options.node](const state::ValueName& name,
                                                    const std::string& reason) {
     ++halts_;
-    world.stop(may_lack_values(id) ? reason
-                                   : "it lacks a value, and nothing has damaged its files");
+    const std::string why =
+        may_lack_values(id) ? reason : "it lacks a value, and nothing has damaged its files";
+    // Only after this turn, so that the checks see what the node has committed and answered in it.
+    simulation_.after({}, [&world, &node = simulation_.node(id), why,
+                           incarnation = simulation_.node(id).incarnation()] {
+      if (node.running() && node.incarnation() == incarnation) world.stop(why);
+    });
     return written_.at(name);
   };
   starts_[options.node] = {tiering};
