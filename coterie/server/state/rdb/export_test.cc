@@ -49,8 +49,8 @@ TEST(RdbExports, LinksGoBothWaysAndConnectAllVectorsWithBoundedWork) {
     for (char& code : vectors[i]) code = static_cast<char>(i % 4 == 0 ? random.next() : i % 2);
     ASSERT_LT(graph.add(vectors[i]), 6'000u);
   }
-  std::vector<std::vector<VectorGraph::Links>> nodes;
-  for (size_t i = 0; i < vectors.size(); ++i) nodes.push_back(graph.take_links(i));
+  std::vector<std::vector<VectorGraph::Links>> nodes(vectors.size());
+  for (size_t i = 0; i < vectors.size(); ++i) nodes[i] = graph.take_links(i);
   for (uint32_t i = 1; i < nodes.size(); ++i) {
     ASSERT_THAT(nodes[i][0], ::testing::Contains(::testing::Lt(i)));
     for (size_t layer = 0; layer < nodes[i].size(); ++layer) {
