@@ -28,7 +28,7 @@ cli_sources(transfer_sources transfer/*.cc)
 cli_sources(tools_sources tools/*.cc)
 
 add_library(coterie_cli STATIC ${sources})
-target_link_libraries(coterie_cli PUBLIC coterie_serve coterie_os coterie_client coterie_log coterie_node coterie_state coterie_load coterie_certs
+target_link_libraries(coterie_cli PUBLIC coterie_serve coterie_os coterie_client coterie_log coterie_host coterie_state coterie_load coterie_certs
                       coterie_recipes coterie_relay coterie_http_client Boost::json CLI11::CLI11 PkgConfig::TOMLPLUSPLUS)
 coterie_precompile(coterie_cli SETS node)
 coterie_unite(coterie_cli)

@@ -10,8 +10,8 @@
 #include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::cli {
 

@@ -4,7 +4,16 @@
 # A project that has Coterie as a part of itself (FetchContent) gets the same libraries, and nothing is installed.
 include(CMakePackageConfigHelpers)
 
-# The library `target` as coterie::NAME, with the headers in coterie/DIR that are not for tests.
+# The headers in coterie/DIR that are not for tests.
+function(coterie_install_headers dir)
+  if(PROJECT_IS_TOP_LEVEL)
+    file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/coterie/${dir}/*.h)
+    list(FILTER headers EXCLUDE REGEX "/test_[a-z_]*\\.h$|_for_test\\.h$")
+    install(FILES ${headers} DESTINATION include/coterie/${dir} COMPONENT development)
+  endif()
+endfunction()
+
+# The library `target` as coterie::NAME, with those headers.
 function(coterie_public_library target name dir)
   add_library(coterie::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
@@ -16,10 +25,8 @@ function(coterie_public_library target name dir)
   if(NOT PROJECT_IS_TOP_LEVEL)
     return()
   endif()
-  file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/coterie/${dir}/*.h)
-  list(FILTER headers EXCLUDE REGEX "/test_[a-z_]*\\.h$|_for_test\\.h$")
   install(TARGETS ${target} EXPORT coterie ARCHIVE DESTINATION lib COMPONENT development)
-  install(FILES ${headers} DESTINATION include/coterie/${dir} COMPONENT development)
+  coterie_install_headers(${dir})
 endfunction()
 
 # To be called once, when all libraries are known.

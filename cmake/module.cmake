@@ -3,7 +3,6 @@
 #   what ends in _test.cc is built and run. Each DIR/*_fuzz.cc is a fuzzer of its own, in the preset `fuzz`. With RARE_PATHS
 #   its tests, taken together, must reach every path that is marked in the module. With PUBLIC_AS name it is also a library for
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
-#   With SUBFOLDERS_AS name they form a second one, so that other libraries can stand between the two.
 #   With UNITY it is compiled as a unity build (coterie_unite). An INTERNAL library is installed without its headers, because a public
 #   one links it. HEADERS names a set of precompiled headers (precompile.cmake). With NO_CATCH, the quick build leaves out the code that
 #   would clean up after an exception: the module catches none, and one that passes through it ends the program.
@@ -111,7 +110,7 @@ function(coterie_module_library name)
 endfunction()
 
 function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL;NO_CATCH" "DIR;HEADERS;PUBLIC_AS;SUBFOLDERS_AS" "USES;TEST_USES" ${ARGN})
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL;NO_CATCH" "DIR;HEADERS;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
   set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
   set(glob GLOB)
   if(MODULE_WITH_SUBFOLDERS)
@@ -122,14 +121,6 @@ function(coterie_module name)
   file(${glob} fuzzers CONFIGURE_DEPENDS ${dir}/*_fuzz.cc)
   if(tests OR fuzzers)
     list(REMOVE_ITEM sources ${tests} ${fuzzers})
-  endif()
-  if(MODULE_SUBFOLDERS_AS)
-    set(below ${sources})
-    file(GLOB on_top ${dir}/*.cc)
-    list(REMOVE_ITEM below ${on_top})
-    list(REMOVE_ITEM sources ${below})
-    coterie_module_library(${MODULE_SUBFOLDERS_AS} ${below})
-    set(MODULE_USES coterie_${MODULE_SUBFOLDERS_AS})
   endif()
   coterie_module_library(${name} ${sources})
   if(MODULE_DIR MATCHES "^course/algorithms/")

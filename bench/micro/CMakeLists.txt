@@ -7,7 +7,7 @@ add_executable(simulator_bench EXCLUDE_FROM_ALL ${simulator_sources})
 target_link_libraries(simulator_bench PRIVATE coterie_raft_cluster)
 
 add_executable(hardware_bench EXCLUDE_FROM_ALL hardware.cc)
-target_link_libraries(hardware_bench PRIVATE coterie_node coterie_sim)
+target_link_libraries(hardware_bench PRIVATE coterie_host coterie_sim)
 
 add_executable(names_bench EXCLUDE_FROM_ALL names.cc)
 target_link_libraries(names_bench PRIVATE coterie_state)

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/tools/sim/simulation.h"
 

@@ -14,7 +14,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/slot_leaders.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"

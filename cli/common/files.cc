@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/os/files.h"
 #include "coterie/server/net/files/file_system.h"
 

@@ -8,7 +8,7 @@
 
 namespace coterie::cli {
 
-// The file, however it was saved, as plain text (coterie/base/written_text.h). A guess of its
+// The file, however it was saved, as plain text (coterie/base/text/written_text.h). A guess of its
 // encoding is told on standard error in the name of `who`, "coterie sim". Fault::not_found: it
 // cannot be read. Fault::invalid: it has more than `bytes_max`, or is no text. Both name the file.
 Result<std::string> read_text_file(std::string_view who, const std::string& path, size_t bytes_max);

@@ -9,9 +9,9 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/flag_hints.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/client/redis_url.h"
 #include "coterie/client/warning.h"
 

@@ -9,7 +9,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/files.h"
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/client/stream.h"
 #include "coterie/client/warning.h"
 #include "coterie/os/shell_word.h"

@@ -12,7 +12,7 @@
 #include "cli/common/files.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
 #include "coterie/course/algorithm_runner/node.h"
 #include "coterie/course/algorithm_runner/supervisor.h"

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/course/lab_runner/number_text.h"
 
 namespace coterie::cli {

@@ -13,7 +13,7 @@
 
 #include "cli/serve/config_file.h"
 #include "cli/serve/serve_options.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/os/files.h"
 #include "coterie/os/shell_word.h"
 #include "coterie/server/connection/commands/parameters.h"

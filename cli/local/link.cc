@@ -7,7 +7,7 @@
 #include "cli/local/link_journal.h"
 #include "cli/local/local_leader.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
 

@@ -14,7 +14,7 @@
 #include "cli/local/up_security.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/server/node/messages/shards.h"
 #include "coterie/server/serve/system_memory.h"
 

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/http/http_connection.h"
 #include "coterie/operate/certs/folder.h"
 #include "coterie/operate/certs/layout.h"

@@ -8,7 +8,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/audit/chain.h"
 
 namespace coterie::cli {

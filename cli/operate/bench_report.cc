@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/version.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
 

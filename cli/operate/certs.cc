@@ -8,9 +8,9 @@
 #include "cli/operate/certs_report.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/operate/certs/folder.h"
 #include "coterie/operate/certs/layout.h"
 

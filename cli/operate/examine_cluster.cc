@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "cli/operate/examine.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 
 namespace coterie::cli {

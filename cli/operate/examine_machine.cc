@@ -14,7 +14,7 @@
 #include "cli/common/redis_files.h"
 #include "cli/operate/examine.h"
 #include "cli/serve/serve_options.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/net/files/file_system.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/node/replica/memory_ceiling.h"

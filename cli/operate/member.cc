@@ -16,8 +16,8 @@
 #include "cli/operate/progress.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/server/node/messages/roster.h"
 
 namespace coterie::cli {

@@ -12,7 +12,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/os/files.h"
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/compression/zstd_codec.h"

@@ -16,8 +16,8 @@
 #include "cli/operate/progress.h"
 #include "cli/operate/shard_link.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 
 namespace coterie::cli {

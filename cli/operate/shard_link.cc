@@ -9,7 +9,7 @@
 
 #include "cli/common/login_flags.h"
 #include "cli/operate/diagnosis.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
 

@@ -13,7 +13,7 @@
 #include "cli/operate/shard_facts.h"
 #include "cli/operate/view_print.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/warning.h"
 
 namespace coterie::cli {

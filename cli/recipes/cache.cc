@@ -10,7 +10,7 @@
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/cached_value.h"
 
 namespace coterie::cli {

@@ -20,8 +20,8 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/recipes/watchdog.h"
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/os/child.h"
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 
 namespace coterie::cli {
 

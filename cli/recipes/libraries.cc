@@ -9,8 +9,8 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/client/functions/library.h"
 

@@ -10,8 +10,8 @@
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/client/recipes/rate_limiter.h"
 
 namespace coterie::cli {

@@ -11,9 +11,9 @@
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/client/recipes/queue_json.h"
 
 namespace coterie::cli {

@@ -6,7 +6,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/schedule.h"
 

@@ -12,7 +12,7 @@
 #include "cli/recipes/queue_files.h"
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/queue_json.h"
 #include "coterie/client/recipes/queue_worker.h"
 #include "coterie/client/recipes/schedule.h"

@@ -7,7 +7,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/object.h"
 
 namespace coterie::cli {

@@ -11,8 +11,8 @@
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/registry_picker.h"
 
 namespace coterie::cli {

@@ -12,8 +12,8 @@
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"
 #include "cli/recipes/service.h"
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
 

@@ -5,7 +5,7 @@
 
 #include "cli/recipes/service_template.h"
 #include "coterie/base/assert.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;

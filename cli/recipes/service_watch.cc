@@ -18,7 +18,7 @@
 #include "cli/recipes/service.h"
 #include "cli/recipes/service_template.h"
 #include "cli/recipes/signals.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/login.h"
 
 namespace coterie::cli {

@@ -14,8 +14,8 @@
 #include "cli/common/files.h"
 #include "cli/common/flag_hints.h"
 #include "cli/serve/serve_options.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/state/text/numbers.h"
 

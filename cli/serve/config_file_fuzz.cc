@@ -3,7 +3,7 @@
 
 #include "cli/serve/serve_options.h"
 #include "coterie/base/assert.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;

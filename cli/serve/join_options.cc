@@ -11,9 +11,9 @@
 #include "cli/common/login_flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/client/warning.h"
 #include "coterie/server/serve/join_target.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 
 namespace coterie::cli {

@@ -8,10 +8,10 @@
 #include <grp.h>
 
 #include "cli/serve/join_options.h"
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::cli {
 

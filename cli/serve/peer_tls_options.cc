@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 
 #include "cli/serve/join_options.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/net/peers/peer_tls.h"
 #include "coterie/server/tls/reloadable.h"
 

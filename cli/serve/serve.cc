@@ -13,7 +13,7 @@
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/encryption/key_source.h"
 #include "coterie/server/state/data/cluster_settings.h"

@@ -22,10 +22,10 @@
 #include "cli/serve/tls_options.h"
 #include "cli/serve/user_options.h"
 #include "cli/serve/zone_options.h"
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 
 namespace coterie::cli {

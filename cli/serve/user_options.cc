@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/files.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 

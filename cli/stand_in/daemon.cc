@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cli/common/exit_codes.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/os/child.h"
 #include "coterie/os/files.h"
 #include "coterie/os/unix_address.h"

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cli/common/files.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/os/files.h"
 
 namespace coterie::cli {

@@ -11,7 +11,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/stand_in/data_folder.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/redis_url.h"
 #include "coterie/os/child.h"
 #include "coterie/os/files.h"

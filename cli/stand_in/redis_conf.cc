@@ -10,8 +10,8 @@
 
 #include "cli/common/files.h"
 #include "cli/serve/serve_options.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/resp/request_parser.h"
 
 namespace coterie::cli {

@@ -18,7 +18,7 @@
 #include "cli/stand_in/first_load.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 

@@ -8,8 +8,8 @@
 
 #include "cli/serve/serve_options.h"
 #include "cli/stand_in/directive_table.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/state/commands/admin/user_changes.h"

@@ -8,7 +8,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/server/encryption/key_source.h"
 #include "coterie/server/state/text/numbers.h"

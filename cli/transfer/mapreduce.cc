@@ -11,7 +11,7 @@
 #include "cli/recipes/signals.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/mapreduce_flags.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/mapreduce/driver.h"
 #include "coterie/data/mapreduce/task.h"
 

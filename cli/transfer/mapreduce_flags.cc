@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/mapreduce/environment.h"
 #include "coterie/data/mapreduce/job_folder.h"
 

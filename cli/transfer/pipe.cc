@@ -14,7 +14,7 @@
 #include "cli/recipes/signals.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/pipe_flags.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/recipes/waiting.h"
 #include "coterie/data/pipe/feed_source.h"

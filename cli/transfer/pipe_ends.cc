@@ -6,8 +6,8 @@
 
 #include "cli/transfer/pipe_flags.h"
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/data/pipe/coterie_sink.h"
 #include "coterie/data/pipe/feed_source.h"

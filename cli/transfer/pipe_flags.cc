@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "cli/recipes/child_flags.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/files_in/input_file.h"
 #include "coterie/data/pipe/program.h"
 

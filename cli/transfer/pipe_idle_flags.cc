@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/transfer/pipe_flags.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::cli {
 

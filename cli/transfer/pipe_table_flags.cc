@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "cli/transfer/pipe_flags.h"
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/data/pipe/files_in/csv_row.h"
 #include "coterie/data/pipe/files_in/file_source.h"
 #include "coterie/data/pipe/postgres/postgres_sink.h"

@@ -15,7 +15,7 @@
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
 #include "cli/transfer/restore_warnings.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/operate/backup/merged_groups.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/operate/backup/restored_groups.h"

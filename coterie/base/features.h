@@ -134,6 +134,10 @@ enum class Feature : uint16_t {
   whole_scans = 18,
   wide_sectors = 18,
   detours = 18,
+  bundled_frames = 18,
+  resting_groups = 18,
+  shared_journal = 18,
+  sharded_witnesses = 18,
   ordered_vector_sets =
       18,  // a script pays for what VRANGE and VINFO answer, not for the whole set
 };

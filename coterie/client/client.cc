@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/once_writer.h"
 #include "coterie/client/warning.h"
 

@@ -7,7 +7,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::client {
 

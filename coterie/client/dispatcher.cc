@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <list>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 
 namespace coterie::client {

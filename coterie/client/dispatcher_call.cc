@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/client/dispatcher.h"
 

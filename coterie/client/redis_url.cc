@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/warning.h"
 
 namespace coterie::client {

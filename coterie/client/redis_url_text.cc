@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/client/redis_url.h"
 #include "coterie/client/warning.h"
 

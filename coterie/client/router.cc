@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 
 namespace coterie::client {
 

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 
 namespace coterie {
 

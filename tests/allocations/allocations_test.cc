@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/testing/test_client.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace {

@@ -25,7 +25,7 @@
 #include "coterie/server/node/eventual/eventual_writes.h"
 #include "coterie/server/node/replica/key_reports.h"
 #include "coterie/server/node/replica/replica.h"
-#include "coterie/server/node/replica/session.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/raft/io.h"
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/state/acl/rules.h"

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/testing/members_test_util.h"
+#include "coterie/server/host/testing/members_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/testing/gone_clients_test_util.h"
+#include "coterie/server/host/testing/gone_clients_test_util.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::node::testing {

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/testing/reads_test_util.h"
+#include "coterie/server/host/testing/reads_test_util.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::node::testing {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/testing/restore_test_util.h"
+#include "coterie/server/host/testing/restore_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/picture/space_time_html.h"
 #include "coterie/tools/picture/text.h"
 #include "tests/picture/sample_run.h"

@@ -12,7 +12,7 @@
 
 #include "coterie/server/compression/zstd_codec.h"
 #include "coterie/server/log/recovery.h"
-#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 
 using namespace coterie;
 

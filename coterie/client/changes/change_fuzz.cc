@@ -1,6 +1,6 @@
 // Any reply as an entry of a feed and as the pieces of a view. What is written as JSON is UTF-8.
 #include "coterie/base/assert.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/client/changes/value_json.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

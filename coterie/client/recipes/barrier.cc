@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/reply_shape.h"
 #include "coterie/client/recipes/waiting.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/queue_attempt.h"
 #include "coterie/client/recipes/reply_shape.h"
 #include "coterie/client/recipes/waiting.h"

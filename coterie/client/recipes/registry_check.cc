@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/http/http_connection.h"
 #include "coterie/client/stream.h"
 #include "coterie/os/child.h"

@@ -9,7 +9,7 @@
 #include <mutex>
 #include <thread>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/balance/health_checker.h"
 #include "coterie/client/recipes/lease.h"
 #include "coterie/client/recipes/registry.h"

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 
-#include "coterie/base/readable.h"
 #include "coterie/base/result.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/resp/value.h"
 
 namespace coterie::recipes {

@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/reply_shape.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::algorithm_runner {
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/course/algorithm_runner/journal.h"
 #include "coterie/course/algorithm_runner/lines.h"
 #include "coterie/os/files.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/course/algorithm_runner/lines.h"
 #include "coterie/os/process.h"
 #include "coterie/server/net/loop/signal_events.h"

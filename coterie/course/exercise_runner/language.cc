@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/course/exercise_runner/host/process_group.h"
 
 namespace coterie::exercise {

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/utf8.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/utf8.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/checker/json_text.h"
 
 namespace coterie::exercise {

@@ -7,8 +7,8 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/tools/picture/space_time_html.h"
 #include "coterie/tools/picture/text.h"
 

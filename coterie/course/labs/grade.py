@@ -59,7 +59,7 @@ class Unmarked(Exception):
 
 
 def read_written_text(data):
-    """What the bytes of a file say, however it was saved, as coterie/base/written_text.h has it; and what was guessed."""
+    """What the bytes of a file say, however it was saved, as coterie/base/text/written_text.h has it; and what was guessed."""
     for begin, told in PACKED.items():
         if data.startswith(begin):
             raise Unmarked(f"this is {told}")

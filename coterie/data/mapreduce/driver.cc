@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/mapreduce/fingerprint.h"
 #include "coterie/data/mapreduce/job_folder.h"
 #include "coterie/data/mapreduce/splits.h"

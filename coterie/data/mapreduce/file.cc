@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/os/files.h"
 
 namespace coterie::map_reduce {

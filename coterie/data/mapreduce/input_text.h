@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/gzip/gzip_reader.h"
 #include "coterie/data/mapreduce/file.h"
 #include "coterie/data/mapreduce/job.h"

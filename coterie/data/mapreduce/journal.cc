@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::map_reduce {
 

@@ -5,8 +5,8 @@
 #include <charconv>
 #include <optional>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::map_reduce {
 

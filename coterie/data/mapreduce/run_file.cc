@@ -5,7 +5,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::map_reduce {
 

@@ -9,7 +9,7 @@
 #include <glob.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::map_reduce {
 

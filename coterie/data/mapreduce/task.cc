@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/mapreduce/environment.h"
 #include "coterie/data/mapreduce/program.h"
 #include "coterie/data/mapreduce/sorter.h"

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/mapreduce/file.h"
 #include "coterie/data/mapreduce/reporter.h"
 #include "coterie/data/mapreduce/task.h"

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/changes/value_json.h"
 #include "coterie/data/mapreduce/file.h"
 

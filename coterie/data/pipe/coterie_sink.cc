@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/key_owners.h"
 #include "coterie/data/pipe/value_commands.h"

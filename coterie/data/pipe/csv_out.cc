@@ -8,8 +8,8 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/changes/view.h"
 #include "coterie/data/pipe/json_parts.h"

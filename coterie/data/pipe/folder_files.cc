@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/record.h"
 #include "coterie/os/files.h"

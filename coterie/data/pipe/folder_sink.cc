@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/data/pipe/csv_out.h"
 #include "coterie/data/pipe/folder_files.h"

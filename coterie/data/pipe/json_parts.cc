@@ -5,7 +5,7 @@
 
 #include <openssl/evp.h>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 
 namespace coterie::pipe {
 

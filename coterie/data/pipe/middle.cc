@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/source.h"
 

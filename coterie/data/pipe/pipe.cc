@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/restart.h"
 
 namespace coterie::pipe {

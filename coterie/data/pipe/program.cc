@@ -13,8 +13,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/record.h"
 #include "coterie/os/child.h"
 #include "coterie/os/descriptor.h"

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {

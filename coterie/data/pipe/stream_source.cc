@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/client/changes/replies.h"
 #include "coterie/client/recipes/waiting.h"
 #include "coterie/data/pipe/json_parts.h"

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::pipe {
 

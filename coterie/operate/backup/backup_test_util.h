@@ -17,7 +17,7 @@
 #include "coterie/operate/backup/retention.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/server/encryption/cryptography.h"
-#include "coterie/server/node/testing/restore_test_util.h"
+#include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
 
 namespace coterie::backup::testing {

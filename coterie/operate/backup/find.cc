@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/operate/backup/logged_commands.h"
 #include "coterie/operate/backup/points.h"
 #include "coterie/server/state/all_commands.h"

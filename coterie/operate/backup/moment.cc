@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 
 namespace coterie::backup {
 

@@ -9,9 +9,9 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "coterie/base/host.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::certs {
 

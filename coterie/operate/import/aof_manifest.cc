@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/resp/request_parser.h"
 #include "coterie/server/state/text/numbers.h"
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/command.h"
 #include "coterie/client/login.h"
 

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/keywords.h"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/text/numbers.h"
 

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/rdb_file.h"
 #include "coterie/server/state/text/numbers.h"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/operate/failover/attempts.h"
 

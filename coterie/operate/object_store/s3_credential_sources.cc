@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/operate/object_store/s3_credential_process.h"
 #include "coterie/operate/object_store/s3_xml.h"
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/encryption/key_command.h"
 #include "coterie/server/encryption/key_text.h"

@@ -1,6 +1,6 @@
 # Metrics and the console. The files of the page are built into the program.
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET GLOBAL prometheus-cpp-core)
-coterie_module(monitor DIR server/monitor UNITY HEADERS node USES coterie_connection coterie_node coterie_http PkgConfig::PROMETHEUS)
+coterie_module(monitor DIR server/monitor UNITY HEADERS node USES coterie_connection coterie_host coterie_http PkgConfig::PROMETHEUS)
 
 foreach(file console.html console.css console.svg charts.js console.js)
   string(REPLACE "." "_" variable ${file})

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/monitor/page_files.h"
 
 namespace coterie::monitor {

@@ -9,7 +9,7 @@
 
 #include <prometheus/text_serializer.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::monitor {
 

@@ -1,10 +1,10 @@
 // Snapshots in proportion to the data, a log in memory that does not grow with it, and the
 // followers that need what has left memory.
-#include "coterie/server/node/replica/compaction.h"
+#include "coterie/server/node/snapshots/compaction.h"
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

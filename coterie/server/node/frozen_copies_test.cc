@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"

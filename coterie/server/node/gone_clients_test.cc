@@ -1,7 +1,7 @@
 // A client that is gone takes nothing, in whole simulated clusters.
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/gone_clients_test_util.h"
+#include "coterie/server/host/testing/gone_clients_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::node {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/tools/sim/run_length_codec.h"
 
 namespace coterie::node {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

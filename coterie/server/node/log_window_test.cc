@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

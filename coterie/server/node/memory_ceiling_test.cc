@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"

@@ -1,5 +1,5 @@
 // Imports into simulated clusters. server/state/import_test.cc has the rules one by one.
-#include "coterie/server/node/testing/import_test_util.h"
+#include "coterie/server/host/testing/import_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

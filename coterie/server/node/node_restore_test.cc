@@ -7,9 +7,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/group/history_format.h"
-#include "coterie/server/node/testing/restore_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -1,12 +1,12 @@
 // Whole nodes in a simulated world, in rare cases.
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 
 #include <set>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::node::testing {

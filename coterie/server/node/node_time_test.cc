@@ -2,7 +2,7 @@
 // docs/reference/differences-from-redis.md.
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command_table.h"
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/reads_test_util.h"
+#include "coterie/server/host/testing/reads_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/replica/replica.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 

@@ -1,14 +1,14 @@
 // Compressed snapshots: their bytes, what is refused, when they are made, and how a follower paces
 // their loading.
-#include "coterie/server/node/replica/snapshot_compression.h"
+#include "coterie/server/node/snapshots/snapshot_compression.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/tools/sim/run_length_codec.h"
 
 namespace coterie::node::testing {

@@ -1,14 +1,14 @@
 // Snapshots between Raft, the state and the disk: made, received and found at a start, with what
 // Raft must know of them; and a crash at the worst moments.
-#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/node/replica/replica.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 

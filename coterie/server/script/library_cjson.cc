@@ -8,7 +8,7 @@
 #include <new>
 
 #include "coterie/base/features.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/script/c_library.h"
 #include "coterie/server/script/characters.h"
 #include "coterie/server/script/library.h"

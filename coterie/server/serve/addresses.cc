@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/server/net/sockets/own_address.h"
 
 namespace coterie::server {

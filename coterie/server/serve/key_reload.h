@@ -7,8 +7,8 @@
 #include <memory>
 #include <set>
 
+#include "coterie/server/host/node.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/node/node.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::server {

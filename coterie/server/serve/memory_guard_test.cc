@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/net/testing/loop_for_test.h"
-#include "coterie/server/node/testing/node_test_util.h"
 
 namespace coterie::server {
 namespace {

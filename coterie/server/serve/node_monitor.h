@@ -5,11 +5,11 @@
 #include <map>
 #include <optional>
 
+#include "coterie/server/host/node.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
 #include "coterie/server/monitor/queue_census.h"
-#include "coterie/server/node/node.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/serve.h"
 

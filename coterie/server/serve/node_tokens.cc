@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/serve/node_audit.h"

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/statistics/measurements.h"
 #include "coterie/server/http/http_server.h"

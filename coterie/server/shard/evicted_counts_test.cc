@@ -1,8 +1,8 @@
 // The groups report their evictions to every node. Real nodes lose some counts when a leader changes.
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/messages/shard_health.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::shard {

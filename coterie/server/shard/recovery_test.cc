@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/node/group/force_new_cluster.h"
-#include "coterie/server/node/testing/restore_test_util.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/revision_skip.h"

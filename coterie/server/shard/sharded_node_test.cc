@@ -4,9 +4,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/node.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/messages/shards.h"
-#include "coterie/server/node/node.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/operations.h"

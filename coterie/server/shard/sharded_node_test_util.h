@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/node.h"
 #include "coterie/server/node/messages/shard_health.h"
-#include "coterie/server/node/node.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"

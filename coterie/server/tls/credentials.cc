@@ -11,8 +11,8 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::tls {
 

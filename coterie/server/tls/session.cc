@@ -15,8 +15,8 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/tls/failures.h"
 
 namespace coterie::tls {

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/token/base64.h"
 #include "coterie/server/token/json.h"
 

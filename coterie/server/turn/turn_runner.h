@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "coterie/server/connection/hub.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/world/world.h"
 

@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/checker/json_text.h"
 #include "coterie/tools/checker/operation_table.h"
 

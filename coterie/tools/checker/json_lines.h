@@ -27,7 +27,7 @@ Result<Operation> operation_of_line(std::string_view line, const ReadLimits& lim
 // are written as {"hex":"..."}.
 std::string line_of(const Operation& operation);
 
-// All operations to the end of the input, however it was saved (base/written_text.h): one object a
+// All operations to the end of the input, however it was saved (base/text/written_text.h): one object a
 // line, or a list of objects. Empty lines are passed over. Fault::invalid: "line 7: ..."; Fault::io
 // when the stream breaks. `progress`, if given, is called now and then with the bytes that were
 // read; `places`, if given, is told where each operation stood.

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/checker/json_objects.h"
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 
 namespace coterie::checker {
 

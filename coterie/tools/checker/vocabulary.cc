@@ -6,7 +6,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
+#include "coterie/base/text/closest_name.h"
 #include "coterie/tools/checker/line_numbers.h"
 #include "coterie/tools/checker/operation_table.h"
 #include "coterie/tools/checker/streams.h"

@@ -9,7 +9,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/encoding/protobuf.h"
 #include "coterie/tools/load/codec.h"
 

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <deque>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/load/codec.h"
 #include "coterie/tools/load/reply_scanner.h"
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::load {
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/picture/layout.h"
 
 namespace coterie::picture {

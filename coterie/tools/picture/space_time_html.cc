@@ -2,7 +2,7 @@
 #include "coterie/tools/picture/space_time_html.h"
 
 #include "coterie/base/assert.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/picture/layout.h"
 #include "coterie/tools/picture/page_parts.h"
 #include "coterie/tools/picture/space_time_part.h"

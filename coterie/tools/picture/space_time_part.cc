@@ -7,7 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/picture/layout.h"
 #include "coterie/tools/picture/page_data.h"
 #include "coterie/tools/picture/page_parts.h"

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/picture/layout.h"
 #include "coterie/tools/picture/text_lanes.h"
 

@@ -11,7 +11,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::torture {
 

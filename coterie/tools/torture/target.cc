@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/client/redis_link.h"
 #include "coterie/tools/torture/etcd_driver.h"
 #include "coterie/tools/torture/register_script.h"

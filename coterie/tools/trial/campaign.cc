@@ -11,7 +11,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/tools/checker/json_objects.h"
 #include "coterie/tools/checker/json_text.h"
 #include "coterie/tools/trial/checks/out_of_reach.h"

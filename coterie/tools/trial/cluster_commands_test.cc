@@ -10,8 +10,8 @@
 #include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/clients/subscribers.h"
 #include "coterie/tools/trial/cluster/served_node.h"
-#include "coterie/tools/trial/subscribers.h"
 
 namespace coterie::trial {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "coterie/base/coverage_count.h"
 #include "coterie/server/connection/testing/flow_control_client.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/flow_test_util.h"
 #include "coterie/tools/trial/plan_settings.h"

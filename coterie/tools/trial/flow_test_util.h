@@ -12,8 +12,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/connection/testing/flow_control_client.h"
+#include "coterie/server/host/node.h"
 #include "coterie/server/node/messages/shard_health.h"
-#include "coterie/server/node/node.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace coterie::trial {

@@ -9,10 +9,10 @@
 
 #include "coterie/tools/sim/run_length_codec.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
+#include "coterie/tools/trial/clients/zone_clients.h"
 #include "coterie/tools/trial/cluster/strikes.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
-#include "coterie/tools/trial/zone_clients.h"
 
 namespace coterie::trial {
 

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/scenario.h"
 

@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"

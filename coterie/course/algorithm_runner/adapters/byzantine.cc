@@ -1,6 +1,6 @@
 // Adapters for PBFT. The last node is the client, and the others replicate a counter. A node's first
 // record holds its keys. Only the client adds records: the timestamps that it has used.
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/course/algorithm_runner/adapters/adapter.h"
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
 #include "coterie/course/algorithm_runner/adapters/pbft_codec.h"

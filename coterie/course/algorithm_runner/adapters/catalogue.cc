@@ -1,8 +1,8 @@
 // See catalogue.h.
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::algorithm_runner {
 

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/course/exercise_runner/marking/submissions.h"
 #include "coterie/course/exercise_runner/texts.h"
 

@@ -1,8 +1,8 @@
 // The marks of a class as CSV and as HTML. See mark.h.
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/course/exercise_runner/marking/mark.h"
 
 namespace coterie::exercise {

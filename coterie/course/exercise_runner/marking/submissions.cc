@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::exercise {
 

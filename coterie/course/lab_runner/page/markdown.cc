@@ -9,7 +9,7 @@
 #include <md4c-html.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::lab {
 

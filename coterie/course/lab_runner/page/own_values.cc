@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/written_number.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/course/lab_runner/execute.h"
 #include "coterie/course/lab_runner/page/rows.h"
 #include "coterie/course/lab_runner/page/run.h"

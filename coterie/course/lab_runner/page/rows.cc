@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/lab_runner/verdict.h"
 

@@ -19,7 +19,7 @@ endif()
 list(JOIN flags " " CMAKE_CXX_FLAGS)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${root}/coterie/*.cc)
-set(modules base "client/(balance|guard)" "server/(connection|log|log_time|node|raft|resp|shard|state|turn|world)"
+set(modules base "client/(balance|guard)" "server/(connection|host|journal|log|log_time|node|raft|resp|shard|state|turn|world)"
             "course/(algorithms|lab_runner|labs/[0-9][^/]*)" "tools/(checker|encoding|picture|raft_cluster|sim|trial|workload)")
 list(JOIN modules | modules)
 # What needs files, processes, sockets, JSON, Lua or RE2. A call into it ends the run, with the name of the function.

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::pipe {
 

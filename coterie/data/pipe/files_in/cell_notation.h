@@ -1,4 +1,4 @@
-// What a single cell of a CSV file may mean. base/written_number.h does not serve here: it guesses each
+// What a single cell of a CSV file may mean. base/text/written_number.h does not serve here: it guesses each
 // number's decimal mark, and reads it into a double, which would lose digits.
 #pragma once
 

@@ -1,7 +1,7 @@
 // See column_survey.h.
 #include "coterie/data/pipe/files_in/column_survey.h"
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/files_in/cell_notation.h"
 
 namespace coterie::pipe {

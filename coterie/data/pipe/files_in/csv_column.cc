@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/files_in/cell_notation.h"
 #include "coterie/data/pipe/record.h"
 

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/data/pipe/files_in/cell_notation.h"
 #include "coterie/data/pipe/files_in/csv_header.h"
 #include "coterie/data/pipe/files_in/csv_row.h"

@@ -9,9 +9,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/files_in/earlier_rules.h"
 #include "coterie/data/pipe/files_in/input_file.h"
 #include "coterie/data/pipe/files_in/row_reader.h"

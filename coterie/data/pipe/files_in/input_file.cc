@@ -13,8 +13,8 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/gzip/gzip_reader.h"
 #include "coterie/os/files.h"
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/data/pipe/files_in/row_reader.h"
 #include "coterie/data/pipe/json_parts.h"
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "coterie/base/crc32c.h"
-#include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::pipe {
 

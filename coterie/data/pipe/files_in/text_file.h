@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #include "coterie/base/result.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/gzip/gzip_reader.h"
 
 namespace coterie::pipe {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::pipe {
 

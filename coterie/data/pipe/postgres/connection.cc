@@ -14,7 +14,7 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/checkpoint.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/postgres/sql_text.h"

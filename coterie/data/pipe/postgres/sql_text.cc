@@ -1,7 +1,7 @@
 // See sql_text.h.
 #include "coterie/data/pipe/postgres/sql_text.h"
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 
 namespace coterie::pipe {
 

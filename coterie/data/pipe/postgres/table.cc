@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/closest_name.h"
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/postgres/sql_text.h"
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/state/acl/users.h"

@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/base/networks.h"
+#include "coterie/base/text/networks.h"
 #include "coterie/server/connection/access/throttle.h"
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/scheduler.h"

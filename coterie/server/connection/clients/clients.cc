@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 
 namespace coterie::server {
 

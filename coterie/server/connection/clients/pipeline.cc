@@ -8,7 +8,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
-#include "coterie/server/node/replica/pipelined_reads.h"
+#include "coterie/server/node/requests/pipelined_reads.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/replies.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/services/services.h"

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/commands/shard_list.h"
 #include "coterie/server/connection/services/continuous_backups.h"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 
 namespace coterie::server {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/networks.h"
 #include "coterie/base/result.h"
+#include "coterie/base/text/networks.h"
 #include "coterie/base/time.h"
 #include "coterie/server/resp/request_parser.h"
 

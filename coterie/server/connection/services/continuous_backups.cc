@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/state.h"
 

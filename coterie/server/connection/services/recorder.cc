@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/state/data/state_data.h"

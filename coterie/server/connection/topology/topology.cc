@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/primaries/primaries.h"

@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
-#include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/server/net/sockets/address.h"
 #include "coterie/server/net/sockets/socket.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 
 namespace coterie::world {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/base/host.h"
+#include "coterie/base/text/host.h"
 #include "coterie/server/net/sockets/name_lookup.h"
 
 namespace coterie::world {

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/log/backlog_format.h"
-#include "coterie/server/node/testing/restore_test_util.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/divergence_test_util.h"
+#include "coterie/server/host/testing/divergence_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::node::testing {

@@ -11,7 +11,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/node/group/skip_entry.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/sharding/after_loss.h"

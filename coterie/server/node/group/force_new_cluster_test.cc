@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/node/replica/snapshots.h"
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node::testing {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/features.h"
+#include "coterie/server/host/testing/members_test_util.h"
 #include "coterie/server/node/group/roster_file.h"
-#include "coterie/server/node/testing/members_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

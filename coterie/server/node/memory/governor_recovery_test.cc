@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/out_of_memory.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/messages/allocator.h"
-#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::node {

@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/host.h"
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/host.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::node {
 

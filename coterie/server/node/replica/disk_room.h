@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "coterie/server/node/replica/session.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/state/format/batch.h"
 
 namespace coterie::node {

@@ -9,7 +9,7 @@
 
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/group_io.h"
-#include "coterie/server/node/replica/session.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/state/data/activity.h"
 
 namespace coterie::node {

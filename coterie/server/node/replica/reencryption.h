@@ -17,7 +17,7 @@
 #include "coterie/server/log/log.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/replica/group_io.h"
-#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 
 namespace coterie::node {
 

@@ -21,10 +21,10 @@
 #include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/proposer.h"
 #include "coterie/server/node/replica/read_leases.h"
-#include "coterie/server/node/replica/reads.h"
-#include "coterie/server/node/replica/session.h"
 #include "coterie/server/node/replica/snapshotter.h"
 #include "coterie/server/node/replica/state_checks.h"
+#include "coterie/server/node/requests/reads.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/node/tiering/lost_keys.h"
 
 namespace coterie::node {

@@ -4,8 +4,8 @@
 
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/replica/pipelined_reads.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/requests/pipelined_reads.h"
 
 namespace coterie::node {
 

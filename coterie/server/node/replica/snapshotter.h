@@ -8,12 +8,12 @@
 
 #include "coterie/server/node/replica/backup_readers.h"
 #include "coterie/server/node/replica/catch_up.h"
-#include "coterie/server/node/replica/compaction.h"
-#include "coterie/server/node/replica/disk_budget.h"
 #include "coterie/server/node/replica/reencryption.h"
 #include "coterie/server/node/replica/replica_core.h"
 #include "coterie/server/node/replica/saves.h"
 #include "coterie/server/node/replica/scrubber.h"
+#include "coterie/server/node/snapshots/compaction.h"
+#include "coterie/server/node/snapshots/disk_budget.h"
 
 namespace coterie::node {
 

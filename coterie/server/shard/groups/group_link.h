@@ -1,5 +1,5 @@
 // A node's link to one data group, whether or not the node holds a replica of it. The link has the node's
-// session in that group (node/replica/session.h) and its reads, and sends both through a stream to the
+// session in that group (node/requests/session.h) and its reads, and sends both through a stream to the
 // group's leader (group_service.h). If that is this node, they are handed over as they are.
 //
 // Leaders announce themselves to all nodes. For each new term the link opens a new stream, whose first
@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/server/node/replica/session.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/groups/message_order.h"

@@ -1,7 +1,7 @@
 // The Groups of a real node: the control group, this node's replicas of data groups,
 // and its links to all data groups. Until it knows a map it only passes calls on to the control group.
 //
-// A turn ends in four steps, with the users of Groups in between (node/node.cc). Messages to this node
+// A turn ends in four steps, with the users of Groups in between (host/node.cc). Messages to this node
 // itself are delivered between the steps, so a local leader costs no further turn.
 #pragma once
 

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
 namespace coterie::shard::testing {

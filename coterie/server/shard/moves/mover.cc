@@ -8,7 +8,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
 

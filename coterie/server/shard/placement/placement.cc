@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/features.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/lost_group.h"
 #include "coterie/server/shard/placement/planner.h"

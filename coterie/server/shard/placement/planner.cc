@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/shard/placement/replica_plan.h"
 #include "coterie/server/shard/placement/slot_balance.h"
 #include "coterie/server/shard/placement/slot_plan.h"

@@ -11,8 +11,8 @@
 #include <string_view>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/networks.h"
 #include "coterie/base/result.h"
+#include "coterie/base/text/networks.h"
 
 namespace coterie::state {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/edits/value_edits.h"
 #include "coterie/server/state/json/difference.h"
 

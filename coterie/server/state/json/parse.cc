@@ -4,7 +4,7 @@
 #include <charconv>
 #include <string>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/text.h"
 

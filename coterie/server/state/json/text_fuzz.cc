@@ -3,7 +3,7 @@
 #include <string>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/json/text.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/json/path/characters.h"
 
 namespace coterie::state::search {

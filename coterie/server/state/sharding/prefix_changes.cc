@@ -8,7 +8,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/keyspace/rehash.h"

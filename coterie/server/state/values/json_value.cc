@@ -10,7 +10,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/node.h"
 #include "coterie/server/state/json/walk.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/base/readable.h"
+#include "coterie/base/text/readable.h"
 
 namespace coterie::picture {
 

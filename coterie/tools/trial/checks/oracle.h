@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/server/node/replica/session.h"
+#include "coterie/server/node/requests/session.h"
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/judged_state.h"

@@ -10,7 +10,7 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/log/state_format.h"
-#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/node/snapshots/snapshots.h"
 
 namespace coterie::trial {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "coterie/server/connection/hub.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/host/node.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/turn/turn_runner.h"
 #include "coterie/server/world/world.h"

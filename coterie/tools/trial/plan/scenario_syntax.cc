@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/written_number.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/text/written_number.h"
+#include "coterie/base/text/written_text.h"
 
 namespace coterie::trial {
 

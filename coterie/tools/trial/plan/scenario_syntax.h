@@ -23,7 +23,7 @@ bool parse_number(std::string_view text, Number& number) {
 
 // "1203ms", "0.25ms": exact, with no more decimals than it takes. REQUIRES: not negative
 std::string write_ms(Duration duration);
-// The reverse, in any unit (base/written_number.h); an hour at most. False as above.
+// The reverse, in any unit (base/text/written_number.h); an hour at most. False as above.
 bool parse_ms(std::string_view text, Duration& duration);
 
 }  // namespace coterie::trial

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <map>
 
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/json/path/unicode_tables.h"
 
 namespace coterie::state::json {

@@ -1,7 +1,7 @@
 // The first line as a path and as a pattern, and the rest as a document: an error, or matches that
 // are where they say and that cost the same in a copy. RE2 takes every pattern that is translated.
 #include "coterie/base/assert.h"
-#include "coterie/base/utf8.h"
+#include "coterie/base/text/utf8.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/json/path/path.h"
 #include "coterie/server/state/json/path/pattern.h"

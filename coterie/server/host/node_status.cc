@@ -1,0 +1,177 @@
+// See node.h. What a node reports about itself, over all its groups.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/host/node.h"
+#include "coterie/server/node/links/peer_paths.h"
+#include "coterie/server/node/memory/governor.h"
+#include "coterie/server/shard/groups/cluster_copies.h"
+#include "coterie/server/shard/sharding.h"
+#include "coterie/server/state/data/import_record.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration usual_wait_for_leaders = seconds(3);  // after a start
+
+void add_encryption(EncryptionStatus& all, const EncryptionStatus& one) {
+  all.plaintext_files += one.plaintext_files;
+  all.old_key_files += one.old_key_files;
+  all.up_to_date = all.up_to_date && one.up_to_date;
+}
+
+void add_saves(SaveStatus& all, const SaveStatus& one) {
+  all.last.ms = std::min(all.last.ms, one.last.ms);
+  all.changes += one.changes;
+  all.damaged_files += one.damaged_files;
+  all.replaced_files += one.replaced_files;
+  all.scrub_rounds += one.scrub_rounds;
+  all.failed = all.failed || one.failed;
+  all.running_for = std::max(all.running_for, one.running_for);
+}
+
+void add_group(NodeStatus& status, const shard::GroupStatus& group) {
+  status.keys += group.keys;
+  status.data_bytes += group.bytes;
+  status.databases.resize(std::max(status.databases.size(), group.databases.size()));
+  for (size_t db = 0; db < group.databases.size(); ++db) {
+    status.databases[db].keys += group.databases[db].keys;
+    status.databases[db].expiring += group.databases[db].expiring;
+  }
+}
+}  // namespace
+
+bool Node::reaches_data_group() const {
+  if (!sharding_ || !control_.is_off_the_request_path() || !control_.own_trouble().empty() ||
+      control_.freshness().users_pending || COTERIE_MUTANT("shard-ready-needs-control"))
+    return false;
+  return std::ranges::any_of(groups_->map()->groups, [this](const state::GroupRecord& group) {
+    return !group.slots.empty() && groups_->leader(group.id);
+  });
+}
+
+// A replica cannot catch up with a group that has no majority, and the other groups need not wait for it.
+GroupId Node::first_group_behind() const {
+  const Duration patience = in_proportion(usual_wait_for_leaders, control_.election_timeout());
+  const bool skips_leaderless = reaches_data_group() && first_turn_at_ &&
+                                world_.now().monotonic - *first_turn_at_ >= patience;
+  if (!control_.freshness().complete_at && (!skips_leaderless || control_.leader()))
+    return state::control_group;
+  return sharding_ ? first_replica_behind(*groups_, skips_leaderless) : GroupId();
+}
+
+std::string Node::not_ready_reason() const {
+  std::string reason = trouble_of_replicas();
+  if (!reason.empty() || !sharding_) return reason;
+  const GroupId group = sharding_->reach.group_out_of_reach();
+  if (!group) return {};
+  return fmt::format("it cannot reach the leader of group {}: check the links between the nodes",
+                     group);
+}
+
+void Node::watch_reach() {
+  const Instant now = world_.now().monotonic;
+  if (!sharding_->reach.is_due(now)) return;
+  sharding_->reach.turn(
+      now, stop_ == Stop::none && trouble_of_replicas().empty() && control_.drain_reason().empty());
+}
+
+std::string Node::trouble_of_replicas() const {
+  std::string reason = control_.not_ready_reason();
+  if (!reason.empty() && caught_up_ && reaches_data_group()) return {};
+  if (!reason.empty() || !sharding_) return reason;
+  const GroupId behind = caught_up_ ? first_replica_missing(*groups_) : first_group_behind();
+  if (caught_up_ && !behind) return {};
+  const Group* replica = groups_->replicas().find(behind);
+  const bool is_full = replica != nullptr && replica->disk_is_full();
+  return fmt::format("its replica of group {} is catching up{}",
+                     behind ? behind : state::control_group,
+                     is_full ? ", but the disk is full: make room" : "");
+}
+
+std::string Node::full_disk_warning() const {
+  bool majority = groups_->has_full_disks(state::control_group), own = control_.disk_is_full();
+  if (const state::ShardMap* map = groups_->map()) {
+    for (const state::GroupRecord& group : map->groups) {
+      const Group* replica = groups_->find(group.id);
+      majority = majority || groups_->has_full_disks(group.id);
+      own = own || (replica != nullptr && replica->disk_is_full());
+    }
+  }
+  const DiskRoom room =
+      control_.replica() != nullptr ? control_.replica()->majority_room() : DiskRoom();
+  if (majority) return "the disks of a majority are full: " + room.advice();
+  return own ? "the disk of this node is full: make room" : "";
+}
+
+MemoryPressure Node::memory_pressure() const {
+  return governor_ ? governor_->pressure() : MemoryPressure::none;
+}
+
+NodeStatus Node::status() const {
+  NodeStatus status = control_.status();
+  // A detour must not hide a broken link from the operator.
+  for (MemberStatus& member : status.members) {
+    if (own_world_->network().next_hop(member.node) != member.node) member.connected = false;
+  }
+  if (governor_) governor_->add_to(status.memory);
+  if (const state::State* control = control_.local_state()) {
+    status.log_time = WallTime{control->now_ms()};
+    if (const auto& import = control->data().current_import)
+      status.import_silent_ms = control->now_ms() - import->heard_ms;
+  }
+  if (!sharding_) return status;
+  status.not_ready_reason = not_ready_reason();
+  status.ready = status.not_ready_reason.empty();
+  status.waiting += sharding_->lanes.waiting() + copies_->waiting();
+  for (const state::GroupRecord& record : groups_->map()->groups) {
+    if (const shard::HeardStatus* heard = groups_->status_of(record.id))
+      add_group(status, heard->status);
+  }
+  // Files that are being deleted may be under any key.
+  if (status.encryption && groups_->replicas().deletes_files())
+    status.encryption->up_to_date = false;
+  for (const auto& [group, replica] : groups_->replicas().all()) {
+    const NodeStatus own = replica->status();
+    status.log_bytes += own.log_bytes;
+    for (const TieringFigure& figure : tiering_figures)
+      status.tiering.*figure.field += own.tiering.*figure.field;
+    if (const state::State* local = replica->local_state())
+      status.log_time = std::max(status.log_time, WallTime{local->now_ms()});
+    if (replica->replica() != nullptr) add_saves(status.saves, own.saves);
+    status.disk_full = status.disk_full || own.disk_full;
+    if (status.encryption && own.encryption) add_encryption(*status.encryption, *own.encryption);
+    if (own.divergence.empty()) continue;
+    status.divergence +=
+        fmt::format("{}group {}: {}", status.divergence.empty() ? "" : "; ", group, own.divergence);
+  }
+  return status;
+}
+
+std::optional<uint64_t> Node::state_digest() const {
+  const state::State* state = local_state();
+  if (state == nullptr || state->keys_dropped() || control_.is_witness()) return std::nullopt;
+  return state->digest();
+}
+
+std::vector<GroupDigest> Node::group_digests() const {
+  std::vector<GroupDigest> digests;
+  for (const auto& [group, replica] : groups_->replicas().all()) {
+    const state::State* state = replica->local_state();
+    if (state != nullptr && !state->keys_dropped())
+      digests.push_back({group, replica->cluster(), state->applied(), state->digest()});
+  }
+  return digests;
+}
+
+bool Node::misplaced() const {
+  return std::ranges::any_of(held_, [](const auto& one) { return one.second->misplaced(); });
+}
+
+bool Node::rejoins() const {
+  return std::ranges::any_of(held_, [](const auto& one) { return one.second->rejoins(); });
+}
+
+}  // namespace coterie::node

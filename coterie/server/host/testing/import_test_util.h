@@ -1,0 +1,93 @@
+// For tests: imports into a simulated cluster whose nodes crash. The tests of planted bugs run the
+// same schedules.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "coterie/base/random.h"
+#include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/state/data/import_record.h"
+
+namespace coterie::node::testing {
+
+// The reply to COTERIE IMPORT; empty: there was none.
+inline std::string ask_import(NodeCluster& cluster, uint64_t through,
+                              const std::vector<std::string>& words) {
+  const std::vector<std::string_view> args(words.begin(), words.end());
+  std::optional<Ticket> ticket;
+  const bool poked = cluster.simulation.poke(NodeId(through), [&] {
+    const auto& command = *state::command_by_number(state::import_number);
+    ticket = cluster.at(through)->node()->write(command, 0, args);
+  });
+  const auto answered = [&] { return ticket && cluster.at(through)->replies.contains(*ticket); };
+  return poked && cluster.run_until(answered) ? cluster.at(through)->replies[*ticket] : "";
+}
+
+// Step n appends n to a key whose deadline has long passed, and writes enough for snapshots.
+inline std::vector<std::string> import_step(const std::string& owner, int step, int n) {
+  const std::string number = std::to_string(n);
+  std::vector<std::string> words = {"STEP", owner, std::to_string(step), number};
+  words.insert(words.end(), {"0", "3", "APPEND", "log", number + ","});
+  words.insert(words.end(), {"0", "3", "PEXPIREAT", "log", "1"});
+  words.insert(words.end(), {"0", "3", "SET", "pad", std::string(4'000, 'x')});
+  return words;
+}
+
+// Steps are repeated, come early, and come from a run that was replaced, while nodes crash. In the
+// end the source takes the deadline away: the key must hold each number once, on all nodes.
+inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
+  constexpr int count = 40;
+  NodeCluster cluster(3, seed);
+  Random random(seed);
+  const auto send = [&](const std::vector<std::string>& words) {
+    return ask_import(cluster, 1 + random.below(3), words);
+  };
+  std::string last_reply;
+  const auto succeeds = [&](const std::vector<std::string>& words) {
+    for (int attempt = 0; attempt < 5; ++attempt) {
+      last_reply = send(words);
+      if (!last_reply.empty() && last_reply[0] != '-') return true;
+    }
+    return false;
+  };
+  const auto knows_imports = [&] {
+    return cluster.whole() && cluster.replica(1)->state().has(Feature::imports);
+  };
+  if (!cluster.run_until(knows_imports)) return ::testing::AssertionFailure() << "no level 7";
+  std::string owner, expected;
+  int step = 0;
+  for (int n = 1; n <= count; ++n) {
+    if (n % 10 == 1) {
+      const std::string old_owner = std::exchange(owner, "run" + std::to_string(n));
+      succeeds({"BEGIN", owner, "source", "RESUME"});
+      send(import_step(old_owner, 1, -n));
+      step = 0;
+    }
+    if (random.below(3) == 0) send(import_step(owner, step + 2, n + 1));
+    if (!succeeds(import_step(owner, ++step, n)))
+      return ::testing::AssertionFailure() << "the step for " << n << " gets " << last_reply;
+    expected += std::to_string(n) + ",";
+    if (random.below(5) == 0) {
+      const NodeId victim(random.below(2) == 0 ? cluster.leader() : 1 + random.below(3));
+      cluster.simulation.crash(victim, {.kind = sim::CrashKind::process});
+      cluster.simulation.start(victim);
+      if (!cluster.run_until([&] { return cluster.whole(); }))
+        return ::testing::AssertionFailure() << "the nodes differ after a restart";
+    }
+    if (random.below(3) == 0) send(import_step(owner, step, n));
+  }
+  succeeds({"STEP", owner, std::to_string(++step), "end", "0", "2", "PERSIST", "log"});
+  succeeds({"END", owner});
+  const std::string found = cluster.ask(1, "get", {"log"}).value_or("");
+  if (found != "$" + std::to_string(expected.size()) + "\r\n" + expected + "\r\n")
+    return ::testing::AssertionFailure() << "the key holds " << found;
+  if (!cluster.run_until([&] { return cluster.whole(); }))
+    return ::testing::AssertionFailure() << "the nodes differ";
+  return ::testing::AssertionSuccess();
+}
+
+}  // namespace coterie::node::testing
