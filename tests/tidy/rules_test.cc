@@ -82,12 +82,15 @@ TEST(FeatureLevels, AreNotComparedWithNumbers) {
 TEST(CommandNames, AreNotComparedWithLiterals) {
   for (const char* code :
        {"command->name == \"flushall\"", "x.command().name.starts_with(\"acl|\")",
-        "definition.number != 805", "request.command() == 12"}) {
+        "definition.number != 805", "request.command() == 12", "call.command.group != \"pubsub\"",
+        "command->group.empty()", "command == \"xlen\"", "command.starts_with(\"xread\")",
+        "std::ranges::count(kinds, command.group)"}) {
     EXPECT_EQ(check_command_names({make_file("coterie/server/a.cc", code)}).size(), 1u) << code;
     EXPECT_TRUE(check_command_names({make_file("coterie/server/a_test.cc", code)}).empty()) << code;
   }
-  for (const char* code : {"command.number == number::exec", "command.number != 0",
-                           "argument.name == \"key\"", "// command.name == \"get\""})
+  for (const char* code :
+       {"command.number == number::exec", "command.number != 0", "part.group == home",
+        "argument.name == \"key\"", "// command.name == \"get\""})
     EXPECT_TRUE(check_command_names({make_file("coterie/server/a.cc", code)}).empty()) << code;
 }
 

@@ -404,7 +404,7 @@ void Executor::run_guarded_write(Execution& x) {
   }
   // Scripts have an Undo of their own.
   const bool guarded = state_.has(Feature::memory_limits) && (command.flags & flag_denyoom) == 0 &&
-                       answers_with_data(command) && command.group != "scripting" &&
+                       answers_with_data(command) && command.family != Family::scripting &&
                        x.reply().size() == 0 && may_take_too_much(state_, x);
   if (!guarded) return run_function(x);
   std::optional<Undo> undo;

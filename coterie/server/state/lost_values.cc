@@ -21,7 +21,7 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::lost_values),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Stops and undoes the scripts of this entry that make these calls.",
      .arguments = "[call ...]"},
     {.number = expire_hashes_number,
@@ -30,7 +30,7 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::lost_values),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Names the only hashes from which this entry removes expired fields.",
      .arguments = "[db key ...]"},
 };
@@ -56,7 +56,7 @@ bool meets_lost_value(const StateData& state, const CommandDefinition& command, 
     want_values(state, command, db, args, wanted);
     if (!wanted.try_load()) return true;
   } while (wanted.take_second_look());
-  if (!values->is_beyond_repair || command.group != "stream") return false;
+  if (!values->is_beyond_repair || command.family != Family::stream) return false;
   // Claims, deletions and trimming read blocks that cannot be foreseen.
   std::vector<std::string_view> keys;
   add_named_keys(command, args, keys);

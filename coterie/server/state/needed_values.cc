@@ -22,13 +22,12 @@
 namespace coterie::state {
 
 bool uses_contents(const CommandDefinition& command, std::span<const std::string_view> args) {
-  if (command.number == number::set) {
+  if (command.needs == Needs::value_by_option) {
     return std::ranges::any_of(args.subspan(2), [](std::string_view word) {
       return same_word(word, "get") || same_word(word.substr(0, 2), "if");
     });
   }
-  if (command.group == "generic" || command.group == "server")
-    return command.has(flag_large_reply) || command.has(trait_looks_keys_up);  // DUMP and SORT
+  if (command.needs == Needs::key_only) return false;
   return std::ranges::any_of(command.keys, [](const KeySpecification& keys) {
     return (keys.flags & (key_ow | key_not_key)) == 0;
   });
@@ -39,7 +38,7 @@ namespace {
 // By a feed or an index, as after EXPIRE or RENAME.
 bool is_recorded_with_value(const StateData& state, const CommandDefinition& command, uint8_t db,
                             std::span<const std::string_view> args) {
-  if (!command.has(flag_write) || command.group != "generic" ||
+  if (!command.has(flag_write) || command.needs != Needs::key_only ||
       (command.keys.front().flags & (key_ow | key_rm)) != 0)
     return false;
   if (command.keys.size() > 1 && !state.keyspace.indexes().empty()) return true;
@@ -84,24 +83,26 @@ void want_history(const Stream& stream, const StreamConsumer* consumer, Result<S
 }
 
 // `id_at`: where XREAD and XREADGROUP have the id for this stream.
-void want_for_stream(const Stream& stream, std::string_view command,
-                     std::span<const std::string_view> args, size_t id_at, WantedValues& wanted) {
+void want_for_stream(const Stream& stream, Needs needs, std::span<const std::string_view> args,
+                     size_t id_at, WantedValues& wanted) {
   using enum StreamOrder;
-  if (stream.entries.size() == 0 || command == "xlen" || command == "xack") return;
+  if (stream.entries.size() == 0 || needs == Needs::stream_header) return;
   uint64_t count = UINT64_MAX;
   for (size_t i = 0; i + 1 < args.size() && i < 8; ++i) {
     if (same_word(args[i], "count")) parse_unsigned(args[i + 1], count);
   }
-  if (command == "xrange" || command == "xrevrange") {
-    const bool rises = command == "xrange";
+  if (needs == Needs::rising_range || needs == Needs::falling_range) {
+    const bool rises = needs == Needs::rising_range;
     if (const auto range = streams::parse_range(args[rises ? 1 : 2], args[rises ? 2 : 1]))
       want_blocks(stream.entries, *range, rises ? rising : falling, count, wanted);
     return;
   }
   want_blocks(stream.entries, {}, rising, 1, wanted);
   want_blocks(stream.entries, {}, falling, 1, wanted);
-  if (!command.starts_with("xread") || id_at >= args.size()) return;
-  const StreamGroup* group = command == "xread" ? nullptr : stream.groups.all().find(args[1]);
+  if ((needs != Needs::later_entries && needs != Needs::group_entries) || id_at >= args.size())
+    return;
+  const StreamGroup* group =
+      needs == Needs::later_entries ? nullptr : stream.groups.all().find(args[1]);
   if (group != nullptr && args[id_at] != ">") {
     return want_history(stream, group->consumers().find(args[2]), streams::parse_id(args[id_at]),
                         count, wanted);
@@ -219,7 +220,7 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
   visit_named_records(state, *inner, db, args, [&](const Record& record, size_t at, size_t keys) {
     if (record.value.is_stored()) wanted.add(record.value.stored());
     if (record.value.is(ValueType::stream))
-      want_for_stream(record.value.stream().get(), inner->name, args, at + keys, wanted);
+      want_for_stream(record.value.stream().get(), inner->needs, args, at + keys, wanted);
   });
 }
 

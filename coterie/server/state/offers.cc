@@ -19,7 +19,7 @@ namespace {
 std::optional<ValueType> type_taken_by(const CommandDefinition& command) {
   if (command.kind != CommandClass::blocking || !command.has(flag_write)) return std::nullopt;
   if (command.has(flag_needs_streams)) return ValueType::stream;
-  return command.group == "list" ? ValueType::list : ValueType::sorted_set;
+  return command.family == Family::list ? ValueType::list : ValueType::sorted_set;
 }
 
 // A group that comes from a snapshot or a dump has no index yet.

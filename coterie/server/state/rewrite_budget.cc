@@ -41,7 +41,7 @@ constexpr CommandDefinition rewrite_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::bounded_loads),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Limits the size of the storable values that the rest of this entry may change.",
      .arguments = "bytes"},
 };

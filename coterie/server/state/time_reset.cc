@@ -33,7 +33,7 @@ constexpr CommandDefinition time_reset_definitions[] = {
      .feature_level = first_level_of(Feature::time_resets),
      .traits = trait_changes_catalog,
      .sent_as = "coterie|resettime",
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Asks the leader of each group to set its log time back to the present."},
     {.number = reset_time_number,
      .name = "reset-time",
@@ -41,7 +41,7 @@ constexpr CommandDefinition time_reset_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::time_resets),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Sets log time back to the stamp of its entry.",
      .arguments = "request"},
 };

@@ -120,7 +120,7 @@ void reply_keys(ReplyBuilder& reply, const state::KeySpecification& keys) {
 void reply_info(ReplyBuilder& reply, const CommandDefinition& command) {
   const state::KeyRange range = state::plain_key_range(command.keys);
   std::vector<std::string_view> flags = names_of(flag_names, command.flags);
-  if (command.group == "scripting" && !command.keys.empty()) flags.push_back("no_mandatory_keys");
+  if (command.reach == state::Reach::script) flags.push_back("no_mandatory_keys");
   if (!range.whole) flags.push_back("movablekeys");
   reply.array(10);
   reply.bulk(command.name);

@@ -27,7 +27,7 @@ bool is_transaction(const ObservedCall& call) {
 
 bool is_from_script(const ObservedCall& call) {
   return call.outer != nullptr &&
-         (call.outer->command.group == "scripting" || is_from_script(*call.outer));
+         (call.outer->command.reach == state::Reach::script || is_from_script(*call.outer));
 }
 
 // The log holds a command's number and not its name: that is written in the case that the client

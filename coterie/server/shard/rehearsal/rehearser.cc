@@ -209,8 +209,8 @@ void Rehearser::execute(state::Execution& x) {
                           : run_on_all_keys(call);
   x.reply().raw(reply.view());
   // Only TIME, streams and deadlines let a command tell the time.
-  timed_ = timed_ || (call.command.keys.empty() && call.command.group != "pubsub") ||
-           call.command.group == "stream" ||
+  timed_ = timed_ || (call.command.keys.empty() && call.command.family != state::Family::pubsub) ||
+           call.command.family == state::Family::stream ||
            known_.values.next_deadline_ms() != state::no_deadline ||
            scratch_.keyspace.next_deadline_ms() != state::no_deadline;
 }

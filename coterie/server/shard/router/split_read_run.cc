@@ -28,8 +28,7 @@ const state::CommandDefinition& command_of_read(const Payload& request) {
 
 bool is_split_by_key(const state::CommandDefinition& command) {
   using enum state::Split;
-  return command.number == state::number::revisions || command.split == sum ||
-         command.split == array || command.split == streams;
+  return command.split == sum || command.split == array || command.split == streams;
 }
 
 }  // namespace
@@ -62,8 +61,7 @@ void SplitReadRun::begin() {
 // REQUIRES: `args_` are those of the request
 Reply SplitReadRun::visit_pieces(size_t request, const Visit& visit) {
   if (!is_split_[request]) return visit(args_);
-  state::CommandDefinition command = command_of_read(plan_.requests[request]);
-  if (command.number == state::number::revisions) command.split = state::Split::array;
+  const state::CommandDefinition& command = command_of_read(plan_.requests[request]);
   return run_in_parts(command, args_,
                       [&](const auto& words) { return visit(Args(words).subspan(1)); })
       .value_or(Reply());

@@ -22,19 +22,17 @@ constexpr size_t staged_request_bytes_max = 4u << 20, staged_fragments_max = 65'
 
 // Whether its reply stays the same as time passes, for as long as none of its keys or fields expires.
 bool is_timeless(const state::CommandView& view) {
-  constexpr std::string_view kinds[] = {"string",     "generic", "hash", "list",        "set",
-                                        "sorted-set", "bitmap",  "geo",  "hyperloglog", "json"};
-  // The first two can depend on a key in another database, whose deadline the group does not look at.
-  constexpr std::string_view others[] = {"move", "copy", "dump", "restore", "increx"};
+  using enum state::Family;
+  constexpr state::Family timeless[] = {string,     generic, hash, list,        set,
+                                        sorted_set, bitmap,  geo,  hyperloglog, json};
   const state::CommandDefinition& command = *state::command_by_number(view.command());
   if (state::is_publication(command)) return true;
-  const std::string_view name = command.name;
   if (command.reach != state::Reach::keys || command.keys.empty() || command.name_words > 1 ||
       command.has(state::flag_blocking) || command.has(state::flag_refused_in_multi) ||
-      std::ranges::count(kinds, command.group) == 0 || std::ranges::count(others, name) > 0 ||
-      name.ends_with("ttl") || name.ends_with("expiretime"))
+      std::ranges::count(timeless, command.family) == 0 ||
+      command.has(state::trait_depends_on_time))
     return false;
-  for (uint32_t i = 2; i < view.argc() && name.find("expire") != name.npos; ++i) {
+  for (uint32_t i = 2; i < view.argc() && command.has(state::trait_compares_deadlines); ++i) {
     if (state::same_word(view.arg(i), "gt") || state::same_word(view.arg(i), "lt")) return false;
   }
   return true;

@@ -23,7 +23,7 @@ constexpr CommandDefinition follower_mark_definitions[] = {
      .feature_level = first_level_of(Feature::redis_followers),
      .reach = Reach::keys,
      .traits = trait_needs_no_disk,
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Tells all nodes which data a following Redis is sent.",
      .arguments = "history round (FREEZE [parent offset] | END offset | DROP)"},
 };

@@ -23,12 +23,12 @@ std::span<const CommandDefinition> commands_elsewhere() {
        .name = "ping",
        .arity = -1,
        .flags = flag_fast | flag_of_script_host,
-       .group = "connection"},
+       .family = Family::connection},
       {.number = 1001,
        .name = "echo",
        .arity = 2,
        .flags = flag_fast | flag_of_script_host,
-       .group = "connection"},
+       .family = Family::connection},
       {.number = 1002, .name = "quit", .arity = -1},
       {.number = 1003, .name = "reset", .arity = 1},
       {.number = 1004, .name = "auth", .arity = -2},
@@ -37,7 +37,7 @@ std::span<const CommandDefinition> commands_elsewhere() {
        .name = "select",
        .arity = 2,
        .flags = flag_fast | flag_of_script_host,
-       .group = "connection"},
+       .family = Family::connection},
       {.number = 1007, .name = "client", .arity = -2},
       {.number = 1008, .name = "readonly", .arity = 1},
       {.number = 1009, .name = "readwrite", .arity = 1},
@@ -45,7 +45,7 @@ std::span<const CommandDefinition> commands_elsewhere() {
        .name = "info",
        .arity = -1,
        .flags = flag_of_script_host,
-       .group = "server",
+       .family = Family::server,
        .categories = acl_dangerous},
       {.number = 1104, .name = "role", .arity = 1},
       {.number = 1105, .name = "config", .arity = -2},
@@ -101,9 +101,9 @@ std::span<const CommandDefinition> administration_in_log() {
       admin("coterie|setlimits"), admin("coterie|dellimits"), admin("coterie|drain"),
       admin("coterie|undrain"),   admin("coterie|import"),    admin("coterie|resettime")};
   static const CommandDefinition all[] = {
-      {.number = 1105, .name = "config", .group = "server", .subcommands = of_config},
-      {.number = 1127, .name = "acl", .group = "server", .subcommands = of_acl},
-      {.number = 1201, .name = "coterie", .group = "coterie", .subcommands = of_coterie},
+      {.number = 1105, .name = "config", .family = Family::server, .subcommands = of_config},
+      {.number = 1127, .name = "acl", .family = Family::server, .subcommands = of_acl},
+      {.number = 1201, .name = "coterie", .family = Family::coterie, .subcommands = of_coterie},
   };
   return all;
 }

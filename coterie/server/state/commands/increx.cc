@@ -227,7 +227,8 @@ constexpr CommandDefinition increx_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 5,
      .keys = one_key<key_rw | key_access | key_update>,
-     .group = "string",
+     .traits = trait_depends_on_time,
+     .family = Family::string,
      .summary = "Adds to the number at a key within bounds, and can set its deadline.",
      .arguments = "key [BYFLOAT increment | BYINT increment] [SATURATE] [LBOUND lowest] [UBOUND "
                   "highest] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT "

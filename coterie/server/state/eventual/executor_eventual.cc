@@ -31,7 +31,7 @@ std::string reason_to_wait(const StateData& state, const ScriptBudget& budget,
   if (is_out_of_memory(state) && needs_memory(write.command, state.feature_level))
     return std::string(out_of_memory_error(state));
   const auto steps = static_cast<uint64_t>(state.settings.script_steps_max);
-  if (command != nullptr && command->group == "scripting" &&
+  if (command != nullptr && command->family == Family::scripting &&
       budget.next(steps, state.feature_level) < steps)
     return "TRYAGAIN other scripts have used the steps of this entry";
   return {};
@@ -92,7 +92,7 @@ constexpr CommandDefinition eventual_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::eventual),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Applies those writes from the backlog of a node that were not applied before.",
      .arguments = "node stream write [write ...]"},
     {.number = deliver_eventual_number,
@@ -102,7 +102,7 @@ constexpr CommandDefinition eventual_definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::sharded_eventual),
      .reach = Reach::wrapper,
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Applies writes from the backlog of a node in a transaction across groups.",
      .arguments = "node stream error write [write ...]"},
     {.number = mark_eventual_number,
@@ -111,7 +111,7 @@ constexpr CommandDefinition eventual_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::sharded_eventual),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Records how far a transaction has applied the backlog of a node.",
      .arguments = "node stream mark [number accepted db user command key error ...]"},
 };

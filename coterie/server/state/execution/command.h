@@ -101,13 +101,15 @@ struct CommandDefinition {
   uint8_t nested_at = 0;
   Reach reach = nested_at != 0 ? Reach::wrapper : usual_reach(kind, !keys.empty());
   Split split = Split::none;
+  Needs needs = Needs::value;
   QuotaUse quota = QuotaUse::written_keys;
   uint32_t traits = 0;  // CommandTrait
   // Of an internal command: what a client sends to cause it, and needs permission for. If this names
   // no subcommand, the first argument does.
   std::string_view sent_as = {};
-  std::string_view group = {};  // "string", "list" ...: as in Redis' documentation
-  // AclCategory, besides those that follow from the flags. 0: the one that is named like the group;
+  Family family = Family::none;
+  std::string_view group = name_of(family);  // where the documentation lists it
+  // AclCategory, besides those that follow from the flags. 0: the one of its family;
   // for a subcommand, those of its command.
   uint32_t categories = 0;
   uint16_t tips = 0;  // CommandTip
@@ -122,7 +124,7 @@ struct CommandDefinition {
   // Of a blocking command that waits only with an option (XREAD): whether `args` have it. Without
   // it a request is an ordinary read or write.
   bool (*asks_to_wait)(std::span<const std::string_view> args) = nullptr;
-  // Set where `keys` do not tell which stored values it reads (needed_values.h).
+  // Set where `keys` and `needs` do not tell which stored values it reads (needed_values.h).
   void (*wants_values)(const StateData& state, uint8_t db, std::span<const std::string_view> args,
                        WantedValues& wanted) = nullptr;
   std::span<const CommandDefinition> subcommands = {};  // in the order of HELP

@@ -36,12 +36,20 @@ bool known_by_name_alone(const CommandDefinition& command) {
 
 static_assert(acl_bloom == 1u << (std::size(acl::category_names) - 1));
 
-// Categories are not named as groups are.
-uint32_t category_of_group(std::string_view group) {
-  if (group == "pubsub") return 0;  // the flag decides: PUBSUB HELP is not in it
-  if (group == "generic") return acl_keyspace;
-  if (group == "sorted-set") return acl_sortedset;
-  return group == "transactions" ? uint32_t{acl_transaction} : acl::category_bit(group);
+uint32_t category_of(Family family) {
+  if (family == Family::pubsub) return 0;  // the flag decides: PUBSUB HELP is not in it
+  if (family == Family::generic) return acl_keyspace;
+  if (family == Family::sorted_set) return acl_sortedset;
+  if (family == Family::transactions) return acl_transaction;
+  return acl::category_bit(name_of(family));
+}
+
+// The commands of connections name only their group.
+Family family_of(const CommandDefinition& command) {
+  for (const Family family : {Family::connection, Family::transactions, Family::search}) {
+    if (command.group == name_of(family)) return family;
+  }
+  return command.family;
 }
 
 }  // namespace
@@ -64,7 +72,7 @@ CommandTable::CommandTable(std::span<const Part> parts, const CommandTable* bene
 uint32_t CommandTable::derive_categories(const CommandDefinition& command) const {
   const CommandDefinition& outer = command.name_words == 1 ? command : outer_of(command);
   uint32_t all = command.categories != 0 ? command.categories : outer.categories;
-  if (all == 0 && command.subcommands.empty()) all = category_of_group(outer.group);
+  if (all == 0 && command.subcommands.empty()) all = category_of(family_of(outer));
   if (command.has(flag_readonly) && (all & acl_scripting) == 0) all |= acl_read;
   if (command.has(flag_write)) all |= acl_write;
   if (command.has(flag_pubsub)) all |= acl_pubsub;

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <iterator>
+#include <string_view>
 
 namespace coterie::state {
 
@@ -49,6 +51,43 @@ enum CommandTip : uint16_t {
   tip_response_special = 1 << 11,
 };
 
+// What a command works on. It gives the usual ACL category, and entries depend on it, so it is part of
+// the format. Most subcommands have none of their own.
+enum class Family : uint8_t {
+  none,
+  generic,  // keys of any type
+  string,
+  bitmap,
+  hash,
+  list,
+  set,
+  sorted_set,
+  geo,
+  hyperloglog,
+  json,
+  stream,
+  bloom,
+  vector_set,
+  search,
+  pubsub,
+  scripting,
+  transactions,
+  connection,
+  server,
+  coterie,
+  internal,
+};
+
+constexpr std::string_view name_of(Family family) {
+  constexpr std::string_view names[] = {
+      "",           "generic",    "string",  "bitmap",      "hash",      "list",
+      "set",        "sorted-set", "geo",     "hyperloglog", "json",      "stream",
+      "bloom",      "vector-set", "search",  "pubsub",      "scripting", "transactions",
+      "connection", "server",     "coterie", "internal"};
+  static_assert(std::size(names) == static_cast<size_t>(Family::internal) + 1);
+  return names[static_cast<size_t>(family)];
+}
+
 // Where a command goes in a sharded cluster (sharding/scope.h). Groups check it when they apply a
 // request, so it is part of the format.
 enum class Reach : uint8_t {
@@ -78,6 +117,19 @@ enum class Split : uint8_t {
   unanimous,        // it runs in each group, unless one refuses it because of a feed
   findings,         // each group searches its own keys
   documents,        // the control group drops the index, and the others may delete its keys
+};
+
+// What a command needs of the keys that it names, which a node with tiering fetches ahead
+// (needed_values.h). Limits depend on whether it needs a value at all, so that is part of the format.
+enum class Needs : uint8_t {
+  value,            // unless it only overwrites. Of a stream, the first and the last entry
+  key_only,         // its type, deadline or name
+  value_by_option,  // with GET or a condition on the value. Args: key value [option ...]
+  stream_header,    // no entry
+  rising_range,     // of a stream. Args: key start end [COUNT count]
+  falling_range,    // args: key end start [COUNT count]
+  later_entries,    // those after the id that is given for each stream
+  group_entries,    // the new or pending ones. Args: GROUP group consumer ...
 };
 
 // What counts against memory quotas (quota_checks.h). It is part of the format.
@@ -126,6 +178,9 @@ enum CommandTrait : uint32_t {
   trait_of_indexes = 1 << 22,    // it names search indexes, and needs permission for their prefixes
   trait_opens_cursor = 1 << 23,  // with WITHCURSOR
   trait_shows_function = 1 << 24,  // while a function is long, the node answers it
+  // Its reply can change with time even if none of its keys in the selected database expires.
+  trait_depends_on_time = 1 << 25,
+  trait_compares_deadlines = 1 << 26,  // likewise, but only with GT or LT
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of

@@ -152,7 +152,7 @@ class StateHost final : public script::Host {
   Leave may_call(Words words) const override {
     if (account_ == nullptr) return {};
     const CommandDefinition* command = find(words);
-    if (command == nullptr || (command->run == nullptr && command->group.empty() &&
+    if (command == nullptr || (command->run == nullptr && command->family == Family::none &&
                                &checked_as(*command, words) == command))
       return {.allowed = false};
     const Permission permission = permission_for(*command, words);

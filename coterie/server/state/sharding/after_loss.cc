@@ -22,7 +22,7 @@ constexpr CommandDefinition after_loss_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::group_recovery),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Raises the versions of the shard map and the catalog above those that were lost.",
      .arguments = "time"},
 };

@@ -26,7 +26,7 @@ constexpr CommandDefinition prefix_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::prefix_rules),
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Adds a prefix to those that are hashed like tags, or drops one.",
      .arguments = "add | drop prefix"},
 };

@@ -21,7 +21,7 @@ constexpr CommandDefinition backup_definitions[] = {
      .feature_level = first_level_of(Feature::backup_times),
      .traits = trait_needs_no_disk,
      .sent_as = "coterie|backup",
-     .group = "internal",
+     .family = Family::internal,
      .summary = "Records up to when the cluster is backed up, or its backup is verified.",
      .arguments = "taken | verified unix-time-milliseconds"},
 };

@@ -151,7 +151,8 @@ constexpr CommandDefinition defining(CommandDefinition command) {
   command.feature_level = first_level_of(Feature::search);
   command.reach = command.split == Split::documents ? Reach::everything : Reach::control;
   command.traits |= trait_of_indexes | trait_changes_catalog;
-  command.group = "search";
+  command.family = Family::search;
+  command.group = name_of(command.family);
   return command;
 }
 
@@ -204,7 +205,7 @@ constexpr CommandDefinition index_definitions[] = {
      .flags = flag_readonly,
      .feature_level = first_level_of(Feature::search),
      .reach = Reach::control,
-     .group = "search",
+     .family = Family::search,
      .summary = "The names of the indexes.",
      .run = ft_list},
     {.number = delete_documents_number,

@@ -169,7 +169,8 @@ constexpr CommandDefinition querying(CommandDefinition command) {
   command.reach = Reach::everything;
   command.split = Split::findings;
   command.traits |= trait_of_indexes;
-  command.group = "search";
+  command.family = Family::search;
+  command.group = name_of(command.family);
   command.run = handler<ft_query>;
   return command;
 }
