@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/moves/handover.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -61,6 +62,7 @@ void SlotBatch::ask_target(const state::Operation& operation,
 }
 
 void SlotBatch::begin_import() {
+  COTERIE_ASSERT(stage_ == Stage::beginning && !has_import_);
   import_ = source_.last_import =
       std::max(source_.last_import, state::imports_base(plan_.from)) + 1;
   begun_at_ = now();
@@ -83,6 +85,7 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
 }
 
 void SlotBatch::begin_round() {
+  COTERIE_ASSERT(calls_.empty() && (attempt_ ? stage_ == Stage::catching_up : has_import_));
   const state::State* replica = groups_.local_state(plan_.from);
   if (replica == nullptr || replica->keys_dropped()) return end({});
   const state::Keyspace& keyspace = replica->data().keyspace;
@@ -178,6 +181,7 @@ void SlotBatch::send_piece() {
 }
 
 void SlotBatch::on_piece_taken(const GroupReply<uint64_t>& reply) {
+  COTERIE_ASSERT(stage_ == Stage::sending);
   const auto digest = reply.answer;
   if (!digest) return end(reason_in_reply(reply.bytes));
   target_digest_ = *digest;
@@ -198,6 +202,7 @@ void SlotBatch::end_round() {
 }
 
 void SlotBatch::lock() {
+  COTERIE_ASSERT(!attempt_ && calls_.empty() && !ended());
   stage_ = Stage::locking;
   progress_at_ = now();
   attempt_.emplace(coordinator_, state::control_group, patience_);
@@ -207,6 +212,7 @@ void SlotBatch::lock() {
 
 // Any other refusal means that the slots or the import have changed, or that a resolver has stepped in.
 void SlotBatch::on_locked(const Attempt::LockResult& result) {
+  COTERIE_ASSERT(stage_ == Stage::locking);
   if (!result.error.empty()) return end(reason_in_reply(result.error));
   if (result.outcome != state::Locked::Outcome::granted) return end({});
   const state::State* control = groups_.local_state(state::control_group);
@@ -229,6 +235,8 @@ bool SlotBatch::replica_has_lock() const {
 }
 
 void SlotBatch::commit() {
+  COTERIE_ASSERT(attempt_ && calls_.empty() &&
+                 (stage_ == Stage::catching_up || stage_ == Stage::sending));
   stage_ = Stage::committing;
   auto parts = plan_.rehash ? steps_of_rehash(plan_, locked_, import_, keys())
                             : steps_of_handover(plan_, *groups_.map(), import_);
@@ -249,6 +257,7 @@ void SlotBatch::give_up() {
 }
 
 void SlotBatch::end(std::string error) {
+  COTERIE_ASSERT(!ended() && (!moved_ || stage_ == Stage::committing));
   stage_ = Stage::ended;
   error_ = std::move(error);
   if (moved_) source_.names[plan_.to] = std::move(names_);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
@@ -82,6 +83,7 @@ SlotRepair::Circumstances SlotRepair::circumstances(const state::ShardMap& map, 
 }
 
 void SlotRepair::on_locked(const Attempt::LockResult& result) {
+  COTERIE_ASSERT(attempt_ && call_ == 0);
   if (result.outcome == state::Locked::Outcome::moved) retired_.insert(result.refused_by);
   if (!result.error.empty() || result.outcome != state::Locked::Outcome::granted) return give_up();
   SlotsByGroup owned;
@@ -97,6 +99,7 @@ void SlotRepair::on_locked(const Attempt::LockResult& result) {
 }
 
 void SlotRepair::commit(const SlotsByGroup& owned) {
+  COTERIE_ASSERT(attempt_ && call_ == 0);
   give_up_at_ = Instant::never();
   state::ShardMap map = *control_map();
   bool is_complete = std::ranges::all_of(map.groups, [&](const state::GroupRecord& group) {

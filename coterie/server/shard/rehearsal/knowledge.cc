@@ -26,7 +26,7 @@ void Knowledge::learn(GroupId group, Revision group_revision, std::span<const st
   fetched_bytes += fetched.records.size();
 }
 
-void Knowledge::forget_trials() {
+void Knowledge::forget_dry_runs() {
   tried.clear();
   tried_growth.clear();
   tried_bytes = 0;

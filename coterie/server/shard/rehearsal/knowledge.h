@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/server/shard/rehearsal/known_room.h"
+#include "coterie/server/shard/rehearsal/known_budget.h"
 #include "coterie/server/shard/rehearsal/name_knowledge.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -17,8 +17,8 @@
 
 namespace coterie::shard {
 
-// A copy that an owner keeps (state/sharding/trial_copies.h): it has had so many of the group's steps.
-struct KeptCopy {
+// A snapshot that an owner keeps (state/sharding/trial_copies.h): it has had so many of the group's steps.
+struct KeptSnapshot {
   size_t steps = 0;
   uint64_t hash = 0;  // of those steps
 };
@@ -33,7 +33,7 @@ struct Knowledge {
   // `group_revision`: as in Key. A value that is known already stays.
   void learn(GroupId group, Revision group_revision, std::span<const std::string> asked,
              const state::Fetched& fetched);
-  void forget_trials();
+  void forget_dry_runs();
 
   std::map<std::string, Key, std::less<>> keys;
   state::Keyspace values;
@@ -53,10 +53,10 @@ struct Knowledge {
   std::map<uint64_t, Reply> tried;
   std::map<uint64_t, state::TrialGrowth> tried_growth;  // likewise
   uint64_t tried_bytes = 0;
-  KnownRoom room;
-  // Whether the owners keep copies and execute crossings: they are asked with number::trial.
-  bool owners_keep_trials = false;
-  std::map<GroupId, KeptCopy> kept;
+  KnownBudget budget;
+  // Whether the owners keep snapshots and execute crossings: they are asked with number::trial.
+  bool owners_keep_dry_runs = false;
+  std::map<GroupId, KeptSnapshot> kept;
   // The one time of the whole transaction. No key was locked at a later one.
   int64_t time_ms = 0;
   int64_t told_us = 0;       // TIME tells a later one

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -21,18 +22,19 @@ constexpr unsigned lock_waits_max = 4;
 
 }  // namespace
 
-ResumableRehearsal::ResumableRehearsal(WaitingRoom& room, const Knowledge& knowledge,
+ResumableRehearsal::ResumableRehearsal(ParkedFibers& parked, const Knowledge& knowledge,
                                        std::span<const Payload> requests, Reporting reporting)
-    : room_(room), known_(knowledge), requests_(requests), reporting_(std::move(reporting)) {}
+    : parked_(parked), known_(knowledge), requests_(requests), reporting_(std::move(reporting)) {}
 
 ResumableRehearsal::~ResumableRehearsal() { abandon(); }
 
 Rehearsed ResumableRehearsal::advance(const state::StateData& control) {
   if (!is_computing()) has_waited_ = is_suspended();
   if (!is_suspended()) {
-    fiber_ = script::Fiber::make([this] { result_ = pass_->run(requests_); });
+    fiber_ = script::Fiber::make([this] { result_ = rehearser_->run(requests_); });
     if (fiber_ == nullptr) return rehearse(control, known_, requests_, reporting_);
-    pass_ = std::make_unique<Rehearser>(control, known_, reporting_, [this] { return suspend(); });
+    rehearser_ =
+        std::make_unique<Rehearser>(control, known_, reporting_, [this] { return suspend(); });
   }
   return resume(&control);
 }
@@ -44,13 +46,13 @@ const state::StateData* ResumableRehearsal::suspend() {
   return resumed_with_;
 }
 
-// A pass that guesses has few steps left, and one without room to wait runs on.
+// A pass that guesses has few steps left, and one that cannot be parked runs on.
 bool ResumableRehearsal::pause(const script::Invocation& invocation) {
   if (kills_long_scripts_) return false;
   const uint64_t bytes = script::Pause().heap_bytes();
-  if (resumed_with_ == nullptr || !room_.enter(bytes, state::working_bytes(*resumed_with_)))
+  if (resumed_with_ == nullptr || !parked_.park(bytes, state::working_bytes(*resumed_with_)))
     return true;
-  room_bytes_ = bytes;
+  parked_bytes_ = bytes;
   computing_ = &invocation;
   const bool is_abandoned = suspend() == nullptr;
   computing_ = nullptr;
@@ -58,19 +60,20 @@ bool ResumableRehearsal::pause(const script::Invocation& invocation) {
 }
 
 Rehearsed ResumableRehearsal::resume(const state::StateData* control) {
-  if (room_bytes_) room_.leave(*room_bytes_);
-  room_bytes_.reset();
+  COTERIE_ASSERT(is_suspended() && !result_);
+  if (parked_bytes_) parked_.unpark(*parked_bytes_);
+  parked_bytes_.reset();
   resumed_with_ = control;
   {
     const int64_t steps = control != nullptr ? control->settings.script_steps_at_once : INT64_MAX;
     const script::Pacing pacing(*this, static_cast<uint64_t>(steps));
     fiber_->resume();
   }
-  replies_used_ = std::max(replies_used_, pass_->replies_used());
-  if (!result_) return pass_->missing();
-  wasted_work_ += pass_->work();
+  replies_used_ = std::max(replies_used_, rehearser_->pass().meter().replies_used());
+  if (!result_) return rehearser_->pass().missing();
+  wasted_work_ += rehearser_->pass().meter().work();
   fiber_.reset();
-  pass_.reset();
+  rehearser_.reset();
   lock_waits_ = 0;
   Rehearsed ended = *std::move(result_);
   result_.reset();
@@ -78,16 +81,18 @@ Rehearsed ResumableRehearsal::resume(const state::StateData* control) {
 }
 
 bool ResumableRehearsal::decide_to_wait(const state::StateData& control, bool for_locks) {
+  COTERIE_ASSERT(is_suspended() && !is_computing() && !parked_bytes_);
   const uint64_t affordable =
       repeatable_work + work_of_an_answer * (replies_used_ + known_.keys.size());
-  const bool pays = for_locks
-                        ? pass_->work() > work_of_a_lock_round && ++lock_waits_ <= lock_waits_max
-                        : !can_replay_ || wasted_work_ + pass_->work() > affordable;
+  const bool pays =
+      for_locks ? rehearser_->pass().meter().work() > work_of_a_lock_round &&
+                      ++lock_waits_ <= lock_waits_max
+                : !can_replay_ || wasted_work_ + rehearser_->pass().meter().work() > affordable;
   if (for_locks) wasted_work_ = 0;  // those rounds are few, and pay for themselves
   if (!pays || COTERIE_MUTANT("shard-script-always-restarts") ||
-      !room_.enter(heap_bytes_, state::working_bytes(control)))
+      !parked_.park(heap_bytes_, state::working_bytes(control)))
     return false;
-  room_bytes_ = heap_bytes_;
+  parked_bytes_ = heap_bytes_;
   return true;
 }
 
@@ -95,12 +100,13 @@ Rehearsed ResumableRehearsal::guess() { return resume(nullptr); }
 
 void ResumableRehearsal::abandon() {
   if (!is_suspended()) return;
-  pass_->stop();
+  rehearser_->pass().stop();
   guess();
 }
 
 void ResumableRehearsal::note_later_time() {
-  if (is_suspended() && pass_->depends_on_time() && !COTERIE_MUTANT("shard-script-sees-two-times"))
+  if (is_suspended() && rehearser_->pass().depends_on_time() &&
+      !COTERIE_MUTANT("shard-script-sees-two-times"))
     abandon();
 }
 

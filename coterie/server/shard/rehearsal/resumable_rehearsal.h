@@ -15,8 +15,8 @@
 
 #include "coterie/server/script/fiber.h"
 #include "coterie/server/script/interpreter.h"
+#include "coterie/server/shard/rehearsal/parked_fibers.h"
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
-#include "coterie/server/shard/rehearsal/waiting_room.h"
 
 namespace coterie::shard {
 
@@ -25,21 +25,21 @@ class Rehearser;
 class ResumableRehearsal final : private script::Pacer {
  public:
   // The first three outlive it.
-  ResumableRehearsal(WaitingRoom& room, const Knowledge& knowledge,
+  ResumableRehearsal(ParkedFibers& parked, const Knowledge& knowledge,
                      std::span<const Payload> requests, Reporting reporting);
   ~ResumableRehearsal();
 
   // Continues the suspended pass, or begins a new one, until it ends or lacks something.
   Rehearsed advance(const state::StateData& control);
-  bool is_suspended() const { return pass_ != nullptr; }
+  bool is_suspended() const { return rehearser_ != nullptr; }
   bool has_waited() const { return has_waited_; }  // the present pass, with success
-  // Whether the suspended pass is to wait for a round of locks or of trials. If not, guess() is due.
+  // Whether the suspended pass is to wait for a round of locks or of dry runs. If not, guess() is due.
   bool decide_to_wait(const state::StateData& control, bool for_locks);
   Rehearsed guess();  // ends the suspended pass, and returns all that it has found missing
   // Ends the suspended pass, if there is one, because it rests on something that has changed.
   void abandon();
   void note_later_time();  // Knowledge::time_ms has risen
-  void note_forgotten_trials() { can_replay_ = false; }
+  void note_forgotten_dry_runs() { can_replay_ = false; }
 
   // The pass is suspended only because a script is long. It lacks nothing, and advance() goes on.
   bool is_computing() const { return computing_ != nullptr; }
@@ -51,7 +51,7 @@ class ResumableRehearsal final : private script::Pacer {
   const state::StateData* suspend();
   Rehearsed resume(const state::StateData* control);
 
-  WaitingRoom& room_;
+  ParkedFibers& parked_;
   const Knowledge& known_;
   const std::span<const Payload> requests_;
   const Reporting reporting_;
@@ -61,12 +61,12 @@ class ResumableRehearsal final : private script::Pacer {
   bool kills_long_scripts_ = false;
 
   // Of the present pass.
-  std::unique_ptr<Rehearser> pass_;
+  std::unique_ptr<Rehearser> rehearser_;
   std::unique_ptr<script::Fiber> fiber_;
   std::optional<Rehearsed> result_;
   const state::StateData* resumed_with_ = nullptr;
-  uint64_t heap_bytes_ = 0;             // of its script
-  std::optional<uint64_t> room_bytes_;  // while it waits
+  uint64_t heap_bytes_ = 0;               // of its script
+  std::optional<uint64_t> parked_bytes_;  // while it waits
   bool has_waited_ = false;
   const script::Invocation* computing_ = nullptr;  // on the stack of the fiber
   unsigned lock_waits_ = 0;

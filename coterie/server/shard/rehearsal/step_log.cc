@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
 
@@ -24,6 +25,7 @@ StepLog::Noted& StepLog::note(GroupId group, state::Step step, std::string_view 
 }
 
 void StepLog::keep(size_t count) {
+  COTERIE_ASSERT(!guessing_ && questions_.empty());
   for (; order_.size() > count; order_.pop_back()) {
     std::vector<Noted>& steps = groups_[order_.back()].steps;
     bytes_ -= steps.back().bytes;
@@ -32,6 +34,7 @@ void StepLog::keep(size_t count) {
 }
 
 void StepLog::ask(GroupId group, Question question) {
+  COTERIE_ASSERT(question.read || !groups_.at(group).steps.empty());
   const size_t after = groups_[group].steps.size() - (question.read ? 0 : 1);
   questions_[group].push_back({std::move(question), after});
 }
@@ -41,23 +44,23 @@ void StepLog::begin_guessing() {
   for (auto& [id, group] : groups_) group.certain = group.steps.size();
 }
 
-std::map<GroupId, Trial> StepLog::trials(const Knowledge& known) const {
-  std::map<GroupId, Trial> all;
+std::map<GroupId, DryRun> StepLog::dry_runs(const Knowledge& known) const {
+  std::map<GroupId, DryRun> all;
   for (const auto& [id, questions] : questions_) {
     const auto kept = known.kept.find(id);
-    all[id] =
-        trial(groups_.at(id), questions, kept != known.kept.end() ? kept->second : KeptCopy());
+    all[id] = dry_run(groups_.at(id), questions,
+                      kept != known.kept.end() ? kept->second : KeptSnapshot());
   }
   return all;
 }
 
-Trial StepLog::trial(const OfGroup& group, const std::vector<Asked>& questions,
-                     KeptCopy kept) const {
+DryRun StepLog::dry_run(const OfGroup& group, const std::vector<Asked>& questions,
+                        KeptSnapshot kept) const {
   const size_t certain = guessing_ ? group.certain : group.steps.size();
   if (kept.steps == 0 || kept.steps > std::min(certain, questions[0].after) ||
       group.steps[kept.steps - 1].hash != kept.hash)
     kept = {};
-  Trial made{.continues = kept.hash, .keeps = kept};
+  DryRun made{.continues = kept.hash, .keeps = kept};
   size_t next = kept.steps;
   const auto add_next_step = [&](uint64_t hash) {
     const Noted& noted = group.steps[next++];
@@ -85,6 +88,7 @@ Trial StepLog::trial(const OfGroup& group, const std::vector<Asked>& questions,
 }
 
 void StepLog::move_steps_to(Rehearsed& result, int64_t time_ms) {
+  COTERIE_ASSERT(!guessing_ && questions_.empty());
   for (auto& [id, group] : groups_) {
     for (Noted& noted : group.steps) {
       auto* command = std::get_if<state::CommandStep>(&noted.step);

@@ -1,5 +1,5 @@
 // The steps that one pass of a rehearsal has noted for each group, and the questions to their owners.
-// A hash stands for each step together with those before it. So a reply that an owner has given, or a copy
+// A hash stands for each step together with those before it. So a reply that an owner has given, or a snapshot
 // that it has kept, is used only after exactly the same steps.
 #pragma once
 
@@ -37,8 +37,8 @@ class StepLog {
   void ask(GroupId group, Question question);
   void drop_questions() { questions_.clear(); }
   void begin_guessing();  // the steps from here on may turn out wrong
-  // Each has the questions of a group, and the steps that its kept copy lacks.
-  std::map<GroupId, Trial> trials(const Knowledge& known) const;
+  // Each has the questions of a group, and the steps that its kept snapshot lacks.
+  std::map<GroupId, DryRun> dry_runs(const Knowledge& known) const;
 
   void move_steps_to(Rehearsed& result, int64_t time_ms);  // those with a time get this one
 
@@ -51,7 +51,8 @@ class StepLog {
     Question question;
     size_t after = 0;  // so many steps come before it
   };
-  Trial trial(const OfGroup& group, const std::vector<Asked>& questions, KeptCopy kept) const;
+  DryRun dry_run(const OfGroup& group, const std::vector<Asked>& questions,
+                 KeptSnapshot kept) const;
 
   std::map<GroupId, OfGroup> groups_;
   std::map<GroupId, std::vector<Asked>> questions_;

@@ -4,7 +4,7 @@
 // once. resumable_rehearsal.h can wait instead.
 //
 // A small value is fetched, and commands on it run here. A large one stays with its owner, which tries the
-// commands on a copy. Either way the step is the command itself.
+// commands in a dry run. Either way the step is the command itself.
 #pragma once
 
 #include <cstdint>
@@ -28,12 +28,12 @@ inline constexpr uint64_t step_bytes_max = 44u << 20;
 uint64_t fetched_bytes_max(const state::StateData& control);
 
 // What one group is to try. The fields that state::Rehearse has too mean the same.
-struct Trial {
+struct DryRun {
   std::vector<state::Step> steps = {};
   std::vector<uint64_t> hashes = {};  // for Knowledge::tried; 0: that reply is not needed
   std::vector<state::Crossing> crossings = {};
   uint64_t continues = 0;
-  KeptCopy keeps = {};
+  KeptSnapshot keeps = {};
   uint32_t certain = 0;
   uint32_t needed = 0;
 };
@@ -41,17 +41,17 @@ struct Trial {
 struct Rehearsed {
   // The steps take too much, or several requests add so much that they should go one by one.
   bool outgrown = false;
-  std::optional<RoomNeed> room = {};  // the attempt has too little; nothing else is filled in
+  std::optional<BudgetNeed> budget = {};  // the attempt has too little; nothing else is filled in
 
   // What is missing, in the order in which it is to be asked for.
   bool needs_all = false;
   bool needs_control = false;
   std::set<std::string> unknown_keys = {};
   std::set<std::string> whole_values = {};  // of large keys
-  std::map<GroupId, Trial> trials = {};
+  std::map<GroupId, DryRun> dry_runs = {};
   bool is_complete() const {
     return !needs_all && !needs_control && unknown_keys.empty() && whole_values.empty() &&
-           trials.empty();
+           dry_runs.empty();
   }
 
   // Of a complete one.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/catalog.h"
@@ -61,13 +62,13 @@ bool Coordinator::is_running(const state::TransactionId& id) const {
 }
 
 uint64_t Coordinator::catalog() const {
-  const state::State* control = groups_.local_state(state::control_group);
+  const state::State* control = control_state();
   if (control == nullptr || control->data().shard == nullptr) return 0;
   return control->data().shard->catalog_version;
 }
 
 uint64_t Coordinator::time_resets() const {
-  const state::State* control = groups_.local_state(state::control_group);
+  const state::State* control = control_state();
   return control == nullptr ? 0 : control->settings().time_resets.asked;
 }
 
@@ -89,7 +90,7 @@ void Coordinator::send_catalog(GroupId group, Done done) {
     catch_up_with(groups_, state::control_group, answer_all);
     return;
   }
-  const Payload contents = state::encode_catalog(groups_.local_state(state::control_group)->data());
+  const Payload contents = state::encode_catalog(control_state()->data());
   send_operation(groups_, group, state::SetCatalog{group, key.second, contents}, answer_all);
 }
 
@@ -102,6 +103,7 @@ uint64_t Coordinator::next_rank() {
 // A home that this node leads saves two hops. The control group has the lowest number, and is the last
 // choice, because the rest of the cluster waits for it.
 GroupId Coordinator::choose_home(const std::map<GroupId, state::Lock>& locks) const {
+  COTERIE_ASSERT(!locks.empty());
   for (auto at = locks.rbegin(); at != locks.rend(); ++at) {
     if (at->first != state::control_group && groups_.leader(at->first) == groups_.self())
       return at->first;
@@ -131,7 +133,12 @@ Attempt::Attempt(Coordinator& coordinator, GroupId home, Duration patience)
 Attempt::~Attempt() {
   *alive_ = false;
   coordinator_.end(id_);
-  if (!may_be_committed_ && !coordinator_.closed_) release_all();
+  if (phase_ < Phase::deciding && !coordinator_.closed_) release_all();
+}
+
+void Attempt::advance(Phase from, Phase to) {
+  COTERIE_ASSERT(phase_ == from);
+  phase_ = to;
 }
 
 // A Lock that is still under way precedes its Finish in the group's log.
@@ -149,6 +156,9 @@ GroupId Attempt::waits_for() const { return asked_.empty() ? GroupId() : *asked_
 
 void Attempt::lock(std::map<GroupId, state::Lock> locks, bool waits,
                    std::function<void(LockResult)> done) {
+  const bool first = participants_.empty();
+  COTERIE_ASSERT(first ? locks.contains(home_) : !locks.empty() && !waits);
+  advance(first ? Phase::fresh : Phase::holding, Phase::locking);
   locks_ = std::move(locks);
   waits_ = waits;
   locked_ = std::move(done);
@@ -178,7 +188,8 @@ void Attempt::ask(GroupId group) {
 }
 
 void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
-  if (!locked_) return;  // another group has refused
+  if (phase_ == Phase::refused) return;  // by another group
+  COTERIE_ASSERT(phase_ == Phase::locking && asked_.contains(group));
   std::optional<state::Locked>& locked = reply.answer;
   if (locked) coordinator_.epochs_[group] = locked->epoch;
   if (locked && locked->outcome == LockOutcome::behind) {
@@ -202,7 +213,9 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
     result_.granted.emplace(group, *std::move(locked));
     if (!asked_.empty()) return;
     if (!locks_.empty()) return ask(locks_.begin()->first);
+    advance(Phase::locking, Phase::holding);
   } else {
+    advance(Phase::locking, Phase::refused);
     result_.outcome = locked ? locked->outcome : LockOutcome::aborted;
     result_.refused_by = group;
     result_.failure = reply.failure;
@@ -221,6 +234,8 @@ void Attempt::tell_time(int64_t us) {
 
 void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
                      std::function<void(Fate, Reply)> done) {
+  advance(Phase::holding, Phase::deciding);
+  COTERIE_ASSERT(asked_.empty() && holds_locks_in(home_));
   committed_ = std::move(done);
   state::Commit commit{id_};
   for (const auto& [group, granted] : participants_) {
@@ -233,7 +248,6 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
     (group == home_ ? commit.own : commit.others.emplace_back()) = std::move(part);
   }
   others_ = commit.others;
-  may_be_committed_ = true;
   asked_ = {home_};
   send_operation(
       groups_, home_, commit,
@@ -244,7 +258,9 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
 }
 
 void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
+  COTERIE_ASSERT(phase_ == Phase::deciding);
   asked_.clear();
+  failure_ = reply.failure;
   const std::optional<state::Decision>& decision = reply.answer;
   if (reply.failure == Failure::unknown && !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
     return end_commit(Fate::unknown, reply.bytes);
@@ -252,6 +268,7 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
     release_all();
     return end_commit(Fate::aborted, decision ? Reply() : reply.bytes);
   }
+  advance(Phase::deciding, Phase::applying);
   // Nobody can tell when a group that has only been read is unlocked.
   const auto is_hidden = [&](const state::Part& part) {
     return part.steps.empty() || (answers_early_ && !locks_slots_ && is_hidden_by_locks(part));
@@ -270,6 +287,7 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
 }
 
 void Attempt::end_commit(Fate fate, Reply error) {
+  advance(fate == Fate::committed ? Phase::applying : Phase::deciding, Phase::ended);
   coordinator_.end(id_);
   std::exchange(committed_, nullptr)(fate, std::move(error));
 }

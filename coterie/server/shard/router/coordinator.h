@@ -39,6 +39,8 @@ class Coordinator {
   state::TransactionId begin();
   void end(const state::TransactionId& id) { running_.erase(id.number); }
   bool is_running(const state::TransactionId& id) const;
+  // This node's replica of the control group, as in Groups::local_state.
+  const state::State* control_state() const { return groups_.local_state(state::control_group); }
   // The version of the catalog that this node knows, which requests carry.
   uint64_t catalog() const;
   uint64_t time_resets() const;  // how many that catalog asks for
@@ -123,6 +125,7 @@ class Attempt {
   void commit_for(uint64_t ticket) { ticket_ = ticket; }
 
   const state::TransactionId& id() const { return id_; }
+  Failure failure() const { return failure_; }  // of the error that commit() has given
   bool holds_locks_in(GroupId group) const { return locks_in(group) > 0; }
   uint32_t locks_in(GroupId group) const;  // for Rehearse::locks
   // The highest that any group has reported.
@@ -135,7 +138,9 @@ class Attempt {
   void tell_time(int64_t us);
 
  private:
-  void ask_next();
+  enum class Phase : uint8_t { fresh, locking, holding, refused, deciding, applying, ended };
+
+  void advance(Phase from, Phase to);
   void ask(GroupId group);
   void on_locked(GroupId group, GroupReply<state::Locked> reply);
   void on_decision(const GroupReply<state::Decision>& reply);
@@ -163,7 +168,8 @@ class Attempt {
   uint64_t feed_clock_ = 0;
   Payload feed_rules_;  // of the group whose slots are locked, for the one that adopts them
   uint64_t ticket_ = 0;
-  bool may_be_committed_ = false;
+  Phase phase_ = Phase::fresh;
+  Failure failure_ = Failure::none;
   bool answers_early_ = false, locks_slots_ = false, has_waited_ = false;
   std::vector<state::Part> others_;
   std::function<void(Fate, Reply)> committed_;

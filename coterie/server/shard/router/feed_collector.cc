@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/shard/router/write_driver.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 
@@ -25,7 +26,7 @@ void FeedCollector::collect(Done done) {
 }
 
 bool FeedCollector::is_on_duty() const {
-  const state::State* control = routing_.groups.local_state(state::control_group);
+  const state::State* control = routing_.coordinator.control_state();
   return control != nullptr && control->data().feeds != nullptr &&
          routing_.groups.leader(state::control_group) == routing_.groups.self();
 }
@@ -59,8 +60,9 @@ void FeedCollector::ask_groups() {
 
 // A group that has no catalog yet refuses the question, and has no entries either.
 void FeedCollector::on_answer(const Reply& reply) {
-  if (is_error(reply)) error_ = not_executed_because_of(reply);
-  if (const auto answer = GroupReply<state::Rehearsed>(reply).answer) {
+  const GroupReply<state::Rehearsed> got(reply);
+  if (got.failure != Failure::none) error_ = not_executed_because_of(got.failure, reply);
+  if (const auto& answer = got.answer) {
     for (const state::WaitingEntries& one : answer->outboxes)
       waiting_[one.feed] = std::max(waiting_[one.feed], one.clock);
   }
@@ -73,15 +75,16 @@ void FeedCollector::on_answer(const Reply& reply) {
 void FeedCollector::begin_collections() {
   const Instant deadline = routing_.groups.now().monotonic + routing_.options.request_timeout;
   for (const auto& [feed, clock] : waiting_) {
-    TransactionRun::Plan plan{};
+    Run::Plan plan{};
     plan.deadline = deadline;
     plan.collects = {feed, clock};
-    const auto done = [this, name = feed](const TransactionRun::Outcome& outcome) {
-      if (!outcome.error.empty()) error_ = not_executed_because_of(outcome.error);
+    const auto done = [this, name = feed](const Run::Outcome& outcome) {
+      if (!outcome.error.empty()) error_ = not_executed_because_of(outcome.failure, outcome.error);
       collections_.erase(name);
       if (collections_.empty()) end_round();
     };
-    collections_[feed] = std::make_unique<TransactionRun>(routing_, std::move(plan), done, [] {});
+    collections_[feed] =
+        std::make_unique<WriteDriver>(routing_, std::move(plan), Run::Listener{done, [] {}});
   }
 }
 

@@ -8,7 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "coterie/server/shard/router/transaction_run.h"
+#include "coterie/server/shard/router/routing.h"
+#include "coterie/server/shard/router/run.h"
 
 namespace coterie::shard {
 
@@ -33,7 +34,7 @@ class FeedCollector {
   std::vector<GroupId> asked_;       // empty: no round is under way
   size_t missing_ = 0;
   std::map<state::FeedName, uint64_t> waiting_;  // the newest clock of each feed's entries
-  std::map<state::FeedName, std::unique_ptr<TransactionRun>> collections_;
+  std::map<state::FeedName, std::unique_ptr<Run>> collections_;
   Reply error_;
   Instant look_at_{0};
 };

@@ -11,7 +11,9 @@
 #include <utility>
 
 #include "coterie/base/reply.h"
+#include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::shard {
@@ -23,11 +25,16 @@ inline bool is_timeout(Failure failure) {
   return failure == Failure::unreachable || failure == Failure::unknown;
 }
 
-// `Answer` is what the request expects: one of the answers in operations.h, or uint64_t.
+// `Answer` is what the request expects: one of the answers in operations.h, a Vote, a PartAnswer,
+// or uint64_t.
 template <class Answer>
 struct GroupReply {
   explicit GroupReply(Reply reply) : bytes(std::move(reply)), failure(failure_of(bytes)) {
-    if constexpr (!std::is_same_v<Answer, uint64_t>) {
+    if constexpr (std::is_same_v<Answer, state::Vote>) {
+      answer = state::decode_vote(bytes);
+    } else if constexpr (std::is_same_v<Answer, state::PartAnswer>) {
+      answer = state::decode_part_answer(bytes);
+    } else if constexpr (!std::is_same_v<Answer, uint64_t>) {
       answer = state::decode_answer<Answer>(bytes);
     } else if (bytes.view().starts_with(':')) {
       std::from_chars(bytes.data() + 1, bytes.data() + bytes.size(), answer.emplace());

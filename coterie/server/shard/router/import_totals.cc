@@ -64,7 +64,7 @@ void ImportTotals::on_probes(node::Ticket ticket, const Probes::Answers& probes)
 }
 
 Reply ImportTotals::with_totals(const Probes::Answers& probes) const {
-  const state::StateData& control = routing_.groups.local_state(state::control_group)->data();
+  const state::StateData& control = routing_.control();
   state::ImportTarget target{.limit_bytes = capacity_bytes(probes)};
   for (const auto& [group, one] : probes) {
     target.keys += one.keys;

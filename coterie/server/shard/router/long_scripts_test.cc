@@ -119,7 +119,7 @@ TEST_F(LongScripts, SeeWhatWasWrittenToAKeyBeforeTheyLockedIt) {
 }
 
 TEST_F(LongScripts, AreMoreThanCanWaitAtOnce) {
-  constexpr uint64_t clients = WaitingRoom::rehearsals_max + 4;
+  constexpr uint64_t clients = ParkedFibers::rehearsals_max + 4;
   for (uint64_t i = 1; i <= clients; ++i) fill(fmt::format("{{a}}{}", i), 10 + i);
   std::map<uint64_t, node::Ticket> tickets;
   for (uint64_t i = 1; i <= clients; ++i) {

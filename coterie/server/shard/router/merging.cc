@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/server/shard/router/split_read_run.h"
+#include "coterie/server/shard/router/split_read.h"
 
 namespace coterie::shard {
 
@@ -44,7 +44,7 @@ size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
     return request.command->reach == state::Reach::keys &&
            request.command->kind != state::CommandClass::internal && !request.awaits_feeds &&
            request.stale == queue.front().stale && request.reads_without_locks(routing) &&
-           SplitReadRun::can_carry(request, routing);
+           SplitRead::can_carry(request, routing);
   });
   return reads.rounds > 1 ? reads.requests : 0;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/state.h"
@@ -26,15 +27,14 @@ GroupId OwnerQueries::owner_of(const std::string& key) const {
 }
 
 uint64_t OwnerQueries::bytes_left() const {
-  const uint64_t bytes_max =
-      fetched_bytes_max(routing_.groups.local_state(state::control_group)->data());
+  const uint64_t bytes_max = fetched_bytes_max(routing_.control());
   return bytes_max - std::min(bytes_max, known_.fetched_bytes);
 }
 
 std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed& missing) const {
   std::map<GroupId, Query> queries;
   const bool whole = missing.unknown_keys.empty();
-  // When half of the room is used, further small values stay with their owners too.
+  // When half of the budget is used, further small values stay with their owners too.
   const uint64_t small_bytes = bytes_left() > known_.fetched_bytes ? small_key_bytes : 0;
   for (const std::string& key : whole ? missing.whole_values : missing.unknown_keys) {
     Query& query = queries[owner_of(key)];
@@ -42,23 +42,24 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
     query.request.fetch_bytes = whole ? bytes_left() : small_bytes;
     query.must_fit = whole;
   }
-  for (const auto& [group, trial] : missing.trials) {
+  for (const auto& [group, dry_run] : missing.dry_runs) {
     Query& query = queries[group];
-    query.request.steps = trial.steps;
-    query.hashes = trial.hashes;
-    if (!known_.owners_keep_trials) continue;
-    query.keeps = trial.keeps;
-    query.request.continues = trial.continues;
-    query.request.keep_as = trial.keeps.hash;
-    query.request.certain = trial.certain;
-    query.request.needed = trial.needed;
-    query.request.crossings = trial.crossings;
+    query.request.steps = dry_run.steps;
+    query.hashes = dry_run.hashes;
+    if (!known_.owners_keep_dry_runs) continue;
+    query.keeps = dry_run.keeps;
+    query.request.continues = dry_run.continues;
+    query.request.keep_as = dry_run.keeps.hash;
+    query.request.certain = dry_run.certain;
+    query.request.needed = dry_run.needed;
+    query.request.crossings = dry_run.crossings;
   }
   for (auto& [group, query] : queries) {
     query.request.id = attempt_.id();
     query.request.locks = attempt_.locks_in(group);
     query.request.divisible = divisible_;
-    if (known_.room.allowed.contains(group)) query.request.budget = known_.room.budget_in(group);
+    if (known_.budget.allowed.contains(group))
+      query.request.budget = known_.budget.budget_in(group);
   }
   return queries;
 }
@@ -99,9 +100,10 @@ void OwnerQueries::fetch_busy_values(std::map<GroupId, Query>& queries) {
 
 void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& done) {
   std::map<GroupId, Query> queries = queries_for(missing);
+  COTERIE_ASSERT(calls_.empty() && !trouble_ && !queries.empty());
   fetch_busy_values(queries);
   const state::CommandDefinition* command = state::command_by_number(
-      known_.owners_keep_trials ? state::number::trial : state::number::rehearse);
+      known_.owners_keep_dry_runs ? state::number::trial : state::number::rehearse);
   for (auto& [group, query] : queries) {
     const Payload bytes = state::encode(query.request);
     const std::string_view argument = bytes.view();
@@ -122,7 +124,7 @@ void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
   if (!got.answer) {
     const bool is_refused =
         got.failure == Failure::rejected || got.failure == Failure::out_of_memory;
-    trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group, reply};
+    trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group, reply, got.failure};
     return;
   }
   const state::Rehearsed& answer = *got.answer;
@@ -138,8 +140,8 @@ void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
   known_.learn(group, attempt_.revision(), query.request.keys, answer.fetched);
   routing_.counters.fetched_bytes += answer.fetched.records.size();
   if (query.hashes.empty()) return;
-  // Without replies the copy was not there, and the rehearsal asks again with all steps.
-  known_.kept[group] = answer.replies.empty() ? KeptCopy() : query.keeps;
+  // Without replies the snapshot was not there, and the rehearsal asks again with all steps.
+  known_.kept[group] = answer.replies.empty() ? KeptSnapshot() : query.keeps;
   routing_.counters.tried_steps += answer.replies.size();
   for (size_t i = 0; i < std::min(query.hashes.size(), answer.replies.size()); ++i) {
     if (query.hashes[i] == 0) continue;

@@ -39,6 +39,7 @@ class OwnerQueries {
     Kind kind = Kind::too_large;
     GroupId group = {};
     Reply error = {};  // if it is refused
+    Failure failure = Failure::none;
   };
   const std::optional<Trouble>& trouble() const { return trouble_; }  // the attempt cannot go on
   GroupId waits_for() const { return calls_.empty() ? GroupId() : calls_.begin()->first; }
@@ -48,7 +49,7 @@ class OwnerQueries {
     state::Rehearse request = {};
     bool must_fit = false;  // all its keys are needed whole
     std::vector<uint64_t> hashes = {};
-    KeptCopy keeps = {};
+    KeptSnapshot keeps = {};
   };
   std::map<GroupId, Query> queries_for(const Rehearsed& missing) const;
   GroupId owner_of(const std::string& key) const;

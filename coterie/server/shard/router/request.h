@@ -36,7 +36,7 @@ struct Request {
   bool has_names = false;  // of ONCE or FENCE
   bool publishes = false;  // these two as in state::Scope
   bool nests_scripts = false;
-  bool is_seal = false;          // seal_run.h
+  bool is_seal = false;          // seal_tally.h
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain =
       false;  // it can share a transaction with its neighbours, as one that only names keys
@@ -70,7 +70,7 @@ struct Request {
   GroupId group(Routing& routing) const;
   // One of those that it names, as the routing has last looked. 0: there is none.
   GroupId group_without_leader(Routing& routing) const;
-  bool reads_without_locks(const Routing& routing) const;  // it is fit for a ReadRun
+  bool reads_without_locks(const Routing& routing) const;  // it is fit for a ReadDriver
   // Whether the control group has no script to learn of it, nor to be asked for.
   bool knows_scripts(const Routing& routing);
   // Has its keys tracked before it is sent. That is for the control group, which reports reads only under

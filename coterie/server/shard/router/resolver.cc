@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -107,6 +108,7 @@ bool Resolver::has_left(GroupId group) const {
 }
 
 void Resolver::ask_home(const Key& key, const state::GroupTransaction& transaction) {
+  COTERIE_ASSERT(watched_.at(key).resolving && !transaction.is_staged());
   const GroupId home = transaction.home;
   if (has_left(home) || COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, home, state::Decision());
@@ -138,6 +140,7 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     size_t answers = 0;
     bool is_decided = false;
   };
+  COTERIE_ASSERT(watched_.at(key).resolving && transaction.is_staged());
   const state::StagedPart staged = state::decode_staged_part(transaction.parts);
   const auto ballot = std::make_shared<Ballot>();
   for (const state::Participant& one : staged.participants) {
@@ -151,7 +154,8 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
   const auto count = [this, key, ballot](const Reply& reply) {
     using Outcome = state::Vote::Outcome;
     if (ballot->is_decided) return;
-    const std::optional<state::Vote> vote = state::decode_vote(reply);
+    COTERIE_ASSERT(ballot->answers < ballot->groups.size());
+    const std::optional<state::Vote> vote = GroupReply<state::Vote>(reply).answer;
     if (vote && vote->outcome != Outcome::staged) {
       ballot->is_decided = true;
       return carry_out(key, ballot->groups,
@@ -185,6 +189,7 @@ Done Resolver::after_all(const Key& key, size_t count, std::function<void()> nex
   if (count == 0) next();
   return [this, key, missing = std::make_shared<size_t>(count),
           then = std::move(next)](const Reply& reply) {
+    COTERIE_ASSERT(*missing > 0);
     if (is_error(reply)) return try_again(key);
     if (--*missing == 0) then();
   };

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/state.h"
@@ -14,9 +15,11 @@
 namespace coterie::shard {
 
 bool Routing::has(Feature feature) const {
-  const state::State* control = groups.local_state(state::control_group);
+  const state::State* control = coordinator.control_state();
   return control != nullptr && level_has(control->feature_level(), feature);
 }
+
+const state::StateData& Routing::control() const { return coordinator.control_state()->data(); }
 
 const std::vector<GroupId>& Routing::owners() {
   const state::ShardMap& map = *groups.map();
@@ -26,7 +29,7 @@ const std::vector<GroupId>& Routing::owners() {
 }
 
 const state::PrefixRules* Routing::prefix_rules() const {
-  const state::State* control = groups.local_state(state::control_group);
+  const state::State* control = coordinator.control_state();
   return control != nullptr ? control->data().keyspace.prefix_rules().get() : nullptr;
 }
 
@@ -143,6 +146,13 @@ state::Activity* Routing::tracking() const {
   return activity != nullptr && activity->lists_accesses ? activity : nullptr;
 }
 
+Reporting Routing::reporting(bool with_reads) const {
+  Reporting wanted{.clock = [this] { return groups.now().monotonic; }, .reads = with_reads};
+  if (options.clients != nullptr && options.clients->observer() != nullptr)
+    wanted.words_from = options.clients->observer()->wants_words_from();
+  return wanted;
+}
+
 Payload Routing::encoded(const state::RoutedHeader& header) {
   if (!header.scripts.empty() || header.scripts_complete || header.surveyed || header.deadline_ms)
     return state::encode(header);
@@ -167,9 +177,9 @@ Reply not_executed(std::string_view reason) {
 }
 
 // A lock that may have been taken is no effect: the transaction is aborted.
-Reply not_executed_because_of(const Reply& error_of_group) {
+Reply not_executed_because_of(Failure failure, const Reply& error_of_group) {
   const std::string_view text = error_of_group.view().substr(1, error_of_group.size() - 3);
-  if (failure_of(error_of_group) != Failure::unknown) return error_of_group;
+  if (failure != Failure::unknown) return error_of_group;
   const size_t group = text.find("group ");
   if (group == text.npos) return not_executed("a group does not answer");
   const std::string_view name =

@@ -12,9 +12,9 @@
 #include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/router_counters.h"
+#include "coterie/server/shard/budget/surveyor.h"
 #include "coterie/server/shard/groups/outages.h"
-#include "coterie/server/shard/rehearsal/waiting_room.h"
-#include "coterie/server/shard/room/surveyor.h"
+#include "coterie/server/shard/rehearsal/parked_fibers.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/read_part.h"
@@ -34,6 +34,7 @@ struct RouterOptions {
 };
 
 using node::RouterCounters;
+struct Reporting;  // transaction_rehearsal.h
 
 class Routing {
  public:
@@ -45,6 +46,8 @@ class Routing {
   // Whether the control group has the feature, and so every node knows it. A data group raises its own
   // level a moment later.
   bool has(Feature feature) const;
+  // Valid within the turn. REQUIRES: coordinator.control_state()
+  const state::StateData& control() const;
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;
@@ -56,7 +59,7 @@ class Routing {
   // Also those that have had slots, and may still have entries for feeds, and the control group.
   std::vector<GroupId> founded_groups() const;
   const std::vector<GroupId>& leaderless();  // it looks once in a turn
-  // The newest that is good for any keys of the group (read_run.h).
+  // The newest that is good for any keys of the group (read_rounds.h).
   state::ReadMark& mark_of(GroupId group);
   // Calls `done` when each group with slots has this node's catalog, or cannot be reached.
   void spread_catalog(Done done);
@@ -71,6 +74,7 @@ class Routing {
   void observe_outages(Instant now);  // due in every turn
   // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
   state::Activity* tracking() const;
+  Reporting reporting(bool with_reads) const;          // for a rehearsal
   Payload encoded(const state::RoutedHeader& header);  // nearly all requests have the same
   // Until the next try, after so many that a group has refused because its slots are moving.
   static Duration backoff(unsigned tries);
@@ -83,7 +87,7 @@ class Routing {
   // How often requests have named a key of each slot, since the LoadMeter last looked.
   std::vector<uint32_t> slot_uses = std::vector<uint32_t>(state::slots);
   Outages outages{options.patience};
-  WaitingRoom waiting_room;
+  ParkedFibers parked_fibers;
 
  private:
   const std::vector<GroupId>& owners();
@@ -104,7 +108,10 @@ class Routing {
 Reply outcome_unknown(GroupId group);
 // Errors for requests that have had no effect.
 Reply not_executed(std::string_view reason);
-Reply not_executed_because_of(const Reply& error_of_group);
+Reply not_executed_because_of(Failure failure, const Reply& error_of_group);
+inline Reply not_executed_because_of(const Reply& error_of_group) {
+  return not_executed_because_of(RoutedReply(error_of_group).failure, error_of_group);
+}
 Reply too_stale_error(GroupId group, const node::ReadBounds& bounds);
 
 }  // namespace coterie::shard

@@ -1,15 +1,17 @@
-// What a lane (lane.h) runs when its next requests have keys in several groups. choose_run.h picks the
-// cheapest kind of run that can carry them.
+// What a lane (lane.h) runs when its next requests have keys in several groups. There is one driver for
+// reads (read_driver.h) and one for writes (write_driver.h). choose_run.h picks one, and what it works with.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -17,8 +19,6 @@ namespace coterie::shard {
 // A read with bounds has at least so long to find a replica of a group that is down.
 inline constexpr Duration replica_search_time = milliseconds(300);
 
-// Every kind is constructed from a Routing, a Plan and two callbacks. `done` is called once, in a later
-// call, and may destroy the run. `changed` is called when next_deadline() may have changed.
 class Run {
  public:
   struct Plan {
@@ -37,15 +37,26 @@ class Run {
     Instant too_stale_at = Instant::never();
   };
   struct Outcome {
+    static Outcome failed(Failure failure, Reply error) { return {{}, std::move(error), failure}; }
+    static Outcome one_by_one(Failure failure = Failure::none, Reply error = {}) {
+      return {{}, std::move(error), failure, true};
+    }
+    static Outcome with_locks() { return {.replies = {}, .needs_rehearsal = true}; }
+
     // For the first requests. The lane sends the others again. Empty: `error` holds for all.
     std::vector<Reply> replies;
     Reply error = {};
+    Failure failure = Failure::none;  // of `error`, or of all replies if their fate is unknown
     // It had no effect because of its size, a lack of memory, or a group that is down. Its requests
     // may still succeed one by one, and `error` is only for a request that was alone.
     bool too_much = false;
-    // It had no effect, and its requests need a TransactionRun.
+    // It had no effect, and its requests need locks and a rehearsal.
     bool needs_rehearsal = false;
     bool needs_one_clock = false;  // they need it only because they ask for the time
+  };
+  struct Listener {
+    std::function<void(Outcome)> done;  // called once, in a later call; it may destroy the run
+    std::function<void()> changed;      // next_deadline() may have changed
   };
 
   virtual ~Run() = default;

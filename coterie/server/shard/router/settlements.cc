@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/all_commands.h"
@@ -32,6 +33,7 @@ Settlements::Pending& Settlements::pending_for(GroupId group, Instant due) {
 
 void Settlements::settle(const state::Verdict& verdict, std::vector<GroupId> participants,
                          bool is_urgent, Applied applied) {
+  COTERIE_ASSERT(!is_open(verdict.id) && !participants.empty() && (verdict.commits || !applied));
   const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
   for (const GroupId group : participants) {
     state::Settle& pending = pending_for(group, due).settle;
@@ -49,10 +51,12 @@ void Settlements::finish(const state::TransactionId& id, GroupId home,
   const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
   size_t writers = 0;
   for (state::Part& part : others) {
+    COTERIE_ASSERT(part.group != home);
     writers += part.steps.empty() ? 0 : 1;
     Pending& pending = pending_for(part.group, due);
     pending.finishes.push_back({id, std::move(part)});
   }
+  COTERIE_ASSERT(!is_open(id) && (writers > 0 || !applied));
   if (writers > 0) open_[id.number] = {{home}, writers, std::move(applied), ticket};
   if (COTERIE_MUTANT("shard-forgets-too-early"))
     pending_for(home, due).settle.forgets.push_back(id);
@@ -95,6 +99,7 @@ void Settlements::send(GroupId group) {
 
 void Settlements::on_applied(const state::TransactionId& id, const Reply& reply, Instant now) {
   const auto found = open_.find(id.number);
+  COTERIE_ASSERT(found != open_.end() && found->second.missing > 0);
   if (is_error(reply)) found->second.keepers.clear();
   if (--found->second.missing > 0) return;
   const auto entry = open_.extract(found);

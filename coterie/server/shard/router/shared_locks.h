@@ -1,4 +1,4 @@
-// Keeps writers away from the keys of a read that they have overtaken too often (read_run.h). The read is
+// Keeps writers away from the keys of a read that they have overtaken too often (read_driver.h). The read is
 // validated all the same, so these locks need no decision. Each is a transaction of its own group, which
 // can release it without asking another.
 #pragma once

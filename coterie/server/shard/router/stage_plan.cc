@@ -144,7 +144,7 @@ class StagePlan::Builder {
 
   // Different selectors of a user could allow the fragments of a command that none allows as a whole.
   bool is_permitted(const state::CommandDefinition& command) const {
-    const state::StateData& control = routing_.groups.local_state(state::control_group)->data();
+    const state::StateData& control = routing_.control();
     if (control.users == nullptr) return true;
     const state::Account* account = control.users->find(caller_.user);
     return account != nullptr && state::check_permission(account->rules, state::command_table(),
@@ -210,6 +210,13 @@ StagePlan::StagePlan(Routing& routing, std::span<const Request* const> requests)
   if (whole == requests.size()) return;
   const size_t divided = build(requests.size(), true);
   if (divided < requests.size()) build(std::max(whole, divided), divided > whole);
+}
+
+std::vector<GroupId> StagePlan::participants() const {
+  std::vector<GroupId> all;
+  all.reserve(shares_.size());
+  for (const Share& share : shares_) all.push_back(share.group);
+  return all;
 }
 
 Reply StagePlan::reply_of(const Command& command) const {

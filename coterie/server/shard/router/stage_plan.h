@@ -30,7 +30,8 @@ class StagePlan {
   StagePlan(Routing& routing, std::span<const Request* const> requests);
 
   size_t requests() const { return requests_.size(); }
-  std::span<Share> shares() { return shares_; }         // the first one publishes all messages
+  std::span<Share> shares() { return shares_; }  // the first one publishes all messages
+  std::vector<GroupId> participants() const;
   bool is_indivisible() const { return indivisible_; }  // as in state::Stage
 
   // REQUIRES of both: each share has its replies and traces

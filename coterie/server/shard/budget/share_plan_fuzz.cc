@@ -1,0 +1,15 @@
+// Any bytes as the report of two groups on one node.
+#include "coterie/server/shard/budget/share_plan.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace coterie;
+  const auto report =
+      state::decode_room_report(Payload::copy_of({reinterpret_cast<const char*>(data), size}));
+  if (!report) return 0;
+  shard::Survey survey{.nodes = {{0, {GroupId(2), GroupId(3)}}}};
+  survey.groups[GroupId(2)] = {*report, true, true};
+  survey.groups[GroupId(3)] = {*report, size % 2 == 0, false};
+  static_cast<void>(shard::plan_shares(survey));
+  static_cast<void>(shard::need_of_survey(*report));
+  return 0;
+}

@@ -1,0 +1,193 @@
+// See surveyor.h.
+#include "coterie/server/shard/budget/surveyor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+namespace {
+
+constexpr Duration budget_watch_interval = milliseconds(5);
+constexpr unsigned survey_readings_max = 8;
+constexpr uint64_t bytes_of_a_survey = 4u << 20;
+
+Duration pause_before_survey(SurveyNeed need) {
+  return need == SurveyNeed::now    ? budget_watch_interval
+         : need == SurveyNeed::soon ? milliseconds(50)
+                                    : seconds(1);
+}
+
+bool may_hold_keys(const state::GroupRecord& group) {
+  return !group.slots.empty() || (group.id != state::control_group && group.identity);
+}
+
+}  // namespace
+
+Instant Surveyor::next_deadline() const {
+  const Instant at_once{0};
+  if (stage_ != Stage::idle) return awaited_.empty() ? at_once : stage_ends_at_;
+  if (!waiting_for_next_.empty()) return at_once;
+  return std::min(due_at_, watch_is_owed_ ? watch_at_ : Instant::never());
+}
+
+void Surveyor::turn(Instant now) {
+  while (stage_ != Stage::idle && (awaited_.empty() || now >= stage_ends_at_)) {
+    if (stage_ == Stage::writing) return enter(Stage::idle, now);
+    const bool reads_again =
+        readings_ < survey_readings_max &&
+        (std::ranges::any_of(answered_, [&](GroupId group) { return has_new_claim(group); }) ||
+         has_met_a_handover());
+    enter(reads_again ? Stage::reading : Stage::writing, now);
+  }
+}
+
+void Surveyor::begin_if_due(Instant now) {
+  if (stage_ != Stage::idle) return;
+  if (now >= std::min(watch_at_, due_at_)) {
+    watch_led_groups(now);
+  } else if (!watch_is_owed_) {
+    watch_is_owed_ = std::ranges::any_of(led_, [&](const auto& one) {
+      const state::State* local = groups_.local_state(one.first);
+      return local != nullptr && local->applied() != one.second.applied;
+    });
+  }
+  if (waiting_for_next_.empty() && now < due_at_) return;
+  for (uint64_t bytes = 0; !waiting_for_next_.empty() && bytes < bytes_of_a_survey;) {
+    Waiter next = std::move(waiting_for_next_.extract(waiting_for_next_.begin()).mapped());
+    bytes += next.bytes;
+    waiting_.push_back(std::move(next.done));
+  }
+  readings_ = 0;
+  enter(Stage::reading, now);
+}
+
+void Surveyor::watch_led_groups(Instant now) {
+  watch_at_ = now + budget_watch_interval;
+  watch_is_owed_ = false;
+  due_at_ = Instant::never();
+  std::map<GroupId, Led> before = std::exchange(led_, {});
+  for (const GroupId group : groups_.led_here()) {
+    const state::State* local = groups_.local_state(group);
+    const state::GroupRecord* record = groups_.map()->find(group);
+    if (local == nullptr || local->data().room == nullptr || record == nullptr ||
+        !may_hold_keys(*record))
+      continue;
+    const state::RoomShares& shares = local->data().room->shares;
+    Led& led = led_[group] = before[group];
+    if (std::exchange(led.applied, local->applied()) != local->applied())
+      led.need = need_of_survey(state::report_room(local->data()));
+    if (std::exchange(led.based_on, shares.based_on) != shares.based_on) led.shared_at = now;
+    SurveyNeed need = led.need;
+    if (shares.node.limit > 0 && map_version_ != groups_.map()->version)
+      need = std::max(need, SurveyNeed::some_time);
+    if (called_.contains(group) || groups_.has_full_disks(group))
+      need = std::min(need, SurveyNeed::some_time);
+    if (need != SurveyNeed::none)
+      due_at_ = std::min(due_at_, std::max(led.shared_at, ended_at_) + pause_before_survey(need));
+  }
+}
+
+void Surveyor::enter(Stage stage, Instant now) {
+  stage_ = stage;
+  stage_ends_at_ = now + patience_ + groups_.slow_sync() * syncs_of_a_commit;
+  awaited_.clear();
+  if (stage == Stage::writing) return write_shares();
+  if (stage != Stage::idle) return read_reports();
+  ended_at_ = watch_at_ = now;
+  for (const Done& done : std::exchange(waiting_, {})) done(reply_ok());
+}
+
+void Surveyor::remember(GroupId group, std::optional<state::RoomReport> report) {
+  if (report && report->applied >= reports_[group].applied) reports_[group] = *std::move(report);
+}
+
+void Surveyor::read_reports() {
+  ++readings_;
+  answered_.clear();
+  known_claims_.clear();
+  for (const auto& [group, report] : reports_)
+    known_claims_[group] = {report.room.claims_ended, report.room.claim};
+  for (const state::GroupRecord& record : groups_.map()->groups) {
+    const GroupId group = record.id;
+    if (!may_hold_keys(record) || !groups_.leader(group) || !called_.insert(group).second) continue;
+    awaited_.insert(group);
+    groups_.read(group, {.command = state::command_by_number(state::number::room_report)},
+                 [this, group](const Reply& reply) {
+                   called_.erase(group);
+                   auto report = state::decode_room_report(reply);
+                   if (awaited_.erase(group) > 0 && report) answered_.insert(group);
+                   if (report) reports_[group] = *std::move(report);
+                 });
+  }
+}
+
+// Of two claims, at least one sees the other only if the groups are read after it was made.
+bool Surveyor::has_new_claim(GroupId group) const {
+  const state::GroupRoom& room = reports_.at(group).room;
+  const auto known = known_claims_.find(group);
+  return room.claim > 0 && (known == known_claims_.end() ||
+                            known->second != std::pair(room.claims_ended, room.claim));
+}
+
+// Then some keys are in two reports or in none, but only for about one commit.
+bool Surveyor::has_met_a_handover() const {
+  size_t owned = 0;
+  for (const state::GroupRecord& record : groups_.map()->groups) {
+    if (answered_.contains(record.id)) {
+      owned += state::slot_set_of(reports_.at(record.id).owned).count();
+    } else if (!record.slots.empty()) {
+      return false;
+    }
+  }
+  return owned != state::slots;
+}
+
+Survey Surveyor::collect() {
+  const state::ShardMap& map = *groups_.map();
+  map_version_ = map.version;
+  std::erase_if(reports_, [&](const auto& one) { return map.find(one.first) == nullptr; });
+  Survey survey;
+  std::map<NodeId, std::set<GroupId>> hosted;
+  for (const state::GroupRecord& record : map.groups) {
+    if (!may_hold_keys(record)) continue;
+    const bool answered = answered_.contains(record.id);
+    if (!answered) remember(record.id, state::decode_room_report(groups_.heard_room(record.id)));
+    const auto report = reports_.find(record.id);
+    if (report == reports_.end()) {
+      survey.lacks_groups |= !record.slots.empty();
+      continue;
+    }
+    survey.groups[record.id] = {report->second, answered, !has_new_claim(record.id)};
+    for (const NodeId node : record.nodes) hosted[node].insert(record.id);
+    for (const NodeId node : record.members) hosted[node].insert(record.id);
+    // The control group names no nodes, because it is on all.
+    if (record.nodes.empty()) hosted[NodeId()].insert(record.id);
+  }
+  const std::set<GroupId> everywhere = hosted[NodeId()];
+  for (auto& [node, own] : hosted) {
+    own.insert(everywhere.begin(), everywhere.end());
+    survey.nodes.push_back({groups_.memory_ceiling_of(node), {own.begin(), own.end()}});
+  }
+  return survey;
+}
+
+void Surveyor::write_shares() {
+  for (auto& [group, shares] : plan_shares(collect())) {
+    const Payload bytes = state::encode(state::Operation(state::SetShares{std::move(shares)}));
+    const std::string_view argument = bytes.view();
+    called_.insert(group);
+    awaited_.insert(group);
+    groups_.write(group, *state::command_by_number(state::number::shard_operation), {&argument, 1},
+                  [this, written = group](const Reply& /*reply*/) {
+                    called_.erase(written);
+                    awaited_.erase(written);
+                  });
+  }
+}
+
+}  // namespace coterie::shard

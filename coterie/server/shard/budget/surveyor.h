@@ -1,0 +1,76 @@
+// Keeps the groups' shares of the cluster's limits up to date (state/data/group_room.h). A survey reads a
+// report from every group, plans the shares, and writes those that have changed to the groups' logs.
+//
+// Any node may survey at any time, so neither the control group nor any other is needed for it. A node does
+// so for a request that is in doubt, and ahead of need for the groups that it leads.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "coterie/server/shard/budget/share_plan.h"
+#include "coterie/server/shard/groups/groups.h"
+
+namespace coterie::shard {
+
+class Surveyor {
+ public:
+  // `patience`: how long a survey waits for a group. `groups` outlives it, and calls nothing afterwards.
+  Surveyor(Groups& groups, Duration patience) : groups_(groups), patience_(patience) {}
+
+  // Calls `done` with OK in a later turn, after a survey that begins after this call. `bytes`: what the request
+  // sends or reserves. One survey grants only so much, so it lets the oldest requests go on.
+  void survey(Instant deadline, uint64_t bytes, Done done) {
+    waiting_for_next_.emplace(deadline, Waiter{bytes, std::move(done)});
+  }
+  // Before and after the lanes have their turn. Both REQUIRE: groups.map()
+  void turn(Instant now);
+  void begin_if_due(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  enum class Stage : uint8_t { idle, reading, writing };
+  struct Waiter {
+    uint64_t bytes = 0;
+    Done done;
+  };
+  // A group that this node leads.
+  struct Led {
+    Index applied;
+    uint64_t based_on = 0;
+    Instant shared_at = {};  // when it last got shares
+    SurveyNeed need = SurveyNeed::none;
+  };
+
+  void watch_led_groups(Instant now);
+  void enter(Stage stage, Instant now);
+  void read_reports();
+  void write_shares();
+  bool has_new_claim(GroupId group) const;
+  bool has_met_a_handover() const;
+  Survey collect();
+  void remember(GroupId group, std::optional<state::RoomReport> report);
+
+  Groups& groups_;
+  const Duration patience_;
+  Stage stage_ = Stage::idle;
+  unsigned readings_ = 0;  // of this survey
+  Instant stage_ends_at_ = Instant::never();
+  std::vector<Done> waiting_;
+  std::multimap<Instant, Waiter> waiting_for_next_;
+  std::map<GroupId, state::RoomReport> reports_;  // the newest of each group
+  // GroupRoom::claims_ended and ::claim, when the reading began.
+  std::map<GroupId, std::pair<uint64_t, uint64_t>> known_claims_;
+  // A group whose call has outlasted its stage is not asked again until that call has ended.
+  std::set<GroupId> called_, awaited_, answered_;
+  std::map<GroupId, Led> led_;
+  uint64_t map_version_ = 0;  // of the last survey
+  Instant ended_at_ = {};     // likewise
+  Instant watch_at_ = {};
+  bool watch_is_owed_ = false;
+  Instant due_at_ = Instant::never();
+};
+
+}  // namespace coterie::shard

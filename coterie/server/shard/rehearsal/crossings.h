@@ -1,0 +1,11 @@
+// Rehearses commands that need the values of several groups at once (state/crossing.h).
+#pragma once
+
+#include "coterie/server/shard/rehearsal/pass.h"
+
+namespace coterie::shard::rehearsal {
+
+// REQUIRES: `keys` are those that it names, and the pass knows them
+Reply run_across_groups(Pass& pass, const Call& call, KeyNames keys);
+
+}  // namespace coterie::shard::rehearsal

@@ -1,0 +1,76 @@
+// See known_budget.h.
+#include "coterie/server/shard/rehearsal/known_budget.h"
+
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+
+namespace coterie::shard {
+
+namespace {
+
+constexpr uint64_t unreserved_bytes_max = 1u << 20;
+
+void raise_use(state::RoomUse& use, state::RoomUse to) {
+  to.add(use, -1);
+  use.add(to.gains());
+}
+
+state::RoomUse reserved_in(const KnownBudget& budget, GroupId group) {
+  const auto found = budget.reserve.find(group);
+  return found != budget.reserve.end() ? found->second : state::RoomUse();
+}
+
+}  // namespace
+
+void KnownBudget::raise_to(const BudgetNeed& need) {
+  surveyed |= need.survey;
+  // One whose growth depends on the data could be a little short every time.
+  for (const auto& [group, growth] : need.reserve) {
+    state::RoomUse wanted = growth.gains();
+    const int64_t margin = reserve.contains(group) ? 64 + wanted.bytes / 64 : 0;
+    wanted.bytes += margin;
+    for (state::QuotaBytes& quota : wanted.quotas) quota.bytes += margin;
+    raise_use(reserve[group], std::move(wanted));
+  }
+  ++raises;
+}
+
+state::RoomRequest KnownBudget::request_to(GroupId group) const {
+  state::RoomRequest request{.surveyed = surveyed};
+  if (!allowed.contains(group)) request.reserve = reserved_in(*this, group);
+  for (const auto& [other, use] : reserve) {
+    if (other != group) request.reserved_elsewhere.add(use);
+  }
+  return request;
+}
+
+void KnownBudget::take(GroupId group, const state::RoomOffer& offer) {
+  allowed[group] = offer.allowed;
+  raise_use(limits.used, offer.used);
+  limits.can_evict |= offer.can_evict;
+  if (offer.ceiling > 0 && (limits.ceiling == 0 || offer.ceiling < limits.ceiling))
+    limits.ceiling = offer.ceiling;
+  if (limits.node_limit == 0 || (offer.node_limit > 0 && offer.node_limit + limits.node_used <
+                                                             limits.node_limit + offer.node_used)) {
+    limits.node_limit = offer.node_limit;
+    limits.node_used = offer.node_used;
+  }
+}
+
+// A group that has made no offer is still below level 13.
+bool KnownBudget::covers(GroupId group, const state::RoomUse& growth) const {
+  if (!allowed.contains(group) || COTERIE_MUTANT("shard-commits-without-room")) return true;
+  const auto most = static_cast<int64_t>(allowed.at(group));
+  state::RoomUse beyond = growth;
+  beyond.add(reserved_in(*this, group), -1);
+  return beyond.bytes <= most &&
+         std::ranges::all_of(beyond.quotas, [&](const auto& one) { return one.bytes <= most; });
+}
+
+uint64_t KnownBudget::budget_in(GroupId group) const {
+  return static_cast<uint64_t>(reserved_in(*this, group).bytes) + unreserved_bytes_max +
+         (allowed.contains(group) ? allowed.at(group) : 0);
+}
+
+}  // namespace coterie::shard

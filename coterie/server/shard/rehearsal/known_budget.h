@@ -1,0 +1,40 @@
+// The budget that a transaction asks of its groups with its locks, and what they have offered
+// (state/sharding/reservations.h). An attempt that has too little is given up, and the next asks for more.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+
+// What the next attempt needs.
+struct BudgetNeed {
+  bool survey = false;
+  std::map<GroupId, state::RoomUse> reserve = {};
+};
+
+struct KnownBudget {
+  // Of all attempts.
+  std::map<GroupId, state::RoomUse> reserve = {};
+  bool surveyed = false;
+  unsigned raises = 0;
+  // Of the present attempt. `limits` has the highest uses that any group has named, and the fullest node.
+  std::map<GroupId, uint64_t> allowed = {};
+  state::RoomOffer limits = {};
+
+  KnownBudget for_next_attempt() const { return {reserve, surveyed, raises}; }
+  void raise_to(const BudgetNeed& need);
+  state::RoomRequest request_to(GroupId group) const;
+  void take(GroupId group, const state::RoomOffer& offer);
+  bool has_offers() const { return !allowed.empty(); }
+
+  // Whether the group may grow so much at the commit.
+  bool covers(GroupId group, const state::RoomUse& growth) const;
+  // By how much its keys may grow during the rehearsal. That is a little more, so that most transactions
+  // learn all that they need in one attempt.
+  uint64_t budget_in(GroupId group) const;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,34 @@
+// Bounds the rehearsals that wait on one node (resumable_rehearsal.h), each of which holds a stack and the
+// heap of its script. One that cannot be parked guesses instead, and asks again in its next round.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "coterie/base/assert.h"
+
+namespace coterie::shard {
+
+class ParkedFibers {
+ public:
+  static constexpr size_t rehearsals_max = 16;
+
+  // `bytes_max`: for all together. False: that would be too many, or too much.
+  bool park(uint64_t bytes, uint64_t bytes_max) {
+    if (count_ == rehearsals_max || (count_ > 0 && bytes_ + bytes > bytes_max)) return false;
+    ++count_;
+    bytes_ += bytes;
+    return true;
+  }
+  void unpark(uint64_t bytes) {
+    COTERIE_ASSERT(count_ > 0 && bytes_ >= bytes);
+    --count_;
+    bytes_ -= bytes;
+  }
+
+ private:
+  size_t count_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,125 @@
+// See read_rounds.h.
+#include "coterie/server/shard/router/read_rounds.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr unsigned read_conflicts_max = 5;
+}  // namespace
+
+ReadRounds::ReadRounds(Parts parts, Moment moment) : parts_(std::move(parts)), moment_(moment) {
+  COTERIE_ASSERT(!parts_.empty());
+}
+
+Payload ReadRounds::ask(GroupId group, const GroupRead& way, bool ignores_locks) {
+  Part& part = parts_.at(group);
+  COTERIE_ASSERT(part.stage == Part::Stage::due);
+  part.stage = Part::Stage::asked;
+  part.last_way = way;
+  part.request.ignores_locks = ignores_locks;
+  return state::encode(part.request);
+}
+
+void ReadRounds::take(GroupId group, state::PartAnswer answer) {
+  Part& part = parts_.at(group);
+  COTERIE_ASSERT(part.stage == Part::Stage::asked);
+  if (answer.unchanged && part.request.since.fingerprint) {
+    answer.contents = std::move(part.answer.contents);
+  } else {
+    part.way = part.last_way;
+  }
+  part.request.since = answer.mark;
+  part.stage = answer.unchanged ? Part::Stage::answered : Part::Stage::changed;
+  part.answer = std::move(answer);
+}
+
+void ReadRounds::take(GroupId group, const state::RoutedOutcome& refusal) {
+  Part& part = parts_.at(group);
+  COTERIE_ASSERT(part.stage == Part::Stage::asked);
+  part.stage = Part::Stage::due;
+  if (refusal.refusal == state::Refusal::locked && !part.lock_wait.meets(refusal.holder))
+    conflicts_ = read_conflicts_max;
+}
+
+ReadRounds::Verdict ReadRounds::end_round(bool stale) {
+  size_t refused = 0, changed = 0;
+  GroupId pivot;
+  for (auto& [group, part] : parts_) {
+    COTERIE_ASSERT(part.stage != Part::Stage::asked);
+    refused += part.stage == Part::Stage::due ? 1 : 0;
+    if (part.stage != Part::Stage::changed) continue;
+    part.stage = Part::Stage::answered;
+    pivot = ++changed == 1 ? group : GroupId();
+  }
+  if (refused > 0) {
+    is_decisive_ = false;
+    if (conflicts_ >= read_conflicts_max) return Verdict::overtaken;
+    ++refusals_;
+    return Verdict::refused;
+  }
+  if (stale || moment_ == Moment::of_each_group || parts_.size() == 1 ||
+      (is_decisive_ && changed == 0) || COTERIE_MUTANT("shard-read-not-validated"))
+    return Verdict::valid;
+  if (++conflicts_ >= read_conflicts_max) return Verdict::overtaken;
+  ask_all_but(pivot);
+  return Verdict::changed;
+}
+
+void ReadRounds::ask_all_but(GroupId group) {
+  for (auto& [id, part] : parts_)
+    part.stage = id == group ? Part::Stage::answered : Part::Stage::due;
+  is_decisive_ = true;
+}
+
+void ReadRounds::forget_conflicts() {
+  conflicts_ = refusals_ = 0;
+  for (auto& [group, part] : parts_) part.lock_wait = {};
+}
+
+uint64_t ReadRounds::newest_catalog() const {
+  uint64_t catalog = 0;
+  for (const auto& [group, part] : parts_) catalog = std::max(catalog, part.answer.catalog);
+  return catalog;
+}
+
+bool ReadRounds::covers_all_slots() const {
+  if (parts_.begin()->second.request.extent == state::ReadPart::Extent::keys ||
+      COTERIE_MUTANT("shard-census-misses-moved-slots"))
+    return true;
+  state::SlotSet all;
+  for (const auto& [group, part] : parts_) {
+    const state::SlotSet own = state::slot_set_of(part.answer.owned);
+    if ((all & own).any() || part.answer.prefix_rules != parts_.begin()->second.answer.prefix_rules)
+      return false;
+    all |= own;
+  }
+  return all.all();
+}
+
+bool ReadRounds::has_overdue_keys() const {
+  if (moment_ != Moment::common_with_time || COTERIE_MUTANT("shard-read-at-several-times"))
+    return false;
+  int64_t time_ms = 0, deadline_ms = INT64_MAX;
+  for (const auto& [group, part] : parts_) {
+    time_ms = std::max(time_ms, part.answer.time_ms);
+    deadline_ms = std::min(deadline_ms, part.answer.next_deadline_ms);
+  }
+  return deadline_ms <= time_ms;
+}
+
+std::map<GroupId, state::Lock> ReadRounds::locks() const {
+  std::map<GroupId, state::Lock> all;
+  for (const auto& [group, part] : parts_) {
+    all[group].keys = state::keys_of(part.request);
+    all[group].all = part.request.extent == state::ReadPart::Extent::all_keys;
+  }
+  return all;
+}
+
+}  // namespace coterie::shard

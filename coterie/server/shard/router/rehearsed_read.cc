@@ -1,0 +1,207 @@
+// See rehearsed_read.h.
+#include "coterie/server/shard/router/rehearsed_read.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/digest.h"
+#include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/router/owner_queries.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/scope.h"
+
+namespace coterie::shard {
+
+namespace {
+// After the first snapshots, guessing finds what most requests lack. One that still needs other keys
+// after the last, or explores for longer, is better served by locks.
+constexpr unsigned guessing_snapshots = 2, snapshots_max = 8, explorations_max = 4'096;
+}  // namespace
+
+ReadStep RehearsedRead::begin() {
+  const auto request = state::CommandView::trusted(plan_.requests[0].view());
+  std::vector<std::string_view> args;
+  request.args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
+  for (const std::string_view key : scope.keys) wanted_.keys.emplace(key);
+  wanted_.questions.clear();  // their groups may have changed
+  reads_all_keys_ |= scope.everything;
+  guards_ = scope.guards;
+  const std::string no_guards = state::encode_guards({});
+  if (!guards_.empty()) args[0] = no_guards;  // the groups check them
+  PayloadBuilder bytes;
+  state::encode_command(bytes, request.command(), request.db(), args, request.caller());
+  rehearsal_.reset();
+  unguarded_ = {bytes.take()};
+  snapshots_ = 0;
+  return take_snapshot();
+}
+
+ReadMethod::Parts RehearsedRead::parts_for(const Wanted& wanted) const {
+  Parts parts;
+  for (const std::string& key : wanted.keys)
+    parts[routing_.owner_of_key(key)].request.keys.push_back(key);
+  for (const std::string& key : wanted.whole_keys)
+    parts[routing_.owner_of_key(key)].request.whole_keys.push_back(key);
+  for (const auto& [hash, question] : wanted.questions) parts[question.group];
+  for (auto& [group, part] : parts) {
+    state::ReadPart& request = part.request;
+    request.fetch_bytes = OwnerQueries::small_key_bytes;
+    request.whole_bytes = request.reply_bytes_max = fetched_bytes_max(routing_.control());
+    PayloadBuilder commands;
+    uint32_t position = 0;
+    for (const auto& [hash, question] : wanted.questions) {
+      if (question.group != group) continue;
+      commands.append(question.command.view());
+      if (question.crossing) request.crossings.push_back({position, question.crossing->lent});
+      ++position;
+    }
+    request.commands = commands.take();
+  }
+  return parts;
+}
+
+ReadStep RehearsedRead::take_snapshot() {
+  if (++snapshots_ > snapshots_max) return Outcome::with_locks();
+  rehearsal_.reset();
+  explores_ = false;
+  Parts parts = parts_for(wanted_);
+  if (reads_all_keys_) {
+    for (const GroupId group : all_groups())
+      parts[group].request.extent = state::ReadPart::Extent::all_keys;
+  }
+  std::map<GroupId, std::vector<state::Guard>> guards;
+  for (const state::Guard& guard : guards_)
+    guards[routing_.owner_of_key(guard.key)].push_back(guard);
+  for (const auto& [group, own] : guards)
+    parts[group].request.guards = Payload::copy_of(state::encode_guards(own));
+  return read_step::AskGroups{std::move(parts), Moment::common_with_time};
+}
+
+// The replies may be too large only together.
+Run::Outcome RehearsedRead::outcome_of(Failure failure, const Reply& error) const {
+  return failure == Failure::rejected ? Outcome::with_locks() : Outcome::failed(failure, error);
+}
+
+ReadStep RehearsedRead::join(const Parts& parts) {
+  for (const auto& [group, part] : parts) {
+    if (!part.answer.contents.guards_hold) return Outcome{{null_array()}};
+  }
+  if (!explores_) begin_rehearsal(parts);
+  return learn(parts) ? continue_rehearsal() : Outcome::with_locks();
+}
+
+void RehearsedRead::begin_rehearsal(const Parts& parts) {
+  const state::CommandDefinition& command =
+      *state::command_by_number(state::CommandView::trusted(unguarded_[0].view()).command());
+  known_ = {};
+  answers_.clear();
+  known_.seed = mix_seed(routing_.options.run, plan_.tickets[0]);
+  // An owner executes PFCOUNT only from its log, so its values are fetched.
+  known_.owners_keep_dry_runs =
+      command.reach != state::Reach::keys || command.kind != state::CommandClass::write;
+  int64_t told_us = 0;
+  for (const auto& [group, part] : parts) {
+    const state::PartAnswer& answer = part.answer;
+    known_.time_ms = std::max(known_.time_ms, answer.time_ms);
+    known_.estimated_ms = std::max(known_.estimated_ms, answer.estimated_ms);
+    told_us = std::max(told_us, answer.told_us);
+    known_.revision = std::max(known_.revision, answer.mark.revision);
+    if (part.request.extent != state::ReadPart::Extent::keys)
+      known_.whole_groups[group] = answer.owned;
+  }
+  // A script that makes a key or a range of TIME must find the same one with the next snapshot.
+  if (snapshots_ == 1) begun_ms_ = known_.estimated_ms;
+  // One less, because a read is told the present time, and not the next.
+  known_.told_us = std::max(told_us, state::in_microseconds(begun_ms_)) - 1;
+  rehearsal_ = std::make_unique<ResumableRehearsal>(routing_.parked_fibers, known_, unguarded_,
+                                                    routing_.reporting(false));
+}
+
+// False: it is too much.
+bool RehearsedRead::learn(const Parts& parts) {
+  for (const auto& [group, part] : parts) {
+    const state::PartAnswer::Contents& contents = part.answer.contents;
+    if (!contents.whole.large.empty()) return false;
+    known_.learn(group, known_.revision, part.request.keys, contents.fetched);
+    known_.learn(group, known_.revision, part.request.whole_keys, contents.whole);
+    known_.fetched_bytes += contents.replies.size();
+    routing_.counters.fetched_bytes +=
+        contents.fetched.records.size() + contents.whole.records.size();
+    size_t position = 0;
+    for (const auto& [hash, question] : (explores_ ? missing_ : wanted_).questions) {
+      if (question.group != group) continue;
+      const Reply reply = contents.reply(position++);
+      answers_[hash] = question.crossing ? state::encode_answer(state::Crossed{reply}) : reply;
+    }
+  }
+  return known_.fetched_bytes <= fetched_bytes_max(routing_.control());
+}
+
+// Gives the rehearsal the answers that are there, and notes the rest. False: it does more than read keys.
+bool RehearsedRead::note_missing(const Rehearsed& rehearsed) {
+  missing_ = {rehearsed.unknown_keys, rehearsed.whole_values, {}};
+  std::vector<std::string_view> args;
+  for (const auto& [group, dry_run] : rehearsed.dry_runs) {
+    for (uint32_t i = 0; i < dry_run.steps.size(); ++i) {
+      const auto* step = std::get_if<state::CommandStep>(&dry_run.steps[i]);
+      if (step == nullptr) return false;
+      const auto view = state::CommandView::trusted(step->command.view());
+      const state::CommandDefinition& command = *state::command_by_number(view.command());
+      view.args(args);
+      if (class_of_request(command, args) != state::CommandClass::read) return false;
+      const bool is_random = (command.tips & state::tip_nondeterministic_output) != 0;
+      uint64_t hash = hash_of(view.bytes(), mix_seed(group.value, is_random ? step->chance : 0));
+      Question question{group, step->command, {}};
+      if (const auto found = std::ranges::find(dry_run.crossings, i, &state::Crossing::position);
+          found != dry_run.crossings.end()) {
+        question.crossing = *found;
+        hash = hash_of(found->lent.view(), hash);
+      }
+      if (const auto answer = answers_.find(hash); answer != answers_.end()) {
+        known_.tried[dry_run.hashes[i]] = answer->second;
+      } else {
+        missing_.questions.emplace(hash, std::move(question));
+      }
+    }
+  }
+  return !rehearsed.outgrown && !rehearsed.needs_control && rehearsed.steps.empty();
+}
+
+ReadStep RehearsedRead::continue_rehearsal() {
+  Rehearsed rehearsed;
+  do {
+    rehearsed = rehearsal_->advance(routing_.control());
+    if (rehearsal_->is_computing() || !note_missing(rehearsed)) return Outcome::with_locks();
+    if (rehearsed.is_complete())
+      return explores_ && !COTERIE_MUTANT("shard-read-trusts-exploration") ? take_snapshot()
+                                                                           : finish(rehearsed);
+  } while (!rehearsed.dry_runs.empty() && missing_.questions.empty());
+  const bool guesses = snapshots_ <= guessing_snapshots || rehearsed.needs_all;
+  if (rehearsal_->is_suspended() &&
+      (guesses || !rehearsal_->decide_to_wait(routing_.control(), false))) {
+    rehearsed = rehearsal_->guess();
+    if (!note_missing(rehearsed)) return Outcome::with_locks();
+  }
+  reads_all_keys_ |= rehearsed.needs_all;
+  wanted_.keys.insert(missing_.keys.begin(), missing_.keys.end());
+  wanted_.whole_keys.insert(missing_.whole_keys.begin(), missing_.whole_keys.end());
+  wanted_.questions.insert(missing_.questions.begin(), missing_.questions.end());
+  if (guesses || rehearsed.needs_all) return take_snapshot();
+  if (++explorations_ > explorations_max) return Outcome::with_locks();
+  explores_ = true;
+  return read_step::AskGroups{parts_for(missing_), Moment::of_each_group};
+}
+
+ReadStep RehearsedRead::finish(const Rehearsed& rehearsed) {
+  if (node::ClientSink* clients = routing_.options.clients) {
+    for (const CallTrace& trace : rehearsed.traces)
+      replay(trace, plan_.tickets[0], clients->observer(), clients->key_activity());
+  }
+  return Outcome{rehearsed.replies};
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,64 @@
+// A read that cannot be split by key: a read-only script or MULTI, or a command such as SUNION. It is
+// rehearsed as a transaction is (transaction_rehearsal.h), but on what reads without locks have brought.
+//
+// A reply counts only if its pass has needed nothing but one *snapshot*: all that is wanted so far, read as
+// of one moment. A script whose reads depend on each other first *explores*: it is given one missing
+// thing after the other, and then runs again on a snapshot of them all.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "coterie/server/shard/rehearsal/resumable_rehearsal.h"
+#include "coterie/server/shard/router/read_method.h"
+#include "coterie/server/state/data/transaction.h"
+
+namespace coterie::shard {
+
+// REQUIRES: the plan has one request
+class RehearsedRead final : public ReadMethod {
+ public:
+  using ReadMethod::ReadMethod;
+
+ private:
+  // A command that the owner of a large value executes.
+  struct Question {
+    GroupId group;
+    Payload command;
+    std::optional<state::Crossing> crossing;
+  };
+  struct Wanted {
+    std::set<std::string> keys, whole_keys;
+    std::map<uint64_t, Question> questions;  // by a hash
+  };
+
+  ReadStep begin() override;
+  ReadStep join(const Parts& parts) override;
+  Outcome outcome_of(Failure failure, const Reply& error) const override;
+
+  ReadStep take_snapshot();
+  Parts parts_for(const Wanted& wanted) const;
+  void begin_rehearsal(const Parts& parts);
+  bool learn(const Parts& parts);
+  ReadStep continue_rehearsal();
+  bool note_missing(const Rehearsed& rehearsed);
+  ReadStep finish(const Rehearsed& rehearsed);
+
+  std::vector<Payload> unguarded_;  // the request
+  std::vector<state::Guard> guards_;
+  bool reads_all_keys_ = false;
+  Wanted wanted_, missing_;
+  bool explores_ = false;  // it has asked for more since the last snapshot
+  unsigned snapshots_ = 0, explorations_ = 0;
+  Knowledge known_;
+  int64_t begun_ms_ = 0;               // log time at the first snapshot
+  std::map<uint64_t, Reply> answers_;  // to the questions
+  std::unique_ptr<ResumableRehearsal> rehearsal_;
+};
+
+}  // namespace coterie::shard
