@@ -166,7 +166,8 @@ TEST(ShardedReplies, RespectWatch) {
       shows_as({"shard-watch-misses-move", ShardClientKind::creations, {}}, "changed after WATCH"));
 }
 
-// Seed 2 fails without the bug too: writers of the same keys hold up an MGET across groups until it times out.
+// Seed 2 fails without the bug too: a read across groups meets no lock, but each of its rounds takes 300 ms,
+// and it times out.
 TEST(ShardedReplies, AreCheckedForSteadyReaders) {
   EXPECT_TRUE(
       shows_as({"shard-read-ignores-locks", ShardClientKind::accounts, {}, 3}, ": dump ", true));
