@@ -12,3 +12,12 @@ storage_bug(flow-slow-link-hides-silence SlowLinks.TrafficOfOtherGroupsHidesNoSi
 storage_bug(flow-slow-link-is-silence SlowLinks.AWitnessPassesItsLogOnInOneTerm)
 storage_bug(witness-out-of-new-voters-reach SpareMembers.AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt)
 storage_bug(witness-waits-for-dead-learner SpareMembers.AWitnessKeepsNoLogForADeadLearnerWhichMustThenReachIt)
+
+# Those of bundles and resting groups.
+storage_bug(bundle-without-limit Bundles.TheLargestFrameTravelsAloneAndInItsPlace)
+storage_bug(rest-beat-skips-gap Beats.OneThatCountsShowsTheWholeTableOfItsMoment)
+storage_bug(rest-claim-never-withdrawn RestingGroups.ReplaceALeaderWithinTheUsualTimeUnasked)
+storage_bug(rest-claim-outlives-process Beats.ClaimsEndWithTheirProcess)
+storage_bug(rest-fresh-from-arrival Beats.ALateOneProvesOnlyTheTimeOfTheBeatThatItAnswers)
+storage_bug(rest-fresh-without-majority RestingGroups.ALeaderThatIsCutOffGrowsStaleAndServesNoRead)
+storage_bug(rest-idle-session-closed RestingGroups.StayFreshAndKeepTheirWaitersForMinutes)

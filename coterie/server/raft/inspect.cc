@@ -145,6 +145,7 @@ uint64_t Raft::digest() const {
   add(digest, election_deadline_);
   add(digest, heard_leader_at_);
   add(digest, leader_down_);
+  if (resting_) digest.add("rests");
   if (told_removed_) add(digest, told_removed_);
   if (is_witness() || held_with_data_) digest.add(held_with_data_.value);
   for (const auto& [node, granted] : votes_) {

@@ -145,8 +145,8 @@ void Raft::flush_follower(Turn& turn) {
 }
 
 Instant Raft::next_deadline() const {
-  if (!leads()) return std::min(election_deadline_, ask_again_at_);
-  Instant next = std::min(heartbeat_at_, round_late_at_);
+  if (!leads()) return resting_ ? ask_again_at_ : std::min(election_deadline_, ask_again_at_);
+  Instant next = omits_heartbeats() ? Instant::never() : std::min(heartbeat_at_, round_late_at_);
   for (const auto& [node, peer] : progress_)
     next = std::min(next, peer.paced_until != Instant::never() ? peer.paced_until : peer.notice_at);
   return next;
@@ -155,11 +155,11 @@ Instant Raft::next_deadline() const {
 void Raft::on(Tick&&, Turn& turn) {
   const Instant now = turn.now.monotonic;
   if (leads()) {
-    if (now >= heartbeat_at_) heartbeat(turn);
+    if (now >= heartbeat_at_ && !omits_heartbeats()) heartbeat(turn);
     if (leads() && now >= round_late_at_) ask_everyone();
     return;
   }
-  if (now >= election_deadline_) election_timeout(turn);
+  if (now >= election_deadline_ && !resting_) election_timeout(turn);
   if (now >= ask_again_at_ && leader_.node && !reads_asked_.empty()) {
     COTERIE_COVERAGE_MARK("read index asked for again");
     ask_again_at_ = now + options_.heartbeat_interval * 2;
@@ -397,7 +397,11 @@ void Raft::hear_leader(const Message& message, Turn& turn) {
   if (role_ != Role::follower) become_follower(term(), "another leads this term", turn);
   if (!leader_.node) follow(message, turn);
   COTERIE_ASSERT(leader_.replica == message.from);
-  heard_leader_at_ = turn.now.monotonic;
+  count_leader_as_heard(turn.now.monotonic);
+}
+
+void Raft::count_leader_as_heard(Instant at) {
+  heard_leader_at_ = at;
   leader_down_ = false;
   lets_others_stand_ = is_witness() || (reluctant_ && !COTERIE_MUTANT("drained-node-stands-first"));
   expect_leader_until(heard_leader_at_, options_.election_timeout_min,

@@ -85,6 +85,16 @@ class Raft {
   void send_unloaded(NodeId to, std::span<const Entry> entries, Now now, Effects& out);
   Index first_stored() const { return log_.stored_base().next(); }  // in memory or unloaded
 
+  // Resting (rest.cc). Settled: its whole log is committed and durable, and it leads or follows. A leader
+  // also has nothing to send to the followers that answer.
+  bool is_settled() const;
+  // A resting replica sends no heartbeats and starts no election. Only a settled one rests. While it does,
+  // the owner must call this after each flush, and must end the rest when the peers fall silent.
+  void set_resting(bool resting, Instant now);
+  bool rests() const { return resting_; }
+  // That replica was still leading or following in this term, at a time that is not in the future.
+  void hear_of(NodeId node, ReplicaId replica, Instant at);
+
   bool is_witness() const { return options_.witness; }
   // How far the owner may apply the log, and then compact it. Only for a witness is that below commit().
   Index apply_limit() const { return is_witness() ? witness_limit() : commit_; }
@@ -194,6 +204,7 @@ class Raft {
   bool meet_newer_term(const Message& message, Turn& turn);
   void dispatch(Message& message, Turn& turn);
   void hear_leader(const Message& message, Turn& turn);
+  void count_leader_as_heard(Instant at);
 
   // raft.cc: one function per transition.
   void become_follower(Term term, const char* reason, Turn& turn);
@@ -355,6 +366,8 @@ class Raft {
   void note(Turn& turn, bool warning, std::string text) const;
   Member own_member() const;
   bool leads() const { return role_ == Role::leader; }
+  // Heartbeats also repeat a round that was lost.
+  bool omits_heartbeats() const { return resting_ && rounds_.empty(); }
 
   Options options_;
   Random random_;
@@ -383,6 +396,7 @@ class Raft {
   Instant heard_leader_at_ = long_ago;
   LinkExcuse leaders_excuse_;
   bool leader_down_ = false;  // its connection closed since it was last heard
+  bool resting_ = false;
   bool reluctant_ = false;
   bool lets_others_stand_ = false;  // it was reluctant when it last heard its leader
   bool told_removed_ = false;

@@ -42,6 +42,7 @@ void Raft::grant(const Read& read, Index index, bool granted, Turn& turn) {
 void Raft::start_round(Turn& turn) {
   const bool knows_commit = committed_in_term() || COTERIE_MUTANT("read-before-own-commit");
   if (reads_waiting_.empty() || !knows_commit) return;
+  if (omits_heartbeats()) heartbeat_at_ = turn.now.monotonic + options_.heartbeat_interval;
   Round& round = rounds_.emplace_back();
   round.number = COTERIE_MUTANT("read-confirmed-by-older-round") ? round_++ : ++round_;
   round.index = commit_;

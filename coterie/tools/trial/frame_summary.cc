@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/tools/trial/cluster/sent_frames.h"
 
 namespace coterie::trial {
 
@@ -148,6 +150,26 @@ struct NodeWords {
   }
 };
 
+// It has the kind of its first frame that is no routine, and names all of those.
+MessageName summarize_bundle(const std::vector<std::vector<Payload>>& frames) {
+  MessageName all = summarize_frame(frames[0]);
+  for (size_t i = 1; i < frames.size(); ++i) {
+    const MessageName one = summarize_frame(frames[i]);
+    if (one.routine) continue;
+    all = all.routine ? one : MessageName{all.kind, all.text + "; " + one.text, false};
+  }
+  return all;
+}
+
+MessageName summarize_enveloped(const node::Envelope& envelope, const std::vector<Payload>& rest) {
+  if (envelope.kind == node::EnvelopeKind::of_beat) return {"beat", "beat", true};
+  MessageName name = envelope.kind == node::EnvelopeKind::of_replica
+                         ? summarize_frame(rest)
+                         : MessageName{"group message", "message", false};
+  name.text = fmt::format("group {}: {}", envelope.group, name.text);
+  return name;
+}
+
 }  // namespace
 
 MessageName summarize_message(const raft::Message& message) {
@@ -158,6 +180,10 @@ MessageName summarize_message(const raft::Message& message) {
 
 MessageName summarize_frame(const std::vector<Payload>& parts) {
   if (parts.empty()) return {"unreadable", "a frame that cannot be read", false};
+  if (const auto frames = frames_in(parts); frames.size() > 1) return summarize_bundle(frames);
+  Payload head = parts[0];
+  if (const auto envelope = node::open_envelope(head))
+    return summarize_enveloped(*envelope, {parts.begin() + 1, parts.end()});
   // The head alone is a frame too; the records of an append are parts of their own.
   const auto message = node::decode_frame(parts[0]);
   if (!message) return {"unreadable", "a frame that cannot be read", false};

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/links/outbox.h"
+#include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/node/messages/wire.h"
 
 namespace coterie::trial {
@@ -92,6 +94,18 @@ TEST(FrameSummary, WhatCannotBeReadIsCalledSo) {
   EXPECT_EQ(summarize_frame({}).kind, "unreadable");
   EXPECT_EQ(summarize_frame({Payload::copy_of("hello")}).kind, "unreadable");
   EXPECT_EQ(summarize_frame({Payload()}).kind, "unreadable");
+}
+
+TEST(FrameSummary, ABundleNamesItsFramesWithTheirGroups) {
+  node::Outbox outbox;
+  outbox.add({node::encode_envelope({node::EnvelopeKind::of_beat})}, 1);
+  for (const GroupId group : {GroupId(2), GroupId(3)}) {
+    const Payload head = node::encode_envelope({node::EnvelopeKind::of_replica, group});
+    const Payload body = node::encode_frame(node::NodeMessage{node::ProgressWanted{}})[0];
+    outbox.add({head, body}, head.size() + body.size());
+  }
+  EXPECT_EQ(summarize_frame(outbox.take()).text,
+            "group 2: progress wanted; group 3: progress wanted");
 }
 
 }  // namespace

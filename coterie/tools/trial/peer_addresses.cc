@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/tools/trial/cluster/sent_frames.h"
 
 namespace coterie::trial {
 
@@ -27,8 +28,10 @@ class PeerAddresses::AddressedWorld final : public world::World, public world::N
   Duration long_work() const override { return inner_.long_work(); }
 
   void send(NodeId to, std::vector<Payload> parts) override {
-    if (addresses_.reaches(node_, to) || is_notice(parts))
-      inner_.network().send(to, std::move(parts));
+    if (addresses_.reaches(node_, to)) return inner_.network().send(to, std::move(parts));
+    for (std::vector<Payload>& frame : frames_in(parts)) {
+      if (is_notice(frame)) inner_.network().send(to, std::move(frame));
+    }
   }
   bool connected(NodeId to) const override { return inner_.network().connected(to); }
   uint64_t queued_bytes(NodeId to) const override { return inner_.network().queued_bytes(to); }

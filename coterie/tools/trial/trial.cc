@@ -445,7 +445,7 @@ class Trial {
   }
 
   void check_shards_at_rest() {
-    if (!shards_->settle()) return;
+    if (!await([this] { return groups_.still_awake(); }) || !shards_->settle()) return;
     if (auto reason = groups_.wrong_at_rest()) broken(Failure::differ, *reason);
     const bool hurried = std::ranges::any_of(
         plan_.clients, [](const auto& client) { return client.second.hurry_permille != 0; });

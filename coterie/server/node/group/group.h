@@ -96,6 +96,8 @@ class Group {
   // It knows that the group has removed this node, and serves nobody.
   bool removed() const { return removed_; }
   bool is_witness() const { return options_.replica.raft.witness; }
+  bool has(Feature feature) const { return replica_ && replica_->state().has(feature); }
+  bool rests() const { return replica_ && replica_->raft().rests(); }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
   bool disk_is_full() const { return disks_.room().full; }
   Duration recent_sync() const { return log_.recent_sync(); }
@@ -145,6 +147,10 @@ class Group {
   // Gives this replica up, which takes a restart, and then waits to be taken in by that group.
   void join_successor(const BootstrapRecord& record);
   void say_hello_soon() { hello_at_ = {0}; }
+  // Returns digest_of_news() of its Hello, and says that soon if it is not `told`. REQUIRES: replica_
+  uint64_t refresh_hello(uint64_t told);
+  // Before finish_turn(). A resting group says Hello only when it has news. REQUIRES: replica_
+  void set_resting(bool resting, Instant now);
   bool awake() const;
   bool same_cluster(NodeId from) const;
   bool is_stopping() const { return closing_ || shut_down_done_; }

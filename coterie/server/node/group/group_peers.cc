@@ -259,6 +259,21 @@ void Group::say_hello(NodeId to) {
   io_.send(to, encode_frame(NodeMessage{std::move(hello)}));
 }
 
+uint64_t Group::refresh_hello(uint64_t told) {
+  Hello hello = own_hello();
+  history_->take_mark(replica_->raft());
+  for (const auto& [node, peer] : peers_) history_->introduce(node, hello);
+  const uint64_t digest = digest_of_news(std::move(hello));
+  if (digest != told) say_hello_soon();
+  return digest;
+}
+
+void Group::set_resting(bool resting, Instant now) {
+  replica_->set_resting(resting, now);
+  if (hello_at_ <= now) return;
+  hello_at_ = resting ? Instant::never() : std::min(hello_at_, now + options_.hello_interval);
+}
+
 void Group::say_hello_to_all() {
   hello_at_ = io_.now().monotonic + options_.hello_interval;
   for (const auto& [node, peer] : peers_) {

@@ -44,7 +44,43 @@ NodeId PeerPaths::next_hop(NodeId to) const {
   return found != paths_.end() && found->second.via ? found->second.via : to;
 }
 
+uint64_t PeerPaths::queued_bytes(NodeId to) const {
+  const auto found = paths_.find(to);
+  if (found == paths_.end()) return links_.queued_bytes(to);
+  const Path& path = found->second;
+  return links_.queued_bytes(path.via ? path.via : to) + path.outbox.bytes();
+}
+
 void PeerPaths::send(NodeId to, std::vector<Payload> parts) {
+  Path* path = holds_frames_ ? find(to) : nullptr;
+  if (path == nullptr || (path->outbox.empty() && !(connected(to) && owner_.knows_paths(to))))
+    return send_now(to, std::move(parts));
+  size_t bytes = 0;
+  for (const Payload& part : parts) bytes += part.size();
+  if (!path->outbox.empty() && !path->outbox.has_room_for(bytes)) send_now(to, path->outbox.take());
+  path->outbox.add(std::move(parts), bytes);
+}
+
+void PeerPaths::send_bundles() {
+  for (auto& [node, path] : paths_) {
+    if (!path.outbox.empty()) send_now(node, path.outbox.take());
+  }
+}
+
+void PeerPaths::end_turn(bool bundles_next_turn) {
+  if (std::exchange(holds_frames_, false)) send_bundles();
+  bundles_ = bundles_next_turn;
+}
+
+void PeerPaths::deliver(NodeId from, Payload frame) {
+  if (!is_bundle(frame)) return owner_.on_frame(from, std::move(frame));
+  std::optional<std::vector<Payload>> frames = open_bundle(frame);
+  if (!frames)
+    return world_.log(world::LogLevel::warning, fmt::format("malformed bundle from node {}", from));
+  for (Payload& one : *frames) owner_.on_frame(from, std::move(one));
+}
+
+void PeerPaths::send_now(NodeId to, std::vector<Payload> parts) {
   const NodeId hop = next_hop(to);
   if (hop != to) {
     parts.insert(parts.begin(), header(Purpose::carry, options_.self, to));
@@ -56,12 +92,13 @@ void PeerPaths::send(NodeId to, std::vector<Payload> parts) {
 }
 
 void PeerPaths::on_frame(NodeId from, Payload frame) {
+  holds_frames_ = bundles_;
   if (Path* path = find(from)) {
     path->heard = true;
     path->arrives_via = {};
   }
   if (frame.size() < path_header_bytes || frame.data()[0] != path_frame_kind)
-    return owner_.on_frame(from, std::move(frame));
+    return deliver(from, std::move(frame));
   const auto purpose = static_cast<Purpose>(frame.data()[1]);
   const NodeId origin(load_le<uint64_t>(frame.data() + 2));
   const NodeId target(load_le<uint64_t>(frame.data() + 10));
@@ -91,7 +128,7 @@ void PeerPaths::take(Purpose purpose, NodeId origin, NodeId hop, Payload body) {
   switch (purpose) {
     case Purpose::carry:
       path.arrives_via = hop;
-      return owner_.on_frame(origin, std::move(body));
+      return deliver(origin, std::move(body));
     case Purpose::complaint:
       if (hop == origin || (path.via && path.via != hop) || !links_.connected(hop)) return;
       path.complained_at = world_.now().monotonic;
@@ -123,6 +160,7 @@ void PeerPaths::end_detour(NodeId peer, Path& path) {
 
 void PeerPaths::on_link(NodeId peer, world::LinkChange change) {
   using enum world::LinkChange;
+  holds_frames_ = bundles_;
   if (change == incoming_down) {
     const Path* path = find(peer);
     if (path == nullptr || !path->arrives_via) owner_.on_link(peer, change);
@@ -172,6 +210,7 @@ void PeerPaths::complain_to(NodeId peer, Path& path, Instant now) {
 }
 
 void PeerPaths::tend() {
+  holds_frames_ = bundles_;
   const Instant now = world_.now().monotonic;
   if (now < look_at_) return;
   look_at_ = now + path_look_interval;

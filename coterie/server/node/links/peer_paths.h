@@ -7,17 +7,21 @@
 // complaints continue, and keeps probing the direct link.
 //
 // Likewise only the receiver can see that a link is slow, so it tells the sender.
+//
+// In a sharded cluster, the frames of one turn for one peer take their path together, as a bundle.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <vector>
 
+#include "coterie/server/node/links/outbox.h"
+#include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::node {
 
-class PeerPaths final : public world::Network {
+class PeerPaths final : public world::Network, public Bundling {
  public:
   // The first three are as in world::Process, for whole paths. A slow one is reported at both ends.
   struct Owner {
@@ -43,21 +47,28 @@ class PeerPaths final : public world::Network {
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId from);
   void tend();  // in each turn; it needs no turns of its own
+  void end_turn(bool bundles_next_turn) override;
 
   NodeId next_hop(NodeId to) const;  // `to` itself, unless there is a detour
 
   void send(NodeId to, std::vector<Payload> parts) override;
   bool connected(NodeId to) const override { return links_.connected(next_hop(to)); }
-  uint64_t queued_bytes(NodeId to) const override { return links_.queued_bytes(next_hop(to)); }
+  uint64_t queued_bytes(NodeId to) const override;
   void peer_is_busy(NodeId peer) override { links_.peer_is_busy(peer); }
   bool takes_compressed_frames() const override { return links_.takes_compressed_frames(); }
   void compress_frames_to(NodeId peer, bool on) override { links_.compress_frames_to(peer, on); }
   world::CompressedBytes compressed_bytes(NodeId peer) const override {
     return links_.compressed_bytes(peer);
   }
-  void set_peers(const world::Peers& peers) override { links_.set_peers(peers); }
+  void set_peers(const world::Peers& peers) override {
+    send_bundles();
+    links_.set_peers(peers);
+  }
   Result<void> listen_at(std::string_view address) override { return links_.listen_at(address); }
-  void turn_away(NodeId peer) override { links_.turn_away(peer); }
+  void turn_away(NodeId peer) override {
+    send_bundles();
+    links_.turn_away(peer);
+  }
   void try_other_address(NodeId peer) override { links_.try_other_address(peer); }
 
  private:
@@ -71,11 +82,15 @@ class PeerPaths final : public world::Network {
     size_t complaints = 0;                      // that this node has sent
     NodeId arrives_via = {};                    // its last frame came through that node
     std::map<NodeId, Instant> carried_to = {};  // when this node last passed its frames on
+    Outbox outbox = {};
   };
 
   static Payload header(Purpose purpose, NodeId origin, NodeId target);
   void tell(NodeId peer, Purpose purpose, NodeId hop);
   Path* find(NodeId peer);
+  void send_now(NodeId to, std::vector<Payload> parts);
+  void send_bundles();
+  void deliver(NodeId from, Payload frame);
   bool hears(const Path& path, Instant now) const {
     return path.heard || now - path.heard_at < options_.silence_max;
   }
@@ -91,6 +106,8 @@ class PeerPaths final : public world::Network {
   Owner owner_;
   std::map<NodeId, Path> paths_;
   Instant look_at_{INT64_MIN};
+  bool bundles_ = false;
+  bool holds_frames_ = false;  // it bundles, and a turn is under way
 };
 
 // The world as the groups of a node see it: its network is a PeerPaths.

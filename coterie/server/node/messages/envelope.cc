@@ -12,12 +12,17 @@ constexpr size_t envelope_bytes = 25;
 Payload encode_envelope(const Envelope& envelope) {
   PayloadBuilder out(envelope_bytes);
   out.push(static_cast<char>(envelope.kind));
+  if (envelope.kind == EnvelopeKind::of_beat) return out.take();
   wire::encode(out, envelope.group);
   wire::encode(out, envelope.identity);
   return out.take();
 }
 
 std::optional<Envelope> open_envelope(Payload& frame) {
+  if (frame.view().starts_with(static_cast<char>(EnvelopeKind::of_beat))) {
+    frame = frame.slice(1, frame.size() - 1);
+    return Envelope{EnvelopeKind::of_beat};
+  }
   if (frame.size() < envelope_bytes || !has_envelope(frame)) return std::nullopt;
   Envelope envelope{.kind = static_cast<EnvelopeKind>(frame.data()[0]),
                     .group = GroupId(load_le<uint64_t>(frame.data() + 1))};

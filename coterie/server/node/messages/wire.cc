@@ -2,6 +2,7 @@
 #include "coterie/server/node/messages/wire.h"
 
 #include "coterie/base/codec.h"
+#include "coterie/base/digest.h"
 
 namespace coterie::node {
 
@@ -22,6 +23,12 @@ Payload encode_head(FrameKind kind, const T& message) {
   return out.take();
 }
 }  // namespace
+
+uint64_t digest_of_news(Hello hello) {
+  hello.wall = {};
+  hello.mark_of_receiver = {};
+  return hash_of(to_wire(hello).view());
+}
 
 std::vector<Payload> encode_frame(const NodeMessage& message) {
   return {encode_head(kind_node, message)};

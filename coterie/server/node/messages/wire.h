@@ -116,6 +116,9 @@ struct Hello {
   ClusterId belongs_to() const { return cluster ? cluster : former; }
 };
 
+// Of all but the time, and what it says about its receiver.
+uint64_t digest_of_news(Hello hello);
+
 // Commands of a node's session, for the leader: blocks as in server/state/format/batch.h, one after the
 // other.
 struct Forward {

@@ -22,6 +22,7 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration housekeeping_interval = seconds(1);
+constexpr int64_t awake_stamp_age_ms = 5'000, resting_stamp_age_ms = 60'000;
 constexpr Duration overdue_interval = milliseconds(1);
 
 int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
@@ -88,12 +89,14 @@ Instant Proposer::next_deadline() const {
   if (!evictor_.holds_writes(core_.state) && !waits_for_guard())
     next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_room.is_last()) return next;
-  next = std::min(next, housekeeping_at_);
+  const bool rests = core_.raft.rests();
+  if (!rests) next = std::min(next, housekeeping_at_);
   const int64_t due_ms = next_due_ms();
   if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
     const Now now = core_.io.now();
     // Log time follows the monotonic clock within 1 %; an early look costs a turn and no more.
-    const int64_t away_ms = std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, 1'000);
+    const int64_t away_ms =
+        std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, rests ? 2'000 : 1'000);
     next = std::min(next, now.monotonic + milliseconds(away_ms));
   }
   if (overdue()) next = std::min(next, core_.io.now().monotonic + overdue_interval);
@@ -228,12 +231,24 @@ bool Proposer::overdue() const {
   return next_due_ms() <= core_.state.now_ms() && core_.state.applied() == core_.raft.last_index();
 }
 
+// Idle sessions write nothing to a data group. But replicas are compared, old records dropped and files
+// encrypted anew only as entries come. Resting groups differ in their pace, so that they do not wake together.
+bool Proposer::is_stamp_too_old(Now now) const {
+  if (core_.options.remote_sessions == nullptr || !proposals_.empty() ||
+      core_.state.applied() != core_.raft.last_index() || !core_.state.has(Feature::resting_groups))
+    return false;
+  const auto spread_ms = static_cast<int64_t>(core_.options.raft.seed >> 1) % resting_stamp_age_ms;
+  return log_time_.reading_ms(now) - newest_stamp_ms_ >=
+         (core_.raft.rests() ? resting_stamp_age_ms + spread_ms : awake_stamp_age_ms);
+}
+
 // A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
 // are closed, but not because log time has leapt. REQUIRES: proposing()
 void Proposer::propose_housekeeping(Now now) {
   const int64_t due_ms = next_due_ms();
   const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
-  if ((falls_due || overdue()) && !COTERIE_MUTANT("deadline-waits-for-a-write")) {
+  if ((falls_due || overdue() || is_stamp_too_old(now)) &&
+      !COTERIE_MUTANT("deadline-waits-for-a-write")) {
     PayloadBuilder body;
     reserve_entry_header(body);
     propose(EntryKind::stamp, body);
@@ -264,6 +279,8 @@ void Proposer::propose_housekeeping(Now now) {
 
 // A node sends nothing while it is busy, and what it sends waits while writes are held back.
 bool Proposer::silence_is_excused(SessionId session, Instant now) const {
+  const RemoteSessions* remote = core_.options.remote_sessions;
+  if (remote != nullptr && remote->is_in_use(session, now)) return true;
   const auto view = core_.state.session(session);
   return view && !COTERIE_MUTANT("busy-node-loses-session") &&
          (long_work_.was_busy_lately(view->node, now) ||

@@ -398,7 +398,7 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
 }
 
 Instant Replica::next_deadline() const {
-  Instant next = std::min({core_.raft.next_deadline(), reads_.next_deadline(), probe_at_,
+  Instant next = std::min({core_.raft.next_deadline(), reads_.next_deadline(), next_probe(),
                            copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
   next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline(),
                    core_.tiering->next_deadline()});

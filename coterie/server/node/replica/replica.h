@@ -91,6 +91,18 @@ class Replica {
   Instant next_deadline() const;
 
   std::vector<std::pair<Ticket, Reply>> take_answers();
+  // The first three as in raft::Raft. A resting replica also sends no read probes. It needs a turn
+  // about once a second, which next_deadline() leaves out.
+  bool is_settled();
+  void set_resting(bool resting, Instant now) { core_.raft.set_resting(resting, now); }
+  void hear_of(NodeId node, ReplicaId replica, Instant at) {
+    core_.raft.hear_of(node, replica, at);
+  }
+  void hear_clock(NodeId node, WallTime wall, Now at) {
+    proposer_.log_time().heard(node, wall, at);
+  }
+  void confirm_complete(Now at);  // as in Reads
+
   void transfer_leadership(NodeId to);
   void set_reluctant(bool reluctant) { core_.raft.set_reluctant(reluctant); }
   // As in raft::Raft, but the limit is lifted when writers would otherwise wait for the copy.
@@ -183,6 +195,7 @@ class Replica {
   void refuse_skipped_reads();
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
+  Instant next_probe() const;
   void watch_for_overdue_keys(Now now);
   // replica_tiering.cc
   void tend_values(Now now);

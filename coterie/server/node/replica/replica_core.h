@@ -36,6 +36,8 @@ class RemoteSessions {
   virtual void refused(NodeId from, const ForwardRefused& refusal) = 0;
   // With each heartbeat, while writes wait for a follower that is catching up (catch_up.h).
   virtual void holds_writes() = 0;
+  // Whether the node of this session has lately shown, outside the log, that it still uses it.
+  virtual bool is_in_use(SessionId session, Instant now) const = 0;
 
  protected:
   ~RemoteSessions() = default;

@@ -161,10 +161,17 @@ void Reads::granted(uint64_t number, Index index, Now now) {
   found->second.index = index;
 }
 
+void Reads::confirm_complete(Now at) {
+  if (complete_at_ && at.monotonic <= complete_at_->monotonic) return;
+  complete_at_ = at;
+  caught_up_at_ = std::max(caught_up_at_, at.monotonic);
+  last_granted_ = std::max(last_granted_, at.monotonic);
+}
+
 void Reads::note_applied(uint64_t number, Now began) {
   if (number <= applied_round_) return;
   applied_round_ = number;
-  complete_at_ = began;
+  if (!complete_at_ || complete_at_->monotonic <= began.monotonic) complete_at_ = began;
   caught_up_at_ = std::max(caught_up_at_, began.monotonic);
 }
 

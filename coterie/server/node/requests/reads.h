@@ -76,6 +76,9 @@ class Reads {
   std::optional<uint64_t> begin_probe(Now now);
   void granted(uint64_t number, Index index, Now now);
   void refused(uint64_t number, Now now);
+  // The state is known by other means to have all that was committed before that time.
+  void confirm_complete(Now at);
+  bool idle() const { return pending_bytes_ == 0 && long_reads_.empty(); }
   // The leader changed or its link broke: rounds that are under way are asked again at once.
   void ask_again();
   // The answers to those rounds may be on their way, and a round that is asked again would lose its own.

@@ -59,7 +59,10 @@ DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
     : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this),
       host_(host),
       files_(files),
-      service_(host.transport, host.control, *this, id) {
+      service_(host.transport, host.control, *this, id),
+      rest_(host.beats, peers_, id, election_timeout(),
+            {[this](uint64_t told) { return refresh_hello(told); },
+             [this] { return encode_message(GroupMessage(service_.status())); }}) {
   options_.replica.remote_sessions = &service_;
   if (const state::Observer* of_node = host.clients.observer())
     service_.observer().follower_marks = of_node->follower_marks;
@@ -90,6 +93,7 @@ void DataGroup::set_parameters(const node::NodeParameters& parameters) {
   node::NodeParameters own = parameters;
   if (own.feature_level_max != 0)
     own.feature_level_max = std::max(own.feature_level_max, first_level_of(Feature::shards));
+  touch();
   Group::set_parameters(own);
 }
 
@@ -198,9 +202,21 @@ void DataGroup::on_key_accesses() {
   if (!published.empty()) service_.publish({{}, std::exchange(published, {})});
 }
 
+void DataGroup::hear_beats() {
+  if (replica_) rest_.hear_peers(*replica_, cluster());
+}
+
+void DataGroup::rest_or_wake(Instant now) {
+  if (!replica_) return;
+  const bool settled = awake() && !is_stopping() && !removed() && !has_diverged() &&
+                       !disk_is_full() && !changes_members();
+  set_resting(rest_.end_turn(*replica_, cluster(), settled, now), now);
+}
+
 void DataGroup::end_turn(Instant now) {
   const bool is_due = files_.take_news() || touched_ || io_.wants_turn() || now >= wakes_at_;
   if (is_due) {
+    hear_beats();
     touched_ = false;
     io_.begin_turn();
     const state::State* control = host_.control.local_state();
@@ -211,6 +227,7 @@ void DataGroup::end_turn(Instant now) {
     on_key_accesses();
     for (auto& [ticket, reply] : take_answers()) on_reply(ticket, std::move(reply));
     if (!local_reads_.empty() && !keeps_up(now)) give_reads_back();
+    rest_or_wake(now);
     finish_turn();
     files_.set_joining(replica_ == nullptr);
     // Its first Hello is due, but must wait for the disk.

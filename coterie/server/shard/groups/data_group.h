@@ -9,6 +9,7 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/group_link.h"
+#include "coterie/server/shard/groups/group_rest.h"
 #include "coterie/server/shard/groups/group_service.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -21,6 +22,7 @@ struct GroupHost {
   const node::ControlGroup& control;
   node::ClientSink& clients;
   GroupLink::Answers& answers;  // to the calls below
+  NodeBeats& beats;
 };
 
 class DataGroup final : private node::ClientSink, public node::Group {
@@ -52,8 +54,11 @@ class DataGroup final : private node::ClientSink, public node::Group {
   // Before it is deleted. Its reads are refused as `moved`.
   void send_callers_away();
 
-  // Most groups have nothing to do in most turns. So whoever changes one must touch() it.
-  void touch() { touched_ = true; }
+  // Most groups have nothing to do in most turns. So whoever changes one must touch() it first.
+  void touch() {
+    if (!std::exchange(touched_, true)) hear_beats();
+  }
+  void hear_beats();  // as GroupRest::hear_peers
   void end_turn(Instant now);
   Instant next_deadline() const;
   // One that waits for room has nothing to lose, and cannot close its log.
@@ -74,11 +79,14 @@ class DataGroup final : private node::ClientSink, public node::Group {
   state::LongScripts* long_scripts() override { return host_.clients.long_scripts(); }
   state::Observer* observer() override { return &service_.observer(); }
   void on_key_accesses() override;
+  void on_peer_hello(const node::Hello& hello) override { rest_.on_hello(hello); }
   void give_reads_back();
+  void rest_or_wake(Instant now);
 
   const GroupHost host_;
   GroupFiles& files_;
   GroupService service_;
+  GroupRest rest_;
   std::map<node::Ticket, LocalCall> local_reads_;  // both rise
   bool touched_ = false;
 };

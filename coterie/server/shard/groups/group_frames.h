@@ -13,6 +13,7 @@
 #include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/groups/group_status.h"
+#include "coterie/server/shard/groups/node_beats.h"
 #include "coterie/server/state/requests/effects.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -209,7 +210,7 @@ class Transport {
   ~Transport() = default;
 };
 
-template <class Message>  // GroupMessage, LinkRequests or LinkEvents
+template <class Message>  // Beat, GroupMessage, LinkRequests or LinkEvents
 Payload encode_message(const Message& message);
 template <class Message>
 std::optional<Message> decode_message(const Payload& bytes);

@@ -13,11 +13,12 @@ namespace coterie::shard {
 
 namespace {
 constexpr Duration usual_link_patience = milliseconds(250);
-constexpr Duration usual_leader_silence_max = seconds(3);  // it sends its status every second
+constexpr Duration usual_leader_silence_max = seconds(3);  // it is heard every second
 constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
 constexpr Duration leader_search_interval = milliseconds(100);
-constexpr size_t follower_reads_max = 64;        // under way at once
-constexpr size_t requests_bytes_max = 1u << 20;  // of one message, but one request at least
+constexpr uint64_t idle_reply_bytes_max = 4u << 10;  // more are worth an entry that frees them
+constexpr size_t follower_reads_max = 64;            // under way at once
+constexpr size_t requests_bytes_max = 1u << 20;      // of one message, but one request at least
 
 node::DiskRoom room_in(const GroupStatus& status) {
   return node::DiskRoom::heard(status.disks_full, status.log_room, status.segment_bytes);
@@ -125,6 +126,40 @@ void GroupLink::on_status(NodeId from, GroupStatus&& status, Now now) {
   if (status.term != term || from != leader_) open_stream(from);
   heard_at_ = now.monotonic;
   status_ = {std::move(status), now.monotonic};
+  claimed_status_ = {};
+}
+
+void GroupLink::on_claim(NodeId from, const IdleClaim& claim, Now heard_at) {
+  if (claim.status.empty() || claim.identity != identity_) return;
+  if (status_ && (heard_at.monotonic <= status_->heard_at || claim.term < status_->status.term ||
+                  claim.index < status_->status.applied))
+    return;
+  const Instant newest = std::max(heard_at_, heard_at.monotonic);
+  if (from != leader_ || !is_reachable(newest) || claim.status.data() != claimed_status_.data()) {
+    std::optional<GroupMessage> message = decode_message<GroupMessage>(claim.status);
+    auto* status = message ? std::get_if<GroupStatus>(&*message) : nullptr;
+    if (status == nullptr) return;
+    on_status(from, std::move(*status), heard_at);
+    claimed_status_ = claim.status;
+  }
+  status_->heard_at = heard_at.monotonic;
+  heard_at_ = newest;
+}
+
+void GroupLink::keep_alive(Now now) {
+  const bool reachable = is_reachable(now.monotonic);
+  if (reachable != was_reachable_ || interests() != told_interests_) touch();
+  if (keep_alive_at_ && now.monotonic < *keep_alive_at_) return;
+  keep_alive_at_ = now.monotonic;
+  if (!attached_ || !reachable) return;
+  keep_alive_at_ = now.monotonic + node::SessionOptions().keepalive_interval - seconds(1);
+  touch();
+  if (end_->unacknowledged_bytes() == 0) end_->send(encode_message(LinkRequests()));
+}
+
+bool GroupLink::session_may_send() const {
+  return !keep_alive_at_ || !session_.id() || session_.pending() > 0 ||
+         kept_reply_bytes_ > idle_reply_bytes_max;
 }
 
 void GroupLink::open_stream(NodeId leader) {
@@ -215,6 +250,7 @@ void GroupLink::on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, N
 
 void GroupLink::take_event(LinkEvent&& event, Now now) {
   if (const auto* reply = std::get_if<state::SessionReply>(&event)) {
+    kept_reply_bytes_ += sizeof *reply + reply->reply.size();
     session_.replied(*reply, now);
   } else if (auto* answer = std::get_if<ReadReply>(&event)) {
     Read* read = find_read(answer->number);
@@ -233,6 +269,7 @@ void GroupLink::take_event(LinkEvent&& event, Now now) {
   } else if (const auto* closed = std::get_if<SessionClosed>(&event)) {
     session_.closed(closed->session);
   } else if (auto* kept = std::get_if<KeptReply>(&event)) {
+    kept_reply_bytes_ += sizeof *kept + kept->reply.size();
     kept_[kept->number] = std::move(kept->reply);
   } else {
     on_attached(std::get<Attached>(event), now);
@@ -377,7 +414,8 @@ void GroupLink::send_requests(Now now) {
       requests.emplace_back(wanted);
     for (const CallId call : std::exchange(cancelled_reads_, {}))
       requests.emplace_back(CancelRead{call});
-    if (Payload blocks = session_.flush(now); !blocks.empty()) {
+    if (Payload blocks = session_may_send() ? session_.flush(now) : Payload(); !blocks.empty()) {
+      kept_reply_bytes_ = 0;
       handed += blocks.size();
       requests.emplace_back(Blocks{session_.pass(), std::move(blocks)});
     }
@@ -407,7 +445,8 @@ void GroupLink::end_turn(Now now, Answers& answers) {
   flush(now);
   take_answers(answers);
   const bool sends = attached_ && is_reachable(now.monotonic) && end_->has_room();
-  due_at_ = std::min({session_.next_deadline(sends), asks_at(), next_follower_at_});
+  due_at_ =
+      std::min({session_.next_deadline(sends && session_may_send()), asks_at(), next_follower_at_});
   if (sends && reads_sent_ < reads_.size()) touch();
   if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
   if (end_) due_at_ = std::min(due_at_, end_->next_deadline());

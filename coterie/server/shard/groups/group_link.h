@@ -76,6 +76,11 @@ class GroupLink {
   void on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, Now now);
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
+  // A resting leader's claim, as of a beat that arrived at that time, counts as its status.
+  void on_claim(NodeId from, const IdleClaim& claim, Now heard_at);
+  // About once a second, if all nodes have Feature::resting_groups. From the first call on, an idle
+  // session is kept open by an empty message in the stream, and not by an entry.
+  void keep_alive(Now now);
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId peer, Now now);
   void on_peer_busy(NodeId peer, Now now);
@@ -127,6 +132,7 @@ class GroupLink {
   void send_requests(Now now);
   void ask_follower(Instant now);
   Instant asks_at() const;
+  bool session_may_send() const;
 
   Transport& transport_;
   node::ClientSink& clients_;
@@ -138,9 +144,12 @@ class GroupLink {
   TakerOf taker_of_;
   node::Session session_;
   Instant due_at_{INT64_MIN};
+  std::optional<Instant> keep_alive_at_;
+  uint64_t kept_reply_bytes_ = 0;  // which the group keeps until the session's next block
   ClusterId identity_;
   std::vector<NodeId> candidates_;  // for the leadership
   std::optional<HeardStatus> status_;
+  Payload claimed_status_;     // its bytes, if it came in a claim
   Instant ask_at_{INT64_MIN};  // not before
   bool has_asked_ = false;
   Instant asked_since_;  // it has not been idle since

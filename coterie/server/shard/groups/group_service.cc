@@ -17,7 +17,7 @@ namespace {
 constexpr Duration usual_service_patience = milliseconds(250);
 constexpr Duration status_interval = seconds(1);
 constexpr Duration key_counts_interval = milliseconds(100);
-// A link that is alive keeps its session open, which takes a block every ten seconds.
+// A link that is alive sends something every ten seconds.
 constexpr Duration stream_silence_max = seconds(60);
 constexpr uint64_t events_bytes_max = 1u << 20;  // of one message, but one event at least
 
@@ -128,7 +128,15 @@ void GroupService::on_segment(NodeId from, ToService&& message, LinkRequests&& h
     std::optional<LinkRequests> requests = decode_message<LinkRequests>(bytes);
     if (!requests || !take_requests(from, *stream, *std::move(requests))) return end_stream(from);
   }
-  if (!take_requests(from, *stream, std::move(handed))) end_stream(from);
+  if (!take_requests(from, *stream, std::move(handed))) return end_stream(from);
+  if (stream->told.session) last_uses_[from] = {stream->told.session, now};
+}
+
+bool GroupService::is_in_use(SessionId session, Instant now) const {
+  return std::ranges::any_of(last_uses_, [&](const auto& one) {
+    return one.second.first == session &&
+           now - one.second.second < milliseconds(state::Limits::session_silence_ms_max);
+  });
 }
 
 // False: one is malformed.
@@ -449,6 +457,8 @@ bool GroupService::flush(Instant now) {
     more |= regulate_reads(node, stream);
   }
   const node::DiskRoom& room = group_.replica()->majority_room();
+  // The status of a resting group is in its claim.
+  announce_at_ = group_.rests() ? Instant::never() : std::min(announce_at_, now + status_interval);
   if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();

@@ -55,10 +55,12 @@ class GroupService final : public node::RemoteSessions {
   void end_streams();
   Instant next_deadline() const;
   bool serves() const;
+  GroupStatus status() const;  // REQUIRES: serves()
 
   void applied(const state::State& state, const state::ApplyEffects& effects) override;
   void refused(NodeId from, const node::ForwardRefused& refusal) override;
   void holds_writes() override;
+  bool is_in_use(SessionId session, Instant now) const override;
 
  private:
   struct Stream {
@@ -101,7 +103,6 @@ class GroupService final : public node::RemoteSessions {
   bool tell_progress(Stream& stream);
   static void tell_counts(Stream& stream, Instant now);
   void send_events(NodeId node, Stream& stream, Instant now);
-  GroupStatus status() const;
 
   Transport& transport_;
   const node::ControlGroup& control_;
@@ -116,6 +117,8 @@ class GroupService final : public node::RemoteSessions {
   Term term_;  // in which it serves; 0: it does not
   uint64_t streams_made_ = 0;
   std::map<NodeId, Stream> streams_;
+  // When each node was last heard, and with which session. This outlasts its stream.
+  std::map<NodeId, std::pair<SessionId, Instant>> last_uses_;
   std::map<node::Ticket, ReadUnderWay> reads_;
   std::map<node::Ticket, std::pair<NodeId, FollowerReply>> follower_reads_;
   std::vector<std::string_view> args_;

@@ -59,7 +59,7 @@ NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlG
       held_(held),
       control_(control),
       clients_(clients),
-      replicas_(held, {world, *this, control, clients, answers_}) {}
+      replicas_(held, {world, *this, control, clients, answers_, beats_}) {}
 
 Result<void> NodeGroups::open() {
   listen_for_delays();
@@ -98,6 +98,7 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     if (has_left(group)) withdraw_unsent_calls(*link);
   }
   replicas_.follow(*map_);
+  rest_.follow(*map_);
   control_.divert_messages([this](const state::Published& one) { on_control_message(one); });
   for (GroupId group(2); group <= map_->last_group; group = group.next()) {
     if (has_left(group) && find_link(group) == nullptr) messages_.forget(group);
@@ -409,6 +410,7 @@ bool NodeGroups::is_congested(NodeId to) const {
 void NodeGroups::on_frame(NodeId from, Payload frame) {
   if (!in_use() || !control_.is_peer(from)) return;
   const std::optional<node::Envelope> envelope = node::open_envelope(frame);
+  if (envelope && envelope->kind == node::EnvelopeKind::of_beat) return rest_.on_beat(from, frame);
   if (envelope && envelope->kind == node::EnvelopeKind::of_replica)
     return replicas_.on_frame(from, *envelope, frame, map());
   std::optional<GroupMessage> message = decode_message<GroupMessage>(frame);
@@ -472,6 +474,7 @@ void NodeGroups::deliver_to_link(Received&& received, Now now) {
 
 void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
   if (change == world::LinkChange::outgoing_up) lost_.erase(peer);
+  if (change != world::LinkChange::outgoing_up) beats_.on_link_broken(peer);
   if (change == world::LinkChange::outgoing_down && lost_.insert(peer).second) ++links_lost_;
   for (const auto& [group, link] : links_) link->on_link(peer, change);
 }
@@ -501,6 +504,7 @@ void NodeGroups::begin_turn() {
   replaced_maps_.clear();
   excuse_own_work(now);
   deliver_inbox();
+  rest_.begin_turn(now);
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->tick(now);
   }
@@ -572,7 +576,8 @@ Instant NodeGroups::finish_turn() {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());
   }
-  next = std::min(next, replicas_.next_deadline());
+  next = std::min({next, replicas_.next_deadline(), rest_.end_turn(now)});
+  if (bundling_ != nullptr) bundling_->end_turn(map_ && control_.has(Feature::bundled_frames));
   const bool has_work = control_was_called_ || !inbox_.empty() || !answers_.empty();
   return has_work ? now.monotonic : next;
 }

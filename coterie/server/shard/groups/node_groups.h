@@ -13,6 +13,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/shard/groups/busy_times.h"
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/group_status.h"
@@ -20,6 +21,7 @@
 #include "coterie/server/shard/groups/map_file.h"
 #include "coterie/server/shard/groups/reconciler.h"
 #include "coterie/server/shard/groups/replicas.h"
+#include "coterie/server/shard/groups/rest_keeper.h"
 #include "coterie/server/shard/groups/slow_syncs.h"
 
 namespace coterie::shard {
@@ -172,6 +174,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
   std::vector<GroupId> in_doubt_;  // until their repair, these may hold slots that have moved away
   GroupLink::Answers answers_;
+  NodeBeats beats_{
+      {control_.options().replica.raft.heartbeat_interval, control_.election_timeout()}};
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
   SlowSyncs slow_syncs_{control_.options().replica.raft.sync_time_max};
@@ -180,6 +184,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::map<GroupId, Revision> revisions_told_;
   unsigned tends_ = 0;
   std::map<GroupId, std::unique_ptr<GroupLink>> links_;
+  RestKeeper rest_{world_, control_, beats_, replicas_, links_};
+  node::Bundling* const bundling_ = dynamic_cast<node::Bundling*>(&world_.network());
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
   std::vector<Received> inbox_;

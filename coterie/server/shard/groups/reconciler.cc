@@ -85,6 +85,7 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
     return false;
   const auto ask = [&](node::MemberChange::Kind kind, NodeId node) {
     duty.change_at = now + scaled(usual_change_pause);
+    own.touch();
     own.change_members({kind, node});
     return false;
   };

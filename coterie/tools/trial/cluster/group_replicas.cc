@@ -198,6 +198,16 @@ std::optional<std::string> GroupReplicas::unsettled() const {
   return unsettled_limits(states);
 }
 
+std::optional<std::string> GroupReplicas::still_awake() const {
+  for (const NodeId node : nodes_) {
+    for (const GroupId group : held_by(node)) {
+      if (group != state::control_group && !served(node)->group(group)->rests())
+        return fmt::format("the idle group {} does not rest on node {}", group, node);
+    }
+  }
+  return {};
+}
+
 std::optional<std::string> GroupReplicas::wrong_at_rest() const {
   state::SlotSet all;
   Payload rules;

@@ -5,9 +5,11 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
+#include "coterie/tools/trial/cluster/sent_frames.h"
 
 namespace coterie::trial {
 
@@ -41,8 +43,10 @@ std::string in_group(const GroupName& group, const std::string& reason) {
 
 WatchedGroups::WatchedGroups(sim::Simulation& simulation, const store::Keyring* keys)
     : simulation_(simulation), stored_(keys) {
-  simulation.on_frame(
-      [this](NodeId from, const std::vector<Payload>& parts) { heard(from, parts); });
+  simulation.on_frame([this](NodeId from, const std::vector<Payload>& parts) {
+    if (!node::is_bundle(parts.at(0))) return heard(from, parts);
+    for (const std::vector<Payload>& frame : frames_in(parts)) heard(from, frame);
+  });
 }
 
 void WatchedGroups::took_effect(NodeId node, const sim::DiskEffect& effect) {
@@ -69,7 +73,7 @@ void WatchedGroups::heard(NodeId from, const std::vector<Payload>& parts) {
   size_t used = 1;
   if (node::has_envelope(frame)) {
     const auto envelope = node::open_envelope(frame);
-    if (!envelope) return;
+    if (!envelope || envelope->kind == node::EnvelopeKind::of_beat) return;
     group = {envelope->group, envelope->identity};
     if (frame.empty()) frame = parts.at(used++);
     if (envelope->kind != node::EnvelopeKind::of_replica)
@@ -122,6 +126,9 @@ std::optional<WatchedGroups::Broken> WatchedGroups::look_at(Checks& group) {
     group.oracle.look(*raft, replica.state());
     group.oracle.look_at_clients(replica.session());
     if (auto reason = group.copies.look(replica)) return Broken{Broken::Kind::promise, *reason};
+    if (&group == &control_) continue;
+    const Instant now = served_at(simulation_, raft->node())->node()->now().monotonic;
+    if (auto reason = group.rests.look(replica, now)) return Broken{Broken::Kind::promise, *reason};
   }
   if (group.promises.broken()) return Broken{Broken::Kind::promise, *group.promises.broken()};
   return {};

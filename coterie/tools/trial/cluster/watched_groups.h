@@ -12,6 +12,7 @@
 
 #include "coterie/tools/trial/checks/copy_rules.h"
 #include "coterie/tools/trial/checks/oracle.h"
+#include "coterie/tools/trial/checks/rest_rules.h"
 #include "coterie/tools/trial/cluster/promises.h"
 #include "coterie/tools/trial/cluster/protocol_step.h"
 
@@ -30,6 +31,7 @@ class WatchedGroups {
     Promises promises;
     Oracle oracle;
     CopyRules copies;
+    RestRules rests;
     Term newest_led;
     std::vector<const raft::Raft*> touched;  // by the last event
   };

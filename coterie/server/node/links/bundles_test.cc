@@ -1,0 +1,78 @@
+// The frames of one turn, on their way from one PeerPaths to another.
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/links/peer_paths.h"
+
+namespace coterie::node {
+namespace {
+
+// A world whose frames for the peer come back as the peer's.
+class Bundles : public ::testing::Test, public world::World, public world::Network {
+ protected:
+  static constexpr NodeId other{2};
+
+  Bundles() {
+    paths.set_owner({[this](NodeId, const Payload& frame) { received.push_back(frame.text()); },
+                     {},
+                     {},
+                     [] { return std::vector{other}; },
+                     [this](NodeId) { return peer_is_new; }});
+    paths.end_turn(true);
+  }
+  // Returns how many frames the link has carried.
+  size_t turn(const std::vector<std::string>& frames) {
+    paths.tend();
+    for (const std::string& frame : frames) paths.send(other, {Payload::copy_of(frame)});
+    paths.end_turn(true);
+    for (const std::string& frame : sent) paths.on_frame(other, Payload::copy_of(frame));
+    EXPECT_TRUE(received == frames);
+    return sent.size();
+  }
+
+  Now now() const override { return {}; }
+  uint64_t entropy() override { return 1; }
+  world::Disk& disk() override { std::abort(); }
+  world::Network& network() override { return *this; }
+  void wake_at(Instant) override {}
+  void want_turn() override {}
+  void log(world::LogLevel, std::string_view) override {}
+  void stop(std::string_view) override {}
+  void send(NodeId, std::vector<Payload> parts) override {
+    std::string& frame = sent.emplace_back();
+    for (const Payload& part : parts) frame += part.view();
+    EXPECT_LE(frame.size(), world::frame_bytes_max);
+  }
+  bool connected(NodeId) const override { return true; }
+  uint64_t queued_bytes(NodeId) const override { return 0; }
+
+  bool peer_is_new = true;
+  std::vector<std::string> sent, received;
+  PeerPaths paths{*this, {NodeId(1), seconds(1)}};
+};
+
+TEST_F(Bundles, HaveTheDocumentedFormAndNoOther) {
+  ASSERT_EQ(turn({"ab", "c"}), 1u);
+  const std::string bundle = sent[0];
+  EXPECT_EQ(bundle, std::string("\7\2\0\0\0\2\0\0\0\1\0\0\0abc", 16));
+  for (size_t size = 0; size < bundle.size(); ++size)
+    EXPECT_FALSE(open_bundle(Payload::copy_of(bundle.substr(0, size))));
+  EXPECT_FALSE(open_bundle(Payload::copy_of(bundle + "d")));
+}
+
+TEST_F(Bundles, TheLargestFrameTravelsAloneAndInItsPlace) {
+  EXPECT_EQ(turn({"a", "b", std::string(world::frame_bytes_max, 'x'), "c", "d"}), 3u);
+}
+
+TEST_F(Bundles, AnOlderPeerGetsNone) {
+  peer_is_new = false;
+  EXPECT_EQ(turn({"a", "b"}), 2u);
+}
+
+TEST_F(Bundles, WhatIsHeldBackCountsForFlowControl) {
+  paths.tend();
+  paths.send(other, {Payload::copy_of(std::string(1'000, 'x'))});
+  EXPECT_GE(paths.queued_bytes(other), 1'000u);
+}
+
+}  // namespace
+}  // namespace coterie::node

@@ -1,0 +1,24 @@
+// See replica.h. What keeps a replica from resting: work that needs entries or frequent turns
+// (docs/decisions/0107-resting-groups.md).
+#include "coterie/server/node/replica/replica.h"
+
+namespace coterie::node {
+
+bool Replica::is_settled() {
+  if (core_.state.applied() != core_.raft.last_index() || !core_.raft.is_settled() || !leader() ||
+      !core_.state.has(Feature::resting_groups))
+    return false;
+  const auto& reencryption = snapshotter_.reencryption();
+  const bool works_on_files = snapshotter_.files().making() || snapshotter_.saves().wanted() ||
+                              snapshotter_.scrubber().has_damage() ||
+                              (reencryption && reencryption->next_deadline() != Instant::never());
+  const auto& shard = core_.state.data().shard;
+  const bool has_requests = !proposer_.queue().empty() || !proposer_.set_aside().empty() ||
+                            !backup_readers_.idle() ||
+                            (shard != nullptr && !shard->locks.all().empty());
+  return !works_on_files && !has_requests && state_checks_.idle() &&
+         core_.pressure == MemoryPressure::none && reads_.complete_at() &&
+         proposer_.leader_time_ms(core_.io.now());
+}
+
+}  // namespace coterie::node

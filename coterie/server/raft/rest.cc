@@ -1,0 +1,37 @@
+// A node with many idle groups need not send heartbeats for each. Their owner can stop their timers, and
+// report by other means that the replicas still hear each other (compare CockroachDB's quiescence).
+//
+// Only timeouts move. A resting replica handles every message as usual, and reads still need their round.
+#include <algorithm>
+
+#include "coterie/server/raft/raft.h"
+
+namespace coterie::raft {
+
+bool Raft::is_settled() const {
+  if (emitted_ != log_.last() || !writes_.empty() || !hard_state_is_durable() ||
+      hard_state_.damaged || log_.last_term() != term())
+    return false;
+  if (!leads()) return leader_.node && !leader_down_ && !stand_at_ && !receiving_;
+  return !transfer_ && std::ranges::all_of(progress_, [this](const auto& one) {
+    const Progress& peer = one.second;
+    const bool has_all = peer.match == commit_ && !peer.probing && !peer.damaged;
+    return !peer.removed_at && (has_all || !peer.recently_active);
+  });
+}
+
+void Raft::set_resting(bool resting, Instant now) {
+  if (omits_heartbeats()) heartbeat_at_ = now + options_.heartbeat_interval;
+  resting_ = resting && is_settled();
+}
+
+void Raft::hear_of(NodeId node, ReplicaId replica, Instant at) {
+  if (const auto found = progress_.find(node); leads() && found != progress_.end()) {
+    Progress& peer = found->second;
+    if (peer.member.replica == replica) peer.heard_at = std::max(peer.heard_at, at);
+  } else if (leader_.replica == replica && !leader_down_ && at > heard_leader_at_) {
+    count_leader_as_heard(at);
+  }
+}
+
+}  // namespace coterie::raft

@@ -1,0 +1,130 @@
+// The one heartbeat between two nodes, which stands for those of all their resting groups
+// (docs/decisions/0107-resting-groups.md).
+//
+// A node has a table with a claim for each of its idle replicas. Every beat asserts the whole table as of
+// that moment, but carries only what has changed. A peer that has missed a change ignores the beats until
+// it has got it. Beats may be lost, repeated and reordered.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/payload.h"
+#include "coterie/base/time.h"
+
+namespace coterie::shard {
+
+// This replica leads or follows in `term`, and has applied its whole log, which ends at `index`.
+struct IdleClaim {
+  GroupId group = {};
+  Term term = {};  // 0: the claim is withdrawn
+  Index index = {};
+  ClusterId identity = {};
+  ReplicaId replica = {};
+  uint64_t hellos = 0;  // a digest of its own Hello and of those that it has heard
+  Payload status = {};  // of a leader that rests: its GroupStatus, as a GroupMessage
+
+  static constexpr size_t wire_fields_min = 1;
+  bool operator==(const IdleClaim&) const = default;
+};
+
+// This is format (docs/formats/frame.md#beats).
+struct Beat {
+  uint64_t run = 0;     // a random number of the sender's process
+  uint64_t number = 0;  // rises
+  WallTime wall = {};
+  uint64_t heard_run = 0;  // these two name the newest beat that has come from the receiver
+  uint64_t heard = 0;
+  uint64_t since = 0;        // `changes` are all that were made after the beat with this number
+  uint64_t wanted_from = 0;  // not 0: the sender lacks the changes from that beat on
+  std::vector<IdleClaim> changes = {};
+
+  static constexpr size_t wire_fields_min = 6;
+};
+
+class NodeBeats {
+ public:
+  // What the newest complete beat of a peer has shown. Times are by this node's clocks.
+  struct Contact {
+    Now heard_at = {};
+    WallTime wall = {};                     // the peer's, at that time
+    Instant answered_at = {INT64_MIN / 2};  // when it last named a newer beat of this node
+    std::optional<Now> holds_after = {};    // its claims were all true at some later time
+    bool link_broke = false;                // since that beat
+    bool is_partner = false;                // the two nodes share a group
+    bool in_touch = false;                  // it is a partner, and beats get through both ways
+  };
+  using Claims = std::map<NodeId, IdleClaim>;
+  struct Options {
+    Duration interval;     // between beats for partners
+    Duration silence_max;  // of one that is in touch
+  };
+
+  explicit NodeBeats(const Options& options) : options_(options) {}
+
+  // Until then it neither sends nor takes beats. REQUIRES: run != 0
+  void start(uint64_t run) { run_ = run; }
+  bool has_started() const { return run_ != 0; }
+  void set_peers(const std::vector<NodeId>& peers, const std::set<NodeId>& partners);
+
+  // A claim must be replaced or withdrawn before the next beat after it has ceased to be true.
+  void claim(const IdleClaim& claim);
+  void withdraw(GroupId group);
+  const IdleClaim* own_claim(GroupId group) const;  // nullptr: there is none
+
+  // `before_change` is called for each group whose claim changes, while all is still as before the beat.
+  void on_beat(NodeId from, Beat&& beat, Now now,
+               const std::function<void(GroupId)>& before_change);
+  void on_link_broken(NodeId peer);
+  // Brings Contact::in_touch up to date. True: that or Contact::is_partner has changed for some peer.
+  bool check_contacts(Instant now);
+  // A beat may be a little early or late, so that it can share the turn and frame of other messages.
+  std::vector<std::pair<NodeId, Beat>> take_due(Now now);
+  Instant next_deadline() const;
+
+  const Claims& claims_of_peers(GroupId group) const;
+  const Contact& contact(NodeId peer) const;
+  std::optional<Now> last_beat_at() const {
+    return sent_at_.empty() ? std::nullopt : std::optional(sent_at_.front());
+  }
+
+ private:
+  struct Peer {
+    Contact contact;
+    bool is_listed = false;
+    // Of its beats.
+    uint64_t run = 0;
+    uint64_t newest = 0;
+    uint64_t complete = 0;  // its table is known as of this one
+    // Of this node's beats.
+    uint64_t answered = 0;
+    uint64_t told = 0;  // the changes up to this one were sent
+    uint64_t repeated_in = 0;
+    Instant sent_at{INT64_MIN / 2};
+  };
+  struct OwnClaim {
+    IdleClaim claim;
+    uint64_t beat = 0;  // the first that asserts it
+  };
+
+  void meet_new_run(NodeId node, uint64_t run, const std::function<void(GroupId)>& before_change);
+  Beat beat_for(Peer& peer, Now now);
+
+  const Options options_;
+  uint64_t run_ = 0;
+  uint64_t number_ = 0;
+  std::deque<Now> sent_at_;          // of the last beats, the newest first
+  std::map<GroupId, OwnClaim> own_;  // with those that were withdrawn
+  uint64_t changed_in_ = 0;          // the highest OwnClaim::beat
+  std::map<NodeId, Peer> peers_;
+  std::map<GroupId, Claims> heard_;
+  bool partners_changed_ = false;
+};
+
+}  // namespace coterie::shard

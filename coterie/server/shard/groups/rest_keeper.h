@@ -1,0 +1,46 @@
+// Sends and receives a node's beats (node_beats.h), and passes what they show on to its replicas and
+// links. A beat that changes nothing reaches no group. Instead all are brought up to date five times a
+// second, which takes no turn of theirs.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+
+#include "coterie/server/shard/groups/group_link.h"
+#include "coterie/server/shard/groups/node_beats.h"
+#include "coterie/server/shard/groups/replicas.h"
+
+namespace coterie::shard {
+
+class RestKeeper {
+ public:
+  using Links = std::map<GroupId, std::unique_ptr<GroupLink>>;
+
+  // All outlive it.
+  RestKeeper(world::World& world, const node::ControlGroup& control, NodeBeats& beats,
+             const Replicas& replicas, const Links& links)
+      : world_(world), control_(control), beats_(beats), replicas_(replicas), links_(links) {}
+
+  void follow(const state::ShardMap& map);  // after each change
+  void on_beat(NodeId from, const Payload& bytes);
+  // Before the turns of the groups.
+  void begin_turn(Now now);
+  // After them, so that the claims are true. Returns when the next turn is due.
+  Instant end_turn(Now now);
+
+ private:
+  void sweep(Now now);
+  void vouch_for_leader(GroupId group, GroupLink& link, Now now);
+
+  world::World& world_;
+  const node::ControlGroup& control_;
+  NodeBeats& beats_;
+  const Replicas& replicas_;
+  const Links& links_;
+  std::set<NodeId> partners_;
+  Instant sweep_at_ = Instant::never();
+  unsigned sweeps_ = 0;
+};
+
+}  // namespace coterie::shard

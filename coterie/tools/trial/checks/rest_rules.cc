@@ -1,0 +1,26 @@
+// See rest_rules.h.
+#include "coterie/tools/trial/checks/rest_rules.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace coterie::trial {
+
+std::optional<std::string> RestRules::look(const node::Replica& replica, Instant now) {
+  const raft::Raft& raft = replica.raft();
+  const Index applied = replica.state().applied();
+  committed_ = std::max(committed_, raft.commit());
+  if (raft.rests() && (applied != raft.last_index() || !raft.leader()))
+    return fmt::format("node {} rests without a leader, or with entries to apply", raft.node());
+  Lack& lack = lacks_[raft.node()];
+  if (lack.incarnation != raft.incarnation() || lack.index <= applied)
+    lack = {raft.incarnation(), committed_, now};
+  if (!raft.rests() || lack.index <= applied) return {};
+  const std::optional<Now> complete_at = replica.freshness().complete_at;
+  if (!complete_at || complete_at->monotonic <= lack.since) return {};
+  return fmt::format("node {} rests and takes its state for complete, but lacks entry {}",
+                     raft.node(), lack.index);
+}
+
+}  // namespace coterie::trial
