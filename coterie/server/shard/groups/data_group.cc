@@ -214,6 +214,7 @@ void DataGroup::rest_or_wake(Instant now) {
 }
 
 void DataGroup::end_turn(Instant now) {
+  files_.turn(now);
   const bool is_due = files_.take_news() || touched_ || io_.wants_turn() || now >= wakes_at_;
   if (is_due) {
     hear_beats();
@@ -234,11 +235,14 @@ void DataGroup::end_turn(Instant now) {
     if (files_.waits_for_room()) wakes_at_ = std::max(wakes_at_, files_.next_deadline());
   }
   if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
+  served_ = service_.serves();
+  rested_ = rests();
+  due_at_ = std::min(wakes_at_, service_.next_deadline());
 }
 
 Instant DataGroup::next_deadline() const {
   if (touched_ || files_.has_news() || io_.wants_turn()) return Instant{INT64_MIN};
-  return std::min(wakes_at_, service_.next_deadline());
+  return std::min(due_at_, files_.next_deadline());
 }
 
 }  // namespace coterie::shard

@@ -40,7 +40,8 @@ class DataGroup final : private node::ClientSink, public node::Group {
   void on_peer_busy(NodeId peer);  // which has said so only to the control group
 
   GroupService& service() { return service_; }
-  bool serves() const { return service_.serves(); }
+  bool serves() const { return touched_ ? service_.serves() : served_; }
+  bool rests_untouched() const { return rested_ && !touched_; }
   bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
 
   bool can_read(uint64_t catalog) const;  // as in GroupRead
@@ -89,6 +90,10 @@ class DataGroup final : private node::ClientSink, public node::Group {
   GroupRest rest_;
   std::map<node::Ticket, LocalCall> local_reads_;  // both rise
   bool touched_ = false;
+  // As of its last turn, so that a walk over all groups reads little of an idle one.
+  bool served_ = false;
+  bool rested_ = false;
+  Instant due_at_{INT64_MIN};
 };
 
 }  // namespace coterie::shard

@@ -292,7 +292,10 @@ void NodeGroups::take_control_replies(node::Group::Answers& replies) {
 
 void NodeGroups::call_back() {
   if (map_) release_messages();
-  for (const auto& [group, link] : links_) link->take_answers(answers_);
+  const Instant now = world_.now().monotonic;
+  for (const auto& [group, link] : links_) {
+    if (link->is_due(now)) link->take_answers(answers_);
+  }
   for (auto& [id, reply] : std::exchange(answers_, {})) {
     const auto found = calls_.find(id);
     if (found == calls_.end()) continue;
@@ -532,12 +535,13 @@ void NodeGroups::tend(Instant now) {
   if (!stopping_) control_.tend_voters();
   reconciler_.look(*map_, fresh, stopping_, now);
   // Nothing waits for long in a group that owns no slots, so what is left will never be answered.
-  std::erase_if(links_, [&](const auto& one) {
-    if (!has_left(one.first) || !one.second->idle() || one.second->leader(now)) return false;
-    abandon_calls(one.first);
-    messages_.forget(one.first);
-    return true;
-  });
+  for (size_t i = links_.size(); i-- > 0;) {
+    const auto& [group, link] = *links_.nth(i);
+    if (link->leader(now) || !has_left(group) || !link->idle()) continue;
+    abandon_calls(group);
+    messages_.forget(group);
+    links_.erase(links_.nth(i));
+  }
 }
 
 void NodeGroups::run_replicas() {
@@ -546,8 +550,7 @@ void NodeGroups::run_replicas() {
     if (link->is_due(now.monotonic)) link->flush(now);
   }
   deliver_inbox();
-  replicas_.end_turn(now.monotonic);
-  for (const auto& [group, replica] : replicas_.all()) {
+  for (const GroupId group : replicas_.end_turn(now.monotonic)) {
     if (const state::State* own = local_state(group))
       find_link(group)->note_reached(own->applied());
   }

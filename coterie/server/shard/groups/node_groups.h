@@ -183,7 +183,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Revision highest_revision_;  // of any group
   std::map<GroupId, Revision> revisions_told_;
   unsigned tends_ = 0;
-  std::map<GroupId, std::unique_ptr<GroupLink>> links_;
+  RestKeeper::Links links_;
   RestKeeper rest_{world_, control_, beats_, replicas_, links_};
   node::Bundling* const bundling_ = dynamic_cast<node::Bundling*>(&world_.network());
   uint64_t run_ = 0;  // drawn when the first link is made

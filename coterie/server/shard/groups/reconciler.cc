@@ -18,6 +18,7 @@ constexpr Duration usual_fit_within = seconds(1);       // a fit replica was up 
 constexpr Duration usual_calm_time = seconds(30);  // without asking: the pauses are short again
 constexpr Duration usual_predecessor_patience = seconds(3);  // for its leader to be heard
 constexpr unsigned ask_doublings_max = 5;
+constexpr unsigned looks_between_resting = 5;
 constexpr Duration record_retry_interval = seconds(1);  // after an error
 
 bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
@@ -59,9 +60,12 @@ Duration Reconciler::scaled(Duration usual) const {
 void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Instant now) {
   std::erase_if(duties_, [&](const auto& one) { return replicas_.find(one.first) == nullptr; });
   const bool should_follow = stopping || control_.drain_grace().has_value();
+  if (std::exchange(map_version_, map.version) != map.version) looks_ = 0;
+  skips_resting_ = looks_++ % looks_between_resting != 0 && !should_follow;
   for (const state::GroupRecord& record : map.groups) {
     DataGroup* own = replicas_.find(record.id);
-    if (own == nullptr || !record.identity || own->cluster() != record.identity) continue;
+    if (own == nullptr || (skips_resting_ && own->rests_untouched())) continue;
+    if (!record.identity || own->cluster() != record.identity) continue;
     Duty& duty = duties_[record.id];
     if (own->replica() != nullptr) own->replica()->set_reluctant(should_follow);
     if (own->serves()) {
@@ -210,6 +214,7 @@ void Reconciler::record_members(Instant now) {
   if (recording_ || now < record_at_ || map == nullptr) return;
   std::optional<state::ShardMap> next;
   for (const auto& [group, own] : replicas_.all()) {
+    if (skips_resting_ && own->rests_untouched()) continue;
     const state::GroupRecord* record = map->find(group);
     if (record == nullptr || !own->serves()) continue;
     const bool is_successor = record->identity && record->identity != own->cluster();

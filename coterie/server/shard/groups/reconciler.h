@@ -56,6 +56,9 @@ class Reconciler {
   const Replicas& replicas_;
   std::map<GroupId, Duty> duties_;
   std::map<GroupId, state::GroupRecord> forgotten_;
+  uint64_t map_version_ = 0;
+  unsigned looks_ = 0;          // at that map
+  bool skips_resting_ = false;  // in this look
   bool recording_ = false;
   Instant record_at_{INT64_MIN};
 };

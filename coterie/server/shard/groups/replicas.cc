@@ -84,8 +84,7 @@ const char* Replicas::reason_to_delete(GroupId group, const DataGroup& replica,
 
 void Replicas::tend(const state::ShardMap& map, bool fresh, GroupId durable, Instant now) {
   std::erase_if(files_, [](const auto& one) { return one.second.are_deleted(); });
-  for (auto at = all_.begin(); at != all_.end();) {
-    const auto [group, replica] = *at++;
+  for (const auto& [group, replica] : All(all_)) {
     const char* reason = reason_to_delete(group, *replica, map, fresh, now);
     if (reason == nullptr) continue;
     host_.world.log(world::LogLevel::info,
@@ -128,14 +127,24 @@ void Replicas::on_frame(NodeId from, const node::Envelope& envelope, const Paylo
   replica->on_frame(from, frame);
 }
 
-void Replicas::end_turn(Instant now) {
-  for (auto& [group, files] : files_) files.turn(now);
-  for (const auto& [group, replica] : all_) replica->end_turn(now);
+const std::vector<GroupId>& Replicas::end_turn(Instant now) {
+  if (deletes_files()) {
+    for (auto& [group, files] : files_) files.turn(now);
+  }
+  worked_.clear();
+  for (const auto& [group, replica] : all_) {
+    if (now < replica->next_deadline()) continue;
+    replica->end_turn(now);
+    worked_.push_back(group);
+  }
+  return worked_;
 }
 
 Instant Replicas::next_deadline() const {
   Instant next = Instant::never();
-  for (const auto& [group, files] : files_) next = std::min(next, files.next_deadline());
+  if (deletes_files()) {
+    for (const auto& [group, files] : files_) next = std::min(next, files.next_deadline());
+  }
   for (const auto& [group, replica] : all_) next = std::min(next, replica->next_deadline());
   return next;
 }

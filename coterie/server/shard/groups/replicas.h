@@ -9,6 +9,8 @@
 #include <memory>
 #include <vector>
 
+#include <boost/container/flat_map.hpp>
+
 #include "coterie/server/shard/groups/data_group.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
@@ -16,7 +18,7 @@ namespace coterie::shard {
 
 class Replicas {
  public:
-  using All = std::map<GroupId, DataGroup*>;
+  using All = boost::container::flat_map<GroupId, DataGroup*>;  // each turn looks at all
 
   // The replicas are added to `groups` and removed from it. It outlives this object.
   Replicas(node::GroupMap& groups, const GroupHost& host) : groups_(groups), host_(host) {}
@@ -33,7 +35,7 @@ class Replicas {
 
   void on_frame(NodeId from, const node::Envelope& envelope, const Payload& frame,
                 const state::ShardMap* map);
-  void end_turn(Instant now);
+  const std::vector<GroupId>& end_turn(Instant now);  // returns those that had anything to do
   Instant next_deadline() const;
 
   const All& all() const { return all_; }
@@ -52,6 +54,7 @@ class Replicas {
   node::GroupMap& groups_;
   const GroupHost host_;
   All all_;
+  std::vector<GroupId> worked_;
   std::map<GroupId, GroupFiles> files_;             // also of replicas that are being deleted
   std::map<GroupId, state::GroupRecord> followed_;  // only the lists of nodes
   std::map<GroupId, Instant> left_at_;

@@ -3,9 +3,10 @@
 // second, which takes no turn of theirs.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <set>
+
+#include <boost/container/flat_map.hpp>
 
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/node_beats.h"
@@ -15,7 +16,7 @@ namespace coterie::shard {
 
 class RestKeeper {
  public:
-  using Links = std::map<GroupId, std::unique_ptr<GroupLink>>;
+  using Links = boost::container::flat_map<GroupId, std::unique_ptr<GroupLink>>;
 
   // All outlive it.
   RestKeeper(world::World& world, const node::ControlGroup& control, NodeBeats& beats,
