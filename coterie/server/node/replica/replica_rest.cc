@@ -16,8 +16,7 @@ bool Replica::is_settled() {
   const bool has_requests = !proposer_.queue().empty() || !proposer_.set_aside().empty() ||
                             !backup_readers_.idle() ||
                             (shard != nullptr && !shard->locks.all().empty());
-  return !works_on_files && !has_requests && state_checks_.idle() &&
-         core_.pressure == MemoryPressure::none && reads_.complete_at() &&
+  return !works_on_files && !has_requests && state_checks_.idle() && reads_.complete_at() &&
          proposer_.leader_time_ms(core_.io.now());
 }
 
