@@ -1,6 +1,8 @@
 // See replica.h. What keeps a replica from resting: work that needs entries or frequent turns
 // (docs/decisions/0107-resting-groups.md).
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::node {
 
