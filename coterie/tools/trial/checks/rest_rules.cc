@@ -16,11 +16,11 @@ std::optional<std::string> RestRules::look(const node::Replica& replica, Instant
   Lack& lack = lacks_[raft.node()];
   if (lack.incarnation != raft.incarnation() || lack.index <= applied)
     lack = {raft.incarnation(), committed_, now};
-  if (!raft.rests() || lack.index <= applied) return {};
+  if (raft.is_witness() || lack.index <= applied) return {};
   const std::optional<Now> complete_at = replica.freshness().complete_at;
   if (!complete_at || complete_at->monotonic <= lack.since) return {};
-  return fmt::format("node {} rests and takes its state for complete, but lacks entry {}",
-                     raft.node(), lack.index);
+  return fmt::format("node {} takes its state for complete, but lacks entry {}", raft.node(),
+                     lack.index);
 }
 
 }  // namespace coterie::trial

@@ -1,4 +1,4 @@
-// What must hold for the resting replicas of one group: none has work left, and none takes its state for
+// What must hold for the replicas of a data group: none rests with work left, and none takes its state for
 // complete as of a time at which the group had committed more.
 #pragma once
 
