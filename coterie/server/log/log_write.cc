@@ -28,7 +28,7 @@ Log::Impl::Impl(world::Disk& disk_arg, const LogOptions& options_arg)
           disk_arg, options_arg.wide_sectors, [this](StateRecord& record) { refresh(record); },
           [this](Error error) { fail_with(std::move(error)); }),
       segments(
-          disk_arg, state, options_arg.segment_bytes,
+          disk_arg, state, options_arg,
           [this] {
             if (std::exchange(waits_for_segment, false)) continue_round();
             became_idle();

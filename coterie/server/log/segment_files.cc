@@ -48,6 +48,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   world::Disk& disk;
   StateFile& state;
   uint64_t segment_bytes = 0;
+  uint64_t segment_bytes_min = 0;
   std::function<void()> on_ready;
   std::function<void(Error)> on_failure;
   SegmentHeader header;  // for those to come
@@ -119,7 +120,7 @@ void SegmentFiles::Impl::prepare(uint64_t size_bytes) {
   if (preparing || spare) return;
   measure();
   const bool takes_reserve = size_bytes > growth_allowed();
-  if (takes_reserve && !(needs_segment() && size_bytes == segment_bytes) &&
+  if (takes_reserve && !(needs_segment() && size_bytes <= segment_bytes) &&
       !COTERIE_MUTANT("disk-log-takes-the-reserve")) {
     disk_refused = false;
     return found_no_space(size_bytes);
@@ -245,11 +246,12 @@ void SegmentFiles::Impl::remove_in_turn(const std::vector<uint32_t>& sequences) 
   run_steps(weak_from_this(), std::move(steps), [](Result<void>) {});
 }
 
-SegmentFiles::SegmentFiles(world::Disk& disk, StateFile& state, uint64_t segment_bytes,
+SegmentFiles::SegmentFiles(world::Disk& disk, StateFile& state, const LogOptions& options,
                            std::function<void()> on_ready, std::function<void(Error)> on_failure)
     : impl_(std::make_shared<Impl>(disk, state)) {
   const uint64_t least = segment_header_bytes + 4096;
-  impl_->segment_bytes = std::clamp(segment_bytes, least, segment_bytes_max) / 4096 * 4096;
+  impl_->segment_bytes = std::clamp(options.segment_bytes, least, segment_bytes_max) / 4096 * 4096;
+  impl_->segment_bytes_min = std::min(impl_->segment_bytes, options.first_segment_bytes_max);
   impl_->on_ready = std::move(on_ready);
   impl_->on_failure = std::move(on_failure);
 }
@@ -359,7 +361,9 @@ bool SegmentFiles::open_next(uint64_t body_bytes) {
 }
 
 void SegmentFiles::prepare() {
-  if (impl_->refused_bytes == 0) impl_->prepare(impl_->segment_bytes);
+  if (impl_->refused_bytes > 0) return;
+  const uint64_t log_bytes = bytes_on_disk() / 4096 * 4096;
+  impl_->prepare(std::clamp(log_bytes, impl_->segment_bytes_min, impl_->segment_bytes));
 }
 bool SegmentFiles::preparing() const { return impl_->preparing; }
 bool SegmentFiles::no_space() const { return impl_->refused_bytes > 0; }

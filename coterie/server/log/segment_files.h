@@ -2,6 +2,8 @@
 // that a write never waits for zeros to be written. Segments of no use any more are removed. While
 // the log grows quickly and the disk has plenty of room, their files are reused instead, which saves
 // writing the zeros (docs/decisions/0094-reused-segments.md).
+//
+// After a small first segment, each is as large as the log before it, until they have the usual size.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +24,7 @@ namespace coterie::store {
 class SegmentFiles {
  public:
   // `on_ready`: a segment has been prepared. `on_failure`: the disk has failed.
-  SegmentFiles(world::Disk& disk, StateFile& state, uint64_t segment_bytes,
+  SegmentFiles(world::Disk& disk, StateFile& state, const LogOptions& options,
                std::function<void()> on_ready, std::function<void(Error)> on_failure);
   ~SegmentFiles();
 
