@@ -16,6 +16,7 @@
 #include "coterie/os/files.h"
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/compression/zstd_codec.h"
+#include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/node/group/force_new_cluster.h"
@@ -169,8 +170,11 @@ int recover_replica(const RecoverOrder& order) {
   auto opened = world::NetWorld::open(options);
   if (!opened) return refuse_to_recover(opened.error());
   world::NetWorld& world = **opened;
-  shard::GroupFiles files(world, order.group);
-  node::ForceNewCluster survivor(world, order.keys, &compression::zstd_codec());
+  journal::JournaledWorld storage(world);
+  if (const Result<void> read = storage.disk().open(); !read)
+    return refuse_to_recover(read.error());
+  shard::GroupFiles files(storage, order.group);
+  node::ForceNewCluster survivor(storage, order.keys, &compression::zstd_codec());
   if (order.group > node::only_group) survivor.choose(order.group, files);
   const auto report = survivor.look();
   if (!report) {

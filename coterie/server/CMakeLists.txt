@@ -17,6 +17,7 @@ pkg_check_modules(URING REQUIRED IMPORTED_TARGET GLOBAL liburing>=2.2)
 target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
 set_source_files_properties(net/sockets/socket_batch.cc net/files/read_batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # liburing.h has macros with common names
 coterie_module(log DIR server/log UNITY NO_CATCH RARE_PATHS USES coterie_world TEST_USES coterie_sim)
+coterie_module(journal DIR server/journal UNITY NO_CATCH USES coterie_log TEST_USES coterie_sim)
 coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
@@ -27,7 +28,7 @@ coterie_module(state DIR server/state UNITY NO_CATCH HEADERS state WITH_SUBFOLDE
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
 coterie_module(node DIR server/node UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_host coterie_sim)
 coterie_module(shard DIR server/shard UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS USES coterie_node coterie_state TEST_USES coterie_host coterie_sim)
-coterie_module(host DIR server/host UNITY NO_CATCH HEADERS node USES coterie_node coterie_shard TEST_USES coterie_sim)
+coterie_module(host DIR server/host UNITY NO_CATCH HEADERS node USES coterie_node coterie_shard coterie_journal TEST_USES coterie_sim)
 coterie_module(connection DIR server/connection UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
 coterie_module(turn DIR server/turn UNITY NO_CATCH HEADERS node USES coterie_connection coterie_host TEST_USES coterie_sim)
 coterie_module(http DIR server/http UNITY RARE_PATHS USES coterie_net)

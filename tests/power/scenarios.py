@@ -241,6 +241,20 @@ class Groups(Log):
         self._change(nodes, "MOVE", f"{first}-{min(last, first + 1023)}", target["id"])
 
 
+class Journal(Groups):
+    """Six data groups share their syncs, so that acknowledged writes are only in the journal when the power fails."""
+
+    def plan(self, nodes):
+        def all_have_one():
+            nodes.machine.run(f"coterie bench --url {url(1)} --command 'SET ballast:{{key}} x' --clients 12 --requests 100 --timeout 60s")
+            return all("shared.journal" in nodes.machine.run(f"ls {self.data(node)}").split() for node in self.members)
+
+        if not self.version:
+            self._change(nodes, "ADD", "TOTAL", 6)
+        nodes.machine.wait_until(all_have_one, "all nodes to have a journal")
+        return self.write, self.members
+
+
 class Restore(Log):
     """In turns, the cluster is backed up to the fourth disk, and replaced by a cluster that is restored from there."""
 
@@ -284,4 +298,4 @@ class Restore(Log):
         self.restoring = False
 
 
-SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Reuse, Tiering, Encryption, Members, Groups, Restore)}
+SCENARIOS = {scenario.__name__.lower(): scenario for scenario in (Log, Snapshots, Reuse, Tiering, Encryption, Members, Groups, Journal, Restore)}

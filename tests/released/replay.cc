@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/compression/zstd_codec.h"
+#include "coterie/server/journal/journal_format.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/node/snapshots/snapshots.h"
 
@@ -38,6 +39,8 @@ int main(int argc, char** argv) {
   if (argc != 3) return fail_with("usage: replay FOLDER INDEX");
   const std::string folder = argv[1];
   const Index until(std::stoull(argv[2]));
+  if (std::filesystem::exists(std::filesystem::path(folder) / journal::journal_file))
+    return fail_with("its log may go on in the shared journal: stop the node cleanly first");
   node::StateTaker taker(&compression::zstd_codec());
   const auto load = [&](std::string_view name, uint64_t offset, uint64_t size) -> Result<Payload> {
     std::ifstream in(folder + "/" + std::string(name), std::ios::binary);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/features.h"
+#include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
@@ -16,11 +17,14 @@ namespace coterie::node {
 namespace {
 constexpr uint64_t lane_of_backlog = uint64_t{1} << 62;     // no connection has this number
 constexpr Duration usual_drain_time = milliseconds(1'500);  // for the commands under way at a stop
+constexpr Duration level_check_interval = milliseconds(100);
 }  // namespace
 
-Node::Node(std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
+Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
+           std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
            ClientSink& clients)
-    : own_world_(std::move(own_world)),
+    : storage_(std::move(storage)),
+      own_world_(std::move(own_world)),
       world_(*own_world_),
       clients_(clients),
       control_(*control),
@@ -51,10 +55,14 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
   options.replica.tiering.memory = std::make_shared<TieredMemory>();
   const Duration silence_max =
       options.hello_interval * 2 + options.replica.raft.election_timeout_min;
+  auto storage = std::make_unique<journal::JournaledWorld>(world);
+  COTERIE_CHECK(storage->disk().open());
+  if (options.log.keys) storage->disk().journal().set_key(options.log.keys->current());
   auto own_world = std::make_unique<WorldWithPaths>(
-      world, PeerPaths::Options{options.node, silence_max, options.asks_for_detours});
+      *storage, PeerPaths::Options{options.node, silence_max, options.asks_for_detours});
   COTERIE_TRY(control, ControlGroup::start(*own_world, std::move(options), clients));
-  std::unique_ptr<Node> node(new Node(std::move(own_world), std::move(control), clients));
+  std::unique_ptr<Node> node(
+      new Node(std::move(storage), std::move(own_world), std::move(control), clients));
   COTERIE_CHECK(node->groups_->open());
   node->start_sharding(false);
   return node;
@@ -85,7 +93,10 @@ void Node::set_parameters(const NodeParameters& parameters) {
 
 void Node::set_keys(const std::shared_ptr<const store::Keyring>& keys) {
   for (const auto& [id, group] : held_) group->set_keys(keys);
+  storage_->disk().journal().set_key(keys->current());
 }
+
+const DurationHistogram& Node::sync_times() const { return storage_->disk().sync_times(); }
 
 // Copies of the data ------------------------------------------------------------------------------
 
@@ -198,17 +209,28 @@ void Node::end_turn() {
     if (!first_turn_at_) first_turn_at_ = world_.now().monotonic;
     caught_up_ = !first_group_behind();
   }
-  if (only_control_works()) return wake_at(control_.wakes_at());
+  if (only_control_works()) return wake_at(std::min(sync_logs(), control_.wakes_at()));
   if (sharding_) watch_reach();
   work_across_groups();  // what the replies lead to leaves in this turn
   answer_clients();
   drive_shut_down();
   Instant next = groups_->finish_turn();
-  next = std::min(next, placement_->next_deadline());
+  next = std::min({next, sync_logs(), placement_->next_deadline()});
   if (sharding_) next = std::min({next, sharding_->next_deadline(), copies_->next_deadline()});
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);
   if (next <= world_.now().monotonic) return world_.want_turn();
   wake_at(std::min(next, control_.wakes_at()));
+}
+
+// An older version would ignore the journal, but refuses a log with entries of this level.
+Instant Node::sync_logs() {
+  journal::Journal& shared = storage_->disk().journal();
+  if (held_.size() > 1 && !shared.is_allowed() && world_.now().monotonic >= check_level_at_) {
+    check_level_at_ = world_.now().monotonic + level_check_interval;
+    if (level_has(control_.status().feature_level.in_force, Feature::shared_journal))
+      shared.allow(control_.options().log.segment_bytes);
+  }
+  return storage_->disk().end_turn();
 }
 
 void Node::wake_at(Instant time) {
@@ -269,10 +291,11 @@ void Node::drive_shut_down() {
     if (!idle && !hurried_ && world_.now().monotonic < drain_until_) return;
     stop_ = Stop::closing;
     groups_->stop_calling();
+    storage_->disk().journal().close();
     for (const auto& [id, group] : held_) group->shut_down([] {});
     if (hurried_) hurry();
   }
-  if (stop_ == Stop::closing && shut_down_done_ &&
+  if (stop_ == Stop::closing && shut_down_done_ && storage_->disk().journal().is_closed() &&
       std::ranges::all_of(held_, [](const auto& one) { return one.second->has_ended(); }))
     std::exchange(shut_down_done_, nullptr)();
 }

@@ -13,6 +13,10 @@
 #include "coterie/server/node/messages/interfaces.h"
 #include "coterie/server/shard/router/router.h"
 
+namespace coterie::journal {
+class JournaledWorld;
+}  // namespace coterie::journal
+
 namespace coterie::shard {
 class ClusterCopies;
 class NodeGroups;
@@ -45,6 +49,8 @@ class Node final : public world::Process,
   const shard::NodeGroups& groups() const { return *groups_; }
   shard::Router& router() { return router_; }
   size_t frozen_copies() const;  // of its replicas, for backups of a sharded cluster
+  // The syncs that the disk has made for the records of all logs, directly or in the shared journal.
+  const DurationHistogram& sync_times() const;
 
   // As the control group's, but a sharded node that reaches a data group needs no majority there. After a
   // start it also waits, once, until its replicas have caught up, so that a rolling restart takes no
@@ -99,8 +105,8 @@ class Node final : public world::Process,
  private:
   enum class Stop : uint8_t { none, draining, closing };
 
-  Node(std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
-       ClientSink& clients);
+  Node(std::unique_ptr<journal::JournaledWorld> storage, std::unique_ptr<WorldWithPaths> own_world,
+       std::unique_ptr<ControlGroup> control, ClientSink& clients);
 
   void listen_to_paths();
   void follow_map();
@@ -114,8 +120,10 @@ class Node final : public world::Process,
   void end_turn_of_control();
   void answer_clients();
   void drive_shut_down();
+  Instant sync_logs();  // returns when the disk wants the next turn
   void wake_at(Instant time);
 
+  const std::unique_ptr<journal::JournaledWorld> storage_;
   const std::unique_ptr<WorldWithPaths> own_world_;
   world::World& world_;
   ClientSink& clients_;
@@ -130,6 +138,7 @@ class Node final : public world::Process,
   Group::Answers answers_;
   Stop stop_ = Stop::none;
   Instant drain_until_;
+  Instant check_level_at_{INT64_MIN};
   std::optional<Instant> first_turn_at_;
   bool caught_up_ = false;  // all its replicas have, since the start
   bool hurried_ = false;
