@@ -49,7 +49,7 @@ bool Journal::may_share(const Append& append) const {
 void Journal::append(Append append) {
   const std::vector<Patch>& held = append.segment->held;
   COTERIE_ASSERT(held.empty() || held.back().end() == append.offset);
-  if (phase_ == Phase::absent && is_allowed() && !closing_ && syncs_.is_syncing()) create();
+  if (phase_ == Phase::absent && is_allowed() && !closing_ && syncs_.under_way() > 0) create();
   if (may_share(append)) return waiting_.push_back(std::move(append));
   write_directly(std::move(append));
 }
@@ -92,7 +92,12 @@ Instant Journal::end_turn() {
   if (failed_) return Instant::never();
   if (phase_ == Phase::open && (closing_ || has_old_bytes())) phase_ = Phase::draining;
   const Instant now = world_.now().monotonic;
-  if (!in_round_ && !waiting_.empty()) begin_round();
+  if (!in_round_ && !waiting_.empty()) {
+    begin_round();
+  } else if (waiting_.size() == 1 && round_.size() <= 1 && syncs_.under_way() == 1) {
+    // Waiting would hardly save a sync, and could double the time of a commit across two groups.
+    write_directly(std::move(std::exchange(waiting_, {})[0]));
+  }
   if (now < retry_at_) return retry_at_;
   if (phase_ == Phase::open) return tend_held(now);
   if (phase_ == Phase::draining) {

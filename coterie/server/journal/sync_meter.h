@@ -24,8 +24,8 @@ class SyncMeter {
       std::exchange(slots_[at].done, nullptr)(std::move(result));
     };
   }
-  bool is_syncing() const {
-    return std::ranges::any_of(slots_, [](const Slot& slot) { return slot.done != nullptr; });
+  std::ptrdiff_t under_way() const {
+    return std::ranges::count_if(slots_, [](const Slot& slot) { return slot.done != nullptr; });
   }
   const DurationHistogram& times() const { return times_; }
 
