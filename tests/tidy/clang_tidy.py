@@ -2,7 +2,7 @@
 """clang_tidy.py [--all] [--green COMMIT] [--minutes N] BUILD SOURCE...: runs clang-tidy over the sources that it has not passed as they are now.
 
 A source is passed by its code, that of the project's headers that it includes, its compiler flags in BUILD/compile_commands.json, and
-.clang-tidy. Comments do not count, but for those that speak to clang-tidy (NOLINT). What has passed is remembered in
+.clang-tidy. Comments do not count, but for those that speak to clang-tidy (NOLINT), nor do the folders of headers. What has passed is remembered in
 ~/.cache/coterie/clang-tidy as an empty file named by the hash of all of these, for 90 days after its last use, for every clone. Headers of
 the system are not looked at: --all looks at everything again.
 
@@ -41,8 +41,11 @@ COMMENT = re.compile(rb"^\s*//(?!.*NOLINT).*$|  //(?!.*NOLINT)[^\"\n]*$", re.MUL
 
 @functools.cache
 def code_hash(path):
+    """A header that moves to another folder does not change the code that includes it."""
     code = COMMENT.sub(b"", path.read_bytes())
-    return hashlib.sha256(b"\n".join(line.strip() for line in code.splitlines() if line.strip())).hexdigest()
+    headers = sorted(name.rpartition(b"/")[2] for name in INCLUDE.findall(code))
+    lines = [line.strip() for line in INCLUDE.sub(b"", code).splitlines() if line.strip()]
+    return hashlib.sha256(b"\n".join(headers + lines)).hexdigest()
 
 
 @functools.cache
