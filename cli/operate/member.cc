@@ -337,6 +337,11 @@ class MemberRun {
   // A restart that begins at the highest id waits for each node, and does not look at lower ones.
   Result<void> check_restart_meets_down_nodes_first(const MemberList& before) const {
     const ListedMember* down = nullptr;
+    // A witness is deployed apart from the others, so the restart never waits for it.
+    for (const ListedMember& one : before.members) {
+      if (one.role == "witness" && one.state == "down" && order_.wanted.contains(NodeId(one.node)))
+        down = &one;
+    }
     for (const auto& [node, address] : order_.wanted) {
       const ListedMember* member = before.find(node.value);
       if (member == nullptr) continue;

@@ -194,12 +194,14 @@ std::string shard_table(const ShardList& list) {
     std::string ranges = group.slots;
     if (ranges.size() > shown_ranges_bytes_max)
       ranges = ranges.substr(0, ranges.rfind(',', shown_ranges_bytes_max)) + ",...";
-    rows.push_back({std::to_string(group.id), std::to_string(group.slot_count),
-                    std::to_string(group.keys), size_in_words(group.bytes),
-                    group.leader == 0 ? "" : std::to_string(group.leader),
-                    fmt::format("{}", fmt::join(group.members, ",")), std::to_string(group.copies),
-                    group.zones.empty() ? "any" : fmt::format("{}", fmt::join(group.zones, ",")),
-                    (ranges.empty() ? "-" : ranges) + (group.pinned_only ? " (pinned only)" : "")});
+    rows.push_back(
+        {std::to_string(group.id), std::to_string(group.slot_count), std::to_string(group.keys),
+         size_in_words(group.bytes), group.leader == 0 ? "" : std::to_string(group.leader),
+         fmt::format("{}{}", fmt::join(group.members, ","),
+                     group.witness != 0 ? fmt::format(" (witness {})", group.witness) : ""),
+         std::to_string(group.copies),
+         group.zones.empty() ? "any" : fmt::format("{}", fmt::join(group.zones, ",")),
+         (ranges.empty() ? "-" : ranges) + (group.pinned_only ? " (pinned only)" : "")});
   }
   std::vector<size_t> widths(rows[0].size());
   for (const auto& row : rows) {

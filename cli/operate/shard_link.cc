@@ -62,7 +62,8 @@ ListedGroup listed_group(const boost::json::value& json) {
           json.at("pinned_only").as_bool(),
           json.at("leaving").as_bool(),
           json.as_object().contains("load") ? shard_count(json.at("load")) : 0,
-          newer_shard_array(json, "busy_slots", shard_counts("slot", "load"))};
+          newer_shard_array(json, "busy_slots", shard_counts("slot", "load")),
+          json.as_object().contains("witness") ? shard_count(json.at("witness")) : 0};
 }
 
 std::string planned_group_step(const boost::json::value& json) {

@@ -20,6 +20,7 @@ struct ListedGroup {
   bool pinned_only = false, leaving = false;
   uint64_t load = 0;
   std::vector<std::pair<uint64_t, uint64_t>> busy_slots;  // slot and load
+  uint64_t witness = 0;
 
   bool has_slots(uint64_t first, uint64_t last) const;
 };

@@ -89,6 +89,7 @@ void RestoredGroups::place_groups(state::ShardMap& map) const {
       ++led[record.nodes.front()];
     }
     record.founders = record.members = {record.nodes.front()};
+    record.witness = {};
   }
   map.vacated.clear();
 }

@@ -67,12 +67,13 @@ std::string shard_group_json(const state::GroupRecord& group, const node::GroupS
   return fmt::format(
       R"({{"id":{},"slots":"{}","slot_count":{},"planned_slot_count":{},"nodes":[{}],"members":[{}],)"
       R"("leader":{},"copies":{},"zones":{},"pinned_only":{},"leaving":{},"keys":{},"bytes":{},)"
-      R"("limit_bytes":{},"locks":{},"unreachable":[{}],{}}})",
+      R"("limit_bytes":{},"locks":{},"unreachable":[{}],{}{}}})",
       group.id, state::slot_ranges_text(group.slots), slots_in(group.slots),
       slots_in(group.planned), fmt::join(group.nodes, ","), fmt::join(group.members, ","),
       status.leader ? std::to_string(status.leader.value) : "null", group.copies,
       json_texts(group.zones), group.pinned_only, group.leaving, status.keys, status.bytes,
       status.limit_bytes, status.locks, fmt::join(status.unreachable, ","),
+      group.witness ? fmt::format(R"("witness":{},)", group.witness) : "",
       load_fields_json(group, loads));
 }
 

@@ -18,6 +18,7 @@ struct VoterFlaws {
   size_t down = 0;
   size_t away = 0;
   size_t unwanted = 0;
+  bool lacks_witness = true;
   bool lacks_preferred_zone = false;
   size_t pairs_in_a_zone = 0;
   size_t pairs_on_a_machine = 0;
@@ -36,7 +37,8 @@ VoterFlaws flaws_of(VoterSet voters, const VoterCandidate* added, const VoterCan
     flaws.down += voter.condition == VoterCondition::down ? 1 : 0;
     flaws.away += voter.condition == VoterCondition::away ? 1 : 0;
     flaws.unwanted += voter.condition == VoterCondition::unwanted ? 1 : 0;
-    if (voter.zone == preferred_zone) flaws.lacks_preferred_zone = false;
+    if (voter.witness) flaws.lacks_witness = false;
+    if (voter.zone == preferred_zone && !voter.witness) flaws.lacks_preferred_zone = false;
     for (size_t j = 0; j < i; ++j) {
       flaws.pairs_in_a_zone += voters[j]->zone == voter.zone ? 1 : 0;
       flaws.pairs_on_a_machine += voters[j]->machine == voter.machine ? 1 : 0;

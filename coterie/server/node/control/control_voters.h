@@ -29,6 +29,7 @@ struct VoterCandidate {
   Condition condition = Condition::fit;
   std::string zone = {};
   std::string machine = {};
+  bool witness = false;  // it has no other purpose than to vote
 };
 
 // The next promotion or demotion. None: the voters are as good as one exchange can make them.

@@ -78,7 +78,7 @@ uint64_t shared_limit_bytes(const std::vector<GroupHealth>& groups) {
 uint64_t GroupHealth::copies_up() const {
   if (!status.leader) return 0;
   return static_cast<uint64_t>(std::ranges::count_if(status.voters, [this](NodeId voter) {
-    return std::ranges::count(status.unreachable, voter) == 0;
+    return voter != record.witness && std::ranges::count(status.unreachable, voter) == 0;
   }));
 }
 

@@ -20,6 +20,7 @@ struct NodeFacts {
   bool drained = false;
   bool read_replica = false;
   uint64_t memory_ceiling = 0;  // what the data of all its replicas may take; 0: not known
+  bool witness = false;         // it also counts as a read replica, since it gets no data
 };
 
 struct ClusterFacts {
@@ -29,7 +30,8 @@ struct ClusterFacts {
   std::map<GroupId, std::vector<node::GroupStatus::LargeSlot>> large_slots = {};
   node::SlotLoads loads = {};  // only for a rebalance
   bool memory_by_need =
-      false;  // the replicas of a node share its ceiling, and do not divide it equally
+      false;            // the replicas of a node share its ceiling, and do not divide it equally
+  NodeId witness = {};  // 0: there is none
 
   const NodeFacts* find(NodeId id) const {
     for (const NodeFacts& node : nodes) {

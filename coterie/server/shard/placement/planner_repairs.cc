@@ -132,9 +132,9 @@ Repairs plan_repairs(const state::ShardMap& map, const ClusterFacts& facts,
     } else if (has_majority(group, facts)) {
       replace_nodes(repairs, facts, many_down ? std::set<NodeId>() : overdue.nodes, group.id);
     } else {
-      repairs.problems.push_back(
-          fmt::format("group {} has no majority: most of its nodes {} must be up", group.id,
-                      fmt::join(group.members, ", ")));
+      repairs.problems.push_back(fmt::format(
+          "group {} has no majority: most of its nodes {}{} must be up", group.id,
+          fmt::join(group.members, ", "), group.witness ? fmt::format(", {}", group.witness) : ""));
     }
   }
   if (std::ranges::any_of(map.groups, [&](const auto& group) {
@@ -160,7 +160,8 @@ bool is_emptied(const state::ShardMap& map, const state::GroupRecord& group) {
 bool has_majority(const state::GroupRecord& group, const ClusterFacts& facts) {
   const std::vector<NodeId>& members = group.members.empty() ? group.founders : group.members;
   const auto up = std::ranges::count_if(members, [&](NodeId node) { return facts.is_up(node); });
-  return static_cast<size_t>(up) > members.size() / 2;
+  return static_cast<size_t>(up) + (facts.is_up(group.witness) ? 1 : 0) >
+         (members.size() + (group.witness ? 1 : 0)) / 2;
 }
 
 std::vector<GroupId> groups_on(const state::ShardMap& map, NodeId node) {
@@ -196,6 +197,10 @@ std::vector<std::string> pending_work(const state::ShardMap& map, const ClusterF
                                     fmt::join(group.nodes, ", ")));
     } else if (std::ranges::any_of(group.nodes, is_gone)) {
       pending.push_back(fmt::format("group {} has lost a node", group.id));
+    } else if (group.witness && (group.witness != facts.witness || !group.takes_witness())) {
+      pending.push_back(fmt::format("the witness is leaving group {}", group.id));
+    } else if (!group.witness && group.takes_witness() && facts.is_up(facts.witness)) {
+      pending.push_back(fmt::format("the witness is joining group {}", group.id));
     }
   }
   return pending;

@@ -126,7 +126,8 @@ std::string ReplicaPlan::why_too_few(const state::GroupRecord& group) const {
     if (lists_node(group.nodes, node)) continue;
     const NodeFacts& facts = *host.facts;
     const std::string reason =
-        facts.read_replica           ? "read replica"
+        facts.witness                ? "witness"
+        : facts.read_replica         ? "read replica"
         : !facts.up                  ? "down"
         : !allows_zone(group, facts) ? "in none of its zones"
         : facts.drained              ? "drained"

@@ -39,6 +39,10 @@ struct GroupRecord {
   bool pinned_only = false;             // it gets no slots but those of the tags pinned to it
   SlotRanges planned = {};              // what `slots` should become; `moves` follow from it
   Repair repair = Repair::none;
+  NodeId witness = {};  // votes besides `members`, as its leader has last recorded; 0: none does
+
+  // With an even number of copies, a witness lets it survive the loss of one more node.
+  bool takes_witness() const { return identity && !nodes.empty() && nodes.size() % 2 == 0; }
 
   static constexpr size_t wire_fields_min = 11;
   bool operator==(const GroupRecord&) const = default;
