@@ -10,6 +10,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/host/node.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/tools/sim/simulation.h"
 
@@ -64,7 +65,7 @@ void measure(const Case& setting) {
   options.turn.cost_per_item = microseconds(5);  // a receive and a send
   sim::Simulation world(options);
   ServingNode& leader = start_cluster(world);
-  const raft::Raft& raft = leader.node->control().replica()->raft();
+  const raft::Raft& raft = node::inspect(leader.node->control())->raft();
   const std::string value(64, 'v');
   const std::string_view arguments[] = {"key:000000000001", value};
   Random random(1);

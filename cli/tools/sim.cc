@@ -91,7 +91,7 @@ struct SimFlags {
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
-  bool governor = false, tiering = false, witness = false, progress = false;
+  bool governor = false, tiering = false, witness = false, progress = false, local_delays = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -139,6 +139,9 @@ struct SimFlags {
     flags.on("--governor", governor, "each node is short of memory at times, and defragments");
     flags.on("--tiering", tiering,
              "nodes keep values on their disks, with caches of random size, and some are damaged");
+    flags.on(
+        "--local-delays", local_delays,
+        "in each sharded run, delay and interleave the messages between a node and its own groups");
     flags.on("--witness", witness,
              "the last node is a witness, and at times holds the only copy of entries");
     flags.on("--progress", progress,
@@ -282,8 +285,8 @@ const char* plan_flags_error(const SimFlags& given) {
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
   if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
   if (given.witness && given.nodes < 3) return "--witness needs 3 nodes or more";
-  if (given.witness && (given.shards > 0 || given.members || given.zones))
-    return "--witness does not go with --shards, --members or --sites";
+  if (given.witness && (given.members || given.zones))
+    return "--witness does not go with --members or --sites";
   if (given.progress && (given.zones || given.governor || given.quotas))
     return "--progress does not go with --sites, --governor or --quotas";
   if (given.shards > 16) return "--shards takes 0 to 16";
@@ -323,6 +326,7 @@ std::string flags_of_run(const SimFlags& given, const Flags& flags) {
   if (given.leases) text += " --leases";
   if (given.governor) text += " --governor";
   if (given.tiering) text += " --tiering";
+  if (given.local_delays) text += " --local-delays";
   if (given.witness) text += " --witness";
   if (given.progress) text += " --progress";
   return text;
@@ -358,6 +362,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.leases = given.leases;
   plan.governor = given.governor;
   plan.tiering = given.tiering;
+  plan.local_delays = given.local_delays;
   plan.witness = given.witness;
   plan.progress = given.progress;
   plan.draws_cluster = given.everything && !flags.given("--shards") && !given.tiering &&

@@ -10,6 +10,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/reply.h"
 #include "coterie/server/node/messages/shard_health.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/slot.h"
@@ -80,8 +81,8 @@ struct MeteredCluster::Parts {
   trial::ServedNode& at(uint64_t node) { return *trial::served_at(simulation, NodeId(node)); }
   bool leads(uint64_t node, GroupId id) {
     const node::Group* group = at(node).group(id);
-    return group != nullptr && group->replica()->raft().committed_in_term() &&
-           group->replica()->raft().role() == raft::Role::leader;
+    return group != nullptr && node::inspect(group)->raft().committed_in_term() &&
+           node::inspect(group)->raft().role() == raft::Role::leader;
   }
 
   bool run_until(const std::function<bool()>& condition, Duration at_most) {
@@ -203,7 +204,7 @@ std::string MeteredCluster::key_led_by(uint32_t leader, const std::string& prefi
                                        size_t which) const {
   std::vector<const state::SlotSet*> slots;
   for (const GroupId group : parts_->at(leader).groups()) {
-    const auto& shard = parts_->at(leader).group(group)->replica()->state().data().shard;
+    const auto& shard = node::inspect(parts_->at(leader).group(group))->state().data().shard;
     if (parts_->leads(leader, group) && shard != nullptr && shard->owned.any())
       slots.push_back(&shard->owned);
   }

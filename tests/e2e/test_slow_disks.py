@@ -10,9 +10,9 @@ from harness import PATIENCE_S, SANITIZER, SHIM, ClusterTest, in_threads, long_t
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
 @usual_elections
 class SlowDisks(ClusterTest):
-    def slowed(self, count, sync_ms, shards=0):
+    def slowed(self, count, sync_ms, shards=0, flags=()):
         """A cluster that has started on fast disks."""
-        cluster = self.cluster(count, start=False, shards=shards)
+        cluster = self.cluster(count, flags, start=False, shards=shards)
         switch = cluster.directory / "slow"
         for node in cluster.nodes:
             node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": str(sync_ms), "COTERIE_SHIM_SLOW_FILE": str(switch)}
@@ -55,7 +55,7 @@ class SlowDisks(ClusterTest):
     @unittest.skipIf(SANITIZER, "a sanitizer has memory of its own for each thread")
     @long_test
     def test_threads_that_sync_take_little_address_space(self):
-        node = self.slowed(1, 300, shards=12)[1]
+        node = self.slowed(1, 300, shards=12, flags=["--feature-level-max", "17"])[1]  # each log syncs by itself
 
         def status(field):
             return int(re.search(rf"{field}:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])

@@ -81,7 +81,7 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "import-step-applied-again", "an import of"},
         {"operations", "shard-recovery-without-repair", "after the recovery"},
         {"operations", "backup-without-read-index", "a backup lacks"},
-        {"backups", "shard-backup-without-locks", "holds a part of a transaction"},
+        {"backups", "shard-backup-without-locks", "a point lacks"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
         {"snapshots", "mixed-hash-forgets-order", "has lost the order"},
         {"sessions", "mixed-transaction-reads-stale", "EXEC is answered"},

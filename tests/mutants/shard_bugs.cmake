@@ -10,6 +10,11 @@ add_test(NAME copy_bug.read-while-loading COMMAND sh -c "\"$0\" --gtest_filter=S
 set_tests_properties(copy_bug.read-while-loading PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=copy-read-while-loading
   PASS_REGULAR_EXPRESSION "invariant broken: .*keys_dropped" TIMEOUT 300)
 
+# Sealed groups
+shard_bug(catalog-never-renewed Catalogs.AreRenewedForRulesAndNotForKeys)
+shard_bug(refused-request-comes-last OnePath.APipelineKeepsItsOrderWhileTheClusterIsSharded)
+shard_bug(witness-gets-no-map ShardedWitness.KeepsEveryGroupAvailableWithoutAnyKeys)
+
 # Routing and transactions
 shard_bug(await-misses-push BlockingPop.GetsAnElementThatIsPushedAtAnyStep)
 shard_bug(catalog-not-spread Routed.ScriptsAndFunctionsAreKnownInEveryGroup)

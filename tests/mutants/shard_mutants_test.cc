@@ -12,6 +12,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
 #include "coterie/server/state/sharding/catalog.h"
@@ -20,6 +21,9 @@
 
 namespace coterie::trial {
 namespace {
+
+// Seed 2 has a request timeout below a second, which contended transactions exceed without any bug.
+constexpr uint64_t first_patient_seed = 3;
 
 struct Trap {
   std::string bug;
@@ -85,7 +89,7 @@ std::vector<Trap> traps() {
           {"shard-staged-script-keys-unlocked", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
-          {"shard-rehash-without-lock", accounts, {}},
+          {"shard-rehash-without-lock", accounts, {}, first_patient_seed},
           {"shard-scan-misses-rehash", census, {}},
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
@@ -99,12 +103,12 @@ INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), []
 // The first failure whose reason has this `start`. The control group would show the bug before there are
 // data groups, so it begins halfway through each run. Without faults nothing is lost, and replicas agree.
 TrialReport late_failure(const std::string& bug, const PlannedClient& client,
-                         std::string_view start = "group ") {
+                         std::string_view start = "group ", uint64_t first_seed = 1) {
   TrialOptions options;
   options.watch = [&](sim::Simulation& simulation) {
     simulation.after(milliseconds(1'500), [&] { EXPECT_TRUE(choose_mutant(bug)); });
   };
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = first_seed; seed <= 20; ++seed) {
     Plan plan = plan_for({bug, ShardClientKind::lists, {}}, seed);
     for (auto& [number, planned] : plan.clients) planned = client;
     plan.shard_first = true;
@@ -133,7 +137,8 @@ TEST(DataGroups, AreJudgedByTheModel) {
 TEST(CommandsAcrossGroups, AreJudgedByTheModel) {
   PlannedClient client;
   client.across = ShardClientKind::crossings;
-  EXPECT_FALSE(late_failure("rename-drops-deadline", client, "around RENAME").passed());
+  EXPECT_FALSE(
+      late_failure("rename-drops-deadline", client, "around RENAME", first_patient_seed).passed());
 }
 
 // Whether some run fails with this in its reason.
@@ -210,7 +215,7 @@ bool a_leader_that_is_cut_off_serves_no_read() {
   shard::testing::GroupsCluster cluster(3);
   cluster.add_group({1, 2, 3});
   EXPECT_TRUE(cluster.settles_on({1, 2, 3}));
-  const state::StateData& control = cluster.at(1)->control->local_state()->data();
+  const state::StateData& control = node::live_state(cluster.at(1)->control)->data();
   const state::Operation catalog =
       state::SetCatalog{cluster.group, 1, state::encode_catalog(control)};
   cluster.await(cluster.send(1, cluster.group,

@@ -87,6 +87,7 @@ coterie_move_to_tier(soak TESTS sim.search_while_keys_expire sim.slots_arrive_at
                      sim.search_before_index_arrives sim.two_nodes_of_a_group_removed)
 add_test(NAME sim.fields_of_a_cold_hash_expire COMMAND coterie sim --seed 20 --everything --focus mix --quiet)
 coterie_move_to_tier(sweeps TESTS sim.fields_of_a_cold_hash_expire)
+add_test(NAME sim.witness_and_shards COMMAND coterie sim --seeds 1..10 --nodes 3 --duration 5 --clients 4 --witness --shards 2 --shard-first --local-delays)
 add_test(NAME sim.witness COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --witness)
 add_test(NAME sim.witness_and_features COMMAND coterie sim --seeds 1..12 --everything --witness)
 set_tests_properties(sim.witness sim.witness_and_features PROPERTIES TIMEOUT 300)
@@ -104,7 +105,7 @@ set_tests_properties(sim.each_focus PROPERTIES PROCESSORS 2 TIMEOUT 900)
 coterie_move_to_tier(sweeps TESTS sim.each_focus)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.first_seeds, and the single runs that once failed.
-coterie_move_to_tier(sweeps TESTS sim.quick sim.shards sim.witness sim.search_and_shards sim.damaged_leader_and_lagging_follower)
+coterie_move_to_tier(sweeps TESTS sim.quick sim.shards sim.witness sim.witness_and_shards sim.search_and_shards sim.damaged_leader_and_lagging_follower)
 coterie_move_to_tier(long TESTS sim.leases_and_shards sim.tiering sim.members_and_features sim.search sim.feeds_of_documents)
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything sim.governor sim.governor_and_shards

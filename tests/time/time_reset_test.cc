@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "tests/time/wrong_clocks.h"
@@ -39,7 +40,8 @@ TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {
   const int64_t deadline = cluster.number({"pexpiretime", "lease"});
   for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   EXPECT_EQ(cluster.number({"pexpiretime", "lease"}), deadline);
-  const state::TimeResets& resets = cluster.at(1).node->local_state()->settings().time_resets;
+  const state::TimeResets& resets =
+      node::live_state(cluster.at(1).node->control())->settings().time_resets;
   EXPECT_EQ(resets.done, 2U);
   EXPECT_EQ(resets.total_ms, 0);
 }
@@ -57,7 +59,7 @@ TEST(TimeReset, FieldsStreamsViewsAndRepliesFollow) {
               HasSubstr(id));
   cluster.run_subcommand({"view", "open"});
   const auto data = [&]() -> const state::StateData& {
-    return cluster.at(1).node->local_state()->data();
+    return node::live_state(cluster.at(1).node->control())->data();
   };
   const int64_t steady_ms = data().steady_ms();
   reset_after_correction(cluster);
@@ -119,7 +121,9 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
     cluster.simulation.poke(leader,
                             [&] { WrongClocks::send_reset(*cluster.at(leader.value).node); });
     ASSERT_TRUE(cluster.until([&] {
-      return cluster.at(leader.value).node->local_state()->settings().time_resets.asked == 1;
+      return node::live_state(cluster.at(leader.value).node->control())
+                 ->settings()
+                 .time_resets.asked == 1;
     }));
     cluster.simulation.run_for(microseconds(static_cast<int64_t>(seed * seed * 50)));
     cluster.simulation.crash(leader);
@@ -135,9 +139,10 @@ TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
   WrongClocks cluster(1, 1);
   const auto save_and_restart = [&] {
     ASSERT_EQ(cluster.await([](node::Node& node) { return *node.save(); }), ok_reply);
-    const state::TimeResets before = cluster.at(1).node->local_state()->settings().time_resets;
+    const state::TimeResets before =
+        node::live_state(cluster.at(1).node->control())->settings().time_resets;
     cluster.restart_all();
-    EXPECT_EQ(cluster.at(1).node->local_state()->settings().time_resets, before);
+    EXPECT_EQ(node::live_state(cluster.at(1).node->control())->settings().time_resets, before);
   };
   cluster.lease("before", clock_error + seconds(600));
   cluster.step_clocks(clock_error);

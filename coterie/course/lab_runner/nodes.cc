@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/course/lab_runner/store.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/tools/picture/layout.h"
@@ -115,9 +116,9 @@ void Nodes::ask(NodeId node, std::vector<std::string> words, Heard heard, bool o
 
 std::string Nodes::held(NodeId id, std::string_view key) {
   const node::ControlGroup* node = trial::node_of(world_, id);
-  if (node == nullptr || node->replica() == nullptr) return "";
+  if (node == nullptr || node::inspect(node) == nullptr) return "";
   const std::string_view args[] = {key};
-  const auto reply = node->replica()->state().read(*state::find_command("GET"), 0, args);
+  const auto reply = node::inspect(node)->state().read(*state::find_command("GET"), 0, args);
   return reply_text(reply.view());
 }
 
@@ -126,8 +127,8 @@ bool Nodes::alike() {
   Index applied;
   for (const NodeId id : world_.nodes()) {
     const node::ControlGroup* node = trial::node_of(world_, id);
-    if (node == nullptr || node->replica() == nullptr) return false;
-    const state::State& state = node->replica()->state();
+    if (node == nullptr || node::inspect(node) == nullptr) return false;
+    const state::State& state = node::inspect(node)->state();
     if (digest && (state.applied() != applied || state.digest() != *digest)) return false;
     applied = state.applied();
     digest = state.digest();

@@ -2,6 +2,7 @@
 
 #include "coterie/operate/backup/find.h"
 #include "coterie/operate/backup/schedules_for_test.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::backup::testing {
@@ -351,13 +352,13 @@ TEST(Backups, ShowWhereACommandStands) {
 TEST(BackupReaders, AreBoundedAndLoseTheirPlaceWhenIdle) {
   SimulatedSource source(1);
   std::deque<NodeReader> readers;
-  for (size_t i = 0; i < node::BackupReaders::readers_max; ++i)
+  for (size_t i = 0; i < node::backup_readers_max; ++i)
     ASSERT_TRUE(readers.emplace_back(reader_of(source)).snapshot());
   NodeReader late = reader_of(source);
   EXPECT_TRUE(says(late.snapshot().error().message, "TRYAGAIN"));
   readers.pop_back();
   EXPECT_TRUE(late.snapshot());
-  source.wait(node::BackupReaders::idle_limit + seconds(1));
+  source.wait(node::backup_idle_limit + seconds(1));
   EXPECT_TRUE(says(late.next().error().message, "has not asked for a piece"));
 }
 
@@ -387,7 +388,7 @@ TEST(Backups, BeginAgainWhenTheNodeWasShortOfMemory) {
   MemoryStore store;
   source.cluster.fill(1, 50);
   ASSERT_TRUE(source.back_up(store));
-  node::Replica& replica = *source.cluster.at(1)->node()->replica();
+  node::Replica& replica = *node::inspect(source.cluster.at(1)->node());
   int retries = 0;
   BackupOptions options{.full = true};
   options.note = [&](const std::string& line) {

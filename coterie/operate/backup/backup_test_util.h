@@ -37,7 +37,7 @@ class SimulatedLink final : public Link {
   ~SimulatedLink() override {
     if (!is_open()) return;
     cluster_.simulation.poke(NodeId(id_), [&cluster = cluster_, id = id_, reader = reader_] {
-      cluster.at(id)->node()->end_backup(reader);
+      cluster.at(id)->whole_node().end_backup(reader);
     });
   }
 
@@ -54,7 +54,7 @@ class SimulatedLink final : public Link {
     const auto ticket = std::make_shared<node::Ticket>(0);
     const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket,
                       words = requests_.front()] {
-      *ticket = submit(*cluster.at(id)->node(), reader, words);
+      *ticket = submit(cluster.at(id)->whole_node(), reader, words);
     };
     requests_.pop_front();
     const auto ended = [&] { return !is_open() || cluster_.at(id_)->replies.contains(*ticket); };
@@ -68,7 +68,7 @@ class SimulatedLink final : public Link {
   }
 
  private:
-  static node::Ticket submit(node::ControlGroup& node, uint64_t reader,
+  static node::Ticket submit(node::Node& node, uint64_t reader,
                              const std::vector<std::string>& words) {
     using Kind = node::BackupRequest::Kind;
     if (words[0] == "LOG")
@@ -76,7 +76,7 @@ class SimulatedLink final : public Link {
     if (words[0] != "RECORD")
       return node.read_backup(reader, {words[0] == "NEXT" ? Kind::next : Kind::snapshot});
     const std::string_view args[] = {words[1], words[2]};
-    return node.write(*state::command_by_number(state::record_backup_number), 0, args);
+    return node.control().write(*state::command_by_number(state::record_backup_number), 0, args);
   }
   bool is_open() {
     const node::Replica* replica = cluster_.replica(id_);

@@ -1,4 +1,4 @@
-// The backup program's side of COTERIE BACKUP (server/node/replica/backup_readers.h), and what it needs of
+// The backup program's side of COTERIE BACKUP (server/shard/backups/cluster_backups.h), and what it needs of
 // the world: connections and a clock. cluster_source.h has the real ones.
 #pragma once
 

@@ -11,6 +11,7 @@
 #include "coterie/operate/backup/replay.h"
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/sharded_source_for_test.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -226,7 +227,7 @@ TEST_F(ShardedBackupFails, ToTakeAPointWithoutAGroupButLocksNoOther) {
   source.simulation.crash(NodeId(3));
   bool was_locked = false;
   std::function<void()> look = [&] {
-    was_locked |= source.at(1).node->control().local_state()->data().shard->locks.holds_any();
+    was_locked |= node::live_state(source.at(1).node->control())->data().shard->locks.holds_any();
     source.simulation.after(milliseconds(5), look);
   };
   source.wait(seconds(2));
@@ -251,7 +252,9 @@ TEST_F(ShardedBackupFails, ButCanLeaveOutALostGroup) {
     source.at(3).write(5, {"rename", "{b}", "{a}"}, [](const auto&) {});
   });
   ASSERT_TRUE(source.until([&] {
-    return source.at(1).node->groups().local_state(GroupId(2))->data().shard->locks.holds_any();
+    return node::live_state(source.at(1).node->groups().find(GroupId(2)))
+        ->data()
+        .shard->locks.holds_any();
   }));
   source.simulation.crash(NodeId(3));
   source.wait(seconds(2));
@@ -412,7 +415,7 @@ TEST(ShardedBackupUnderPressure, BeginsAgain) {
   ShardedSource source(1, 1);
   source.change({.count = 2});
   ASSERT_TRUE(source.settles());
-  node::Replica& replica = *source.at(1).node->control().replica();
+  node::Replica& replica = *node::inspect(source.at(1).node->control());
   replica.set_pressure(node::MemoryPressure::critical);
   std::string notes;
   BackupOptions options{.fast = true};

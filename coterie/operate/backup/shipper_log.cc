@@ -7,7 +7,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/operate/backup/snapshot_reader.h"
-#include "coterie/server/node/replica/backup_readers.h"
+#include "coterie/server/node/messages/durability.h"
 
 namespace coterie::backup {
 
@@ -49,7 +49,7 @@ Result<bool> Shipper::ship_log() {
     options_.progress("the log", received += piece->data.size());
     cluster_ms_ = piece->about.until_ms;
     if (piece->about.last) {
-      const Instant kept_until = source_.now() + node::BackupReaders::idle_limit / 2;
+      const Instant kept_until = source_.now() + node::backup_idle_limit / 2;
       COTERIE_TRY(written, write_log(log, piece->about.until_ms));
       if (written) following_until_ = kept_until;
       return written;

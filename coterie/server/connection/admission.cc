@@ -83,8 +83,8 @@ bool writes(Services& services, const CommandDefinition& command, Words args) {
     return false;
   if (command.kind == CommandClass::read) return command.has(flag_paused_as_write);
   if (command.kind == CommandClass::blocking) return command.has(flag_write);
-  const state::State* state = services.view().local_state();
-  return state == nullptr || !state::is_read_only_script(*state, command, args);
+  const node::Catalog* state = services.view().catalog();
+  return state == nullptr || !state::is_read_only_script(state->data(), command, args);
 }
 
 bool needs_data(const CommandDefinition& command) {
@@ -114,7 +114,7 @@ std::string rollback_error(Services& services, const Transaction& transaction,
     if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
     if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
     // At an older feature level the others would be executed without it.
-    const state::State* state = services.view().local_state();
+    const node::Catalog* state = services.view().catalog();
     if (state == nullptr || !state::is_known_at(command, state->feature_level()))
       return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
              "caught up";
@@ -124,23 +124,15 @@ std::string rollback_error(Services& services, const Transaction& transaction,
                      command.name);
 }
 
-// Not if room has been made, and the leader is about to say so.
-bool is_out_of_memory(Services& services) {
-  const state::State* state = services.view().local_state();
-  return state != nullptr && state::is_out_of_memory(state->data()) &&
-         !state::awaits_eviction(state->data()) &&
-         state::counted_bytes(state->data()) > state::data_limit_bytes(state->data());
-}
-
 Admission admit_to_transaction(Services& services, Client& client, const CommandDefinition& command,
                                Words args) {
   const CommandDefinition& exec = *state::command_by_number(state::number::exec);
   std::string error = state::nesting_error(exec, command);
   if (error.empty()) error = rollback_error(services, client.transaction(), command, args);
   if (!error.empty()) return refused(client, error);
-  if (is_out_of_memory(services) && state::needs_memory(command, args)) {
+  if (services.view().is_out_of_memory() && state::needs_memory(command, args)) {
     return rejected(services, client, command,
-                    state::out_of_memory_error(services.view().local_state()->data()));
+                    state::out_of_memory_error(services.view().snapshot()->data()));
   }
   return {Verdict::queue, &command};
 }
@@ -278,7 +270,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
 const state::LongScript* shown_function(Services& services, Client& client,
                                         const CommandDefinition& command) {
   if (!command.has(state::trait_shows_function) || client.transaction().active() ||
-      services.view().local_state() == nullptr)
+      services.view().catalog() == nullptr)
     return nullptr;
   return services.scheduler().long_scripts().running_function();
 }

@@ -78,7 +78,7 @@ Outcome show_function(Services& services, Client& client, const CommandDefinitio
   if (client.info().account != nullptr && !client.info().account->unrestricted())
     call = call.first(2);
   ReplyBuilder reply;
-  state::reply_function_stats(reply, services.view().local_state()->data().libraries, call,
+  state::reply_function_stats(reply, services.view().catalog()->data().libraries, call,
                               services.scheduler().long_scripts().age_of(function));
   services.recorder().executed_locally(client, {command, client.info().db, {}}, false);
   client.pipeline().answer(reply.take());
@@ -110,9 +110,9 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
 bool reads_with_script(Services& services, Client& client, const CommandDefinition& command,
                        Words args) {
   Pipeline& pipeline = client.pipeline();
-  const state::State* known = services.view().local_state();
+  const node::Catalog* known = services.view().catalog();
   if (pipeline.replies().log_under_way() > 0 || known == nullptr ||
-      !state::is_script_served_as_read(*known, command, args))
+      !state::is_script_served_as_read(known->data(), command, args))
     return false;
   // READONLY does not weaken these commands.
   if (client.info().stale_reads) {

@@ -94,12 +94,12 @@ void Hub::turn(Now now) {
 }
 
 void Hub::on_reply(node::Ticket ticket, Reply reply) {
-  std::pair one(ticket, std::move(reply));
+  std::pair<node::Ticket, node::Response> one(ticket, std::move(reply));
   on_replies({&one, 1});
 }
 
 // The replies of a pipeline follow each other: their client is looked after once for all.
-void Hub::on_replies(std::span<std::pair<node::Ticket, Reply>> replies) {
+void Hub::on_replies(std::span<std::pair<node::Ticket, node::Response>> replies) {
   measurements().response_times.set_time(process().monotonic());
   Client* answered = nullptr;
   const auto end_answers = [&] {

@@ -175,7 +175,7 @@ TEST(SubscribeLimits, ANodeOfOneGibibyteHasRoomForManyShortNames) {
 
 TEST(IdleSubscriptionReports, DoNotLookAtTheState) {
   struct CountingGateway : StateGateway {
-    const state::State* local_state() const override {
+    const state::State* shown_state() const override {
       ++looks;
       return &state;
     }

@@ -8,6 +8,7 @@
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
+#include "coterie/server/shard/backups/cluster_backups.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
@@ -17,18 +18,37 @@ namespace coterie::node {
 namespace {
 constexpr uint64_t lane_of_backlog = uint64_t{1} << 62;     // no connection has this number
 constexpr Duration usual_drain_time = milliseconds(1'500);  // for the commands under way at a stop
-constexpr Duration level_check_interval = milliseconds(100);
+void append_answers(Group::Answers& all, Group::Answers more) {
+  if (all.empty()) return all.swap(more);
+  std::ranges::move(more, std::back_inserter(all));
+}
+
+shard::RouterOptions router_options(ControlGroup& control, ClientSink& clients) {
+  return {.request_timeout = control.options().replica.request_timeout,
+          .patience = in_proportion(shard::RouterOptions().patience, control.election_timeout()),
+          .linger = milliseconds(1),
+          .clients = &clients,
+          .port = &control};
+}
+
 }  // namespace
 
 Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
-           std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<ControlGroup> control,
-           ClientSink& clients)
+           std::unique_ptr<WorldWithPaths> own_world, std::unique_ptr<Tickets> tickets,
+           std::unique_ptr<ControlGroup> control, ClientSink& clients)
     : storage_(std::move(storage)),
       own_world_(std::move(own_world)),
       world_(*own_world_),
       clients_(clients),
+      tickets_(std::move(tickets)),
       control_(*control),
-      groups_(std::make_unique<shard::NodeGroups>(world_, held_, control_, clients)) {
+      groups_(std::make_unique<shard::NodeGroups>(world_, held_, control_, clients, *tickets_)),
+      copies_(std::make_unique<shard::ClusterCopies>(*groups_, control_)),
+      router_(std::make_unique<shard::Router>(*groups_, *tickets_, *copies_,
+                                              router_options(control_, clients))),
+      backups_(std::make_unique<shard::ClusterBackups>(
+          *groups_, router_->lanes().coordinator(), router_->lanes().options(),
+          control_.options().replica.snapshot_step_bytes_max)) {
   held_[state::control_group] = std::move(control);
   if (Allocator* allocator = control_.options().allocator)
     governor_ = std::make_unique<Governor>(world_, *allocator, held_);
@@ -41,14 +61,14 @@ Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
   };
   const auto loads = [this] { return sharding_ ? sharding_->loads.loads() : SlotLoads(); };
   placement_ = std::make_unique<shard::Placement>(
-      world_, control_, *groups_, *groups_,
+      world_, *tickets_, control_, *groups_, *groups_,
       shard::Placement::Options{control_.election_timeout(),
                                 control_.options().replica.request_timeout, move_reports, health,
                                 loads});
   listen_to_paths();
 }
 
-Node::~Node() = default;
+Node::~Node() { router_->lanes().coordinator().close(); }
 
 Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions options,
                                           ClientSink& clients) {
@@ -60,9 +80,10 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
   if (options.log.keys) storage->disk().journal().set_key(options.log.keys->current());
   auto own_world = std::make_unique<WorldWithPaths>(
       *storage, PeerPaths::Options{options.node, silence_max, options.asks_for_detours});
-  COTERIE_TRY(control, ControlGroup::start(*own_world, std::move(options), clients));
-  std::unique_ptr<Node> node(
-      new Node(std::move(storage), std::move(own_world), std::move(control), clients));
+  auto tickets = std::make_unique<Tickets>();
+  COTERIE_TRY(control, ControlGroup::start(*own_world, std::move(options), clients, *tickets));
+  std::unique_ptr<Node> node(new Node(std::move(storage), std::move(own_world), std::move(tickets),
+                                      std::move(control), clients));
   COTERIE_CHECK(node->groups_->open());
   node->start_sharding(false);
   return node;
@@ -70,14 +91,13 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
 
 void Node::start_sharding(bool was_running) {
   if (sharding_ || groups_->map() == nullptr) return;
-  sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, was_running);
-  copies_ = std::make_unique<shard::ClusterCopies>(*groups_, control_, held_);
+  router_->lanes().set_run(world_.entropy());
+  sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, router_->lanes(), was_running);
   control_.eventual_writes().route_by([this](Ticket ticket, const state::CommandDefinition& command,
                                              std::span<const std::string_view> args) {
-    sharding_->lanes.write(ticket, {lane_of_backlog}, command, 0, args, {});
+    router_->lanes().submit({ticket, GroupRequest::Way::log, &command, 0, args}, {lane_of_backlog});
   });
-  router_.use(sharding_->lanes, *copies_);
-  router_.relay_subscribers_by(sharding_->subscribers);
+  router_->relay_subscribers_by(sharding_->subscribers);
 }
 
 void Node::follow_map() {
@@ -100,48 +120,35 @@ const DurationHistogram& Node::sync_times() const { return storage_->disk().sync
 
 // Copies of the data ------------------------------------------------------------------------------
 
-Reply Node::copies(bool synced) const {
-  return copies_ ? copies_->count(synced) : control_.copies(synced);
-}
+Reply Node::copies(bool synced) const { return copies_->count(synced); }
 
 Ticket Node::await_copies(const CopiesWanted& wanted) {
-  if (!copies_) return control_.await_copies(wanted);
   world_.want_turn();
   return copies_->await(wanted);
 }
 
 std::optional<Ticket> Node::save() {
-  if (!sharding_) return control_.save();
-  const Ticket ticket = control_.take_ticket();
+  const Ticket ticket = tickets_->take();
   const auto done = [this, ticket](Reply reply) {
     answers_.emplace_back(ticket, std::move(reply));
   };
   return groups_->save(done) ? std::optional(ticket) : std::nullopt;
 }
 
-// The control group answers a reader of the log, and refuses it once the cluster is sharded.
 Ticket Node::read_backup(uint64_t reader, const BackupRequest& request) {
-  using enum BackupRequest::Kind;
-  if (!sharding_) return control_.read_backup(reader, request);
-  if (request.kind != next) end_backup(reader);
-  const bool begins = request.kind != next && request.kind != log && router_.uses_lanes() &&
-                      control_.local_state() != nullptr;
-  if (!begins && !sharding_->backups.serves(reader)) return control_.read_backup(reader, request);
-  const Ticket ticket = control_.take_ticket();
-  begins ? sharding_->backups.begin(ticket, reader, request, cluster())
-         : sharding_->backups.next(ticket, reader);
+  if (!control_.is_enrolled()) return 0;
+  const Ticket ticket = tickets_->take();
+  backups_->read(ticket, reader, request);
   world_.want_turn();
   return ticket;
 }
 
 void Node::end_backup(uint64_t reader) {
-  control_.end_backup(reader);
-  if (!sharding_) return;
-  sharding_->backups.end(reader);
+  backups_->end(reader);
   world_.want_turn();
 }
 
-size_t Node::frozen_copies() const { return sharding_ ? sharding_->backups.frozen_copies() : 0; }
+size_t Node::frozen_copies() const { return backups_->frozen_copies(); }
 
 // Turns -------------------------------------------------------------------------------------------
 
@@ -159,7 +166,7 @@ void Node::listen_to_paths() {
   PeerPaths::Owner owner;
   owner.on_frame = [this](NodeId from, Payload frame) {
     if (has_envelope(frame)) return groups_->on_frame(from, std::move(frame));
-    if (groups_->in_use() && shard::is_busy_sign(frame)) groups_->on_peer_busy(from);
+    if (sharding_ && shard::is_busy_sign(frame)) groups_->on_peer_busy(from);
     control_.on_frame(from, frame);
   };
   // The control group comes first, because nothing counts before its Hello.
@@ -183,88 +190,74 @@ void Node::listen_to_paths() {
   own_world_->network().set_owner(std::move(owner));
 }
 
-bool Node::only_control_works() const {
-  return !groups_->in_use() && !placement_->has_requests() && answers_.empty() &&
-         stop_ == Stop::none;
-}
-
 void Node::end_turn() {
   own_world_->network().tend();
   if (governor_) governor_->turn();
   const state::WriteWatch watch(governor_.get());
   follow_map();
-  if (only_control_works()) {
-    end_turn_of_control();
-  } else {
-    for (const auto& [id, group] : held_) {
-      if (Replica* replica = group->replica()) replica->set_replicas_of_node(held_.size());
-    }
-    groups_->begin_turn();
-    work_across_groups();
-    groups_->run_replicas();
-    end_turn_of_control();
-    groups_->take_replies();
-  }
-  if (!caught_up_) {
-    if (!first_turn_at_) first_turn_at_ = world_.now().monotonic;
-    caught_up_ = !first_group_behind();
-  }
-  if (only_control_works()) return wake_at(std::min(sync_logs(), control_.wakes_at()));
-  if (sharding_) watch_reach();
+  groups_->begin_turn();
+  work_across_groups();
+  run_groups();
+  watch_readiness();
   work_across_groups();  // what the replies lead to leaves in this turn
   answer_clients();
+  control_.end_turn();
   drive_shut_down();
-  Instant next = groups_->finish_turn();
-  next = std::min({next, sync_logs(), placement_->next_deadline()});
-  if (sharding_) next = std::min({next, sharding_->next_deadline(), copies_->next_deadline()});
-  if (stop_ == Stop::draining) next = std::min(next, drain_until_);
-  if (next <= world_.now().monotonic) return world_.want_turn();
-  wake_at(std::min(next, control_.wakes_at()));
-}
-
-// An older version would ignore the journal, but refuses a log with entries of this level.
-Instant Node::sync_logs() {
-  journal::Journal& shared = storage_->disk().journal();
-  if (held_.size() > 1 && !shared.is_allowed() && world_.now().monotonic >= check_level_at_) {
-    check_level_at_ = world_.now().monotonic + level_check_interval;
-    if (level_has(control_.status().feature_level.in_force, Feature::shared_journal))
-      shared.allow(control_.options().log.segment_bytes);
-  }
-  return storage_->disk().end_turn();
-}
-
-void Node::wake_at(Instant time) {
-  world_.wake_at(governor_ ? std::min(time, governor_->next_deadline()) : time);
+  send_and_sync();
 }
 
 void Node::work_across_groups() {
   placement_->turn();
-  if (!sharding_) return;
-  if (stop_ != Stop::none) sharding_->mover.stop();
-  sharding_->turn(world_.now().monotonic);
+  if (sharding_) {
+    if (stop_ != Stop::none) sharding_->mover.stop();
+    sharding_->turn(world_.now().monotonic);
+  }
+  backups_->turn();
+  router_->lanes().turn();
 }
 
-void Node::end_turn_of_control() {
+void Node::run_groups() {
+  groups_->run_replicas();
   Group::Answers replies = control_.run_turn();
   follow_map();  // it may have come in the entries that these replies are from
-  if (groups_->in_use()) {
-    groups_->take_control_replies(replies);
-    router_.take_back_refused(replies);
-    for (auto& reply : replies) answers_.push_back(std::move(reply));
-  } else if (!replies.empty()) {
-    clients_.on_replies(replies);
-  }
-  control_.end_turn();
+  groups_->take_control_replies(replies);
+  router_->lanes().on_replies(replies);
+  append_answers(answers_, std::move(replies));
+  groups_->take_replies();
 }
 
 void Node::answer_clients() {
+  append_answers(answers_, router_->lanes().take_answers());
   if (sharding_) sharding_->take_answers(answers_);
   if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
-  if (copies_) copies_->take_answers(answers_);
-  for (auto& answer : placement_->take_answers()) answers_.push_back(std::move(answer));
+  append_answers(answers_, backups_->take_answers());
+  copies_->take_answers(answers_);
+  append_answers(answers_, placement_->take_answers());
   clients_.on_key_accesses();
   auto answers = std::exchange(answers_, {});
   if (!answers.empty()) clients_.on_replies(answers);
+}
+
+// An older version would ignore the journal, but refuses a log with an entry of this level. So that
+// entry must be durable first.
+Instant Node::sync_logs() {
+  journal::Journal& shared = storage_->disk().journal();
+  if (held_.size() > 1 && !shared.is_allowed() && control_.has(Feature::shared_journal) &&
+      control_.poll_copies(control_.summary().applied, {.synced = true}).synced_here)
+    shared.allow(control_.options().log.segment_bytes);
+  return storage_->disk().end_turn();
+}
+
+void Node::send_and_sync() {
+  Instant next = std::min({groups_->finish_turn(), sync_logs(), placement_->next_deadline(),
+                           router_->lanes().next_deadline(), copies_->next_deadline(),
+                           backups_->next_deadline()});
+  own_world_->network().end_turn(sharding_ && control_.has(Feature::bundled_frames));
+  if (sharding_) next = std::min(next, sharding_->next_deadline());
+  if (stop_ == Stop::draining) next = std::min(next, drain_until_);
+  if (router_->lanes().has_work() || next <= world_.now().monotonic) return world_.want_turn();
+  if (governor_) next = std::min(next, governor_->next_deadline());
+  world_.wake_at(std::min(next, control_.wakes_at()));
 }
 
 // The end -----------------------------------------------------------------------------------------
@@ -272,11 +265,11 @@ void Node::answer_clients() {
 // A transaction under way needs the replicas of this node, so they end when the router is idle.
 void Node::shut_down(std::function<void()> done) {
   groups_->begin_to_stop();
-  if (!groups_->in_use()) return control_.shut_down(std::move(done));
   shut_down_done_ = std::move(done);
   stop_ = Stop::draining;
   drain_until_ =
       world_.now().monotonic + in_proportion(usual_drain_time, control_.election_timeout());
+  if (held_.size() == 1) drive_shut_down();  // data groups first need a turn to hand over
   world_.want_turn();
 }
 
@@ -287,7 +280,8 @@ void Node::hurry() {
 
 void Node::drive_shut_down() {
   if (stop_ == Stop::draining) {
-    const bool idle = (!sharding_ || sharding_->idle()) && groups_->idle();
+    const bool idle =
+        router_->lanes().idle() && (!sharding_ || sharding_->mover.idle()) && groups_->idle();
     if (!idle && !hurried_ && world_.now().monotonic < drain_until_) return;
     stop_ = Stop::closing;
     groups_->stop_calling();

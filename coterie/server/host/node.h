@@ -1,6 +1,6 @@
-// A Node is one process of a cluster. It holds a map of groups (group/group.h), gives each its frames and
-// its turns, and has the router for its clients' requests. In an unsharded cluster the map has only
-// the control group, which owns every key.
+// A Node is one process of a cluster. It hosts the groups (node/group/group.h), gives each its frames and
+// its turns, and owns what they share: the tickets, the links, the router and the status. An unsharded
+// cluster is one whose only group is the control group.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ class JournaledWorld;
 }  // namespace coterie::journal
 
 namespace coterie::shard {
+class ClusterBackups;
 class ClusterCopies;
 class NodeGroups;
 class Placement;
@@ -40,15 +41,15 @@ class Node final : public world::Process,
                                              ClientSink& clients);
   ~Node() override;
 
-  Interfaces interfaces() { return {&router_, this, this, this, &control_}; }
+  Interfaces interfaces() { return {router_.get(), this, this, this, &control_}; }
   const GroupMap& held_groups() const { return held_; }
   ControlGroup& control() { return control_; }
   const ControlGroup& control() const { return control_; }
   // The way to all groups of the cluster, whether this node holds them or not.
   shard::NodeGroups& groups() { return *groups_; }
   const shard::NodeGroups& groups() const { return *groups_; }
-  shard::Router& router() { return router_; }
-  size_t frozen_copies() const;  // of its replicas, for backups of a sharded cluster
+  shard::Router& router() { return *router_; }
+  size_t frozen_copies() const;  // of its replicas, for backups
   // The syncs that the disk has made for the records of all logs, directly or in the shared journal.
   const DurationHistogram& sync_times() const;
 
@@ -72,7 +73,10 @@ class Node final : public world::Process,
   void end_turn() override;
 
   // NodeView
-  const state::State* local_state() const override { return control_.local_state(); }
+  const Catalog* catalog() const override { return control_.catalog(); }
+  StateSummary summary() const override { return control_.summary(); }
+  StateSnapshot snapshot() const override { return control_.snapshot(); }
+  bool is_out_of_memory() const override { return control_.is_out_of_memory(); }
   Freshness freshness() const override { return control_.freshness(); }
   Now now() const override { return world_.now(); }
   ClusterId cluster() const override { return control_.cluster(); }
@@ -106,39 +110,40 @@ class Node final : public world::Process,
   enum class Stop : uint8_t { none, draining, closing };
 
   Node(std::unique_ptr<journal::JournaledWorld> storage, std::unique_ptr<WorldWithPaths> own_world,
-       std::unique_ptr<ControlGroup> control, ClientSink& clients);
+       std::unique_ptr<Tickets> tickets, std::unique_ptr<ControlGroup> control,
+       ClientSink& clients);
 
   void listen_to_paths();
   void follow_map();
   void start_sharding(bool was_running);
   std::string trouble_of_replicas() const;
-  void watch_reach();
+  void watch_readiness();
   bool reaches_data_group() const;
   GroupId first_group_behind() const;  // 0: all its replicas have caught up as far as they can
-  bool only_control_works() const;
   void work_across_groups();
-  void end_turn_of_control();
+  void run_groups();
   void answer_clients();
   void drive_shut_down();
   Instant sync_logs();  // returns when the disk wants the next turn
-  void wake_at(Instant time);
+  void send_and_sync();
 
   const std::unique_ptr<journal::JournaledWorld> storage_;
   const std::unique_ptr<WorldWithPaths> own_world_;
   world::World& world_;
   ClientSink& clients_;
+  const std::unique_ptr<Tickets> tickets_;
   GroupMap held_;
   ControlGroup& control_;
-  shard::Router router_{control_};
   std::unique_ptr<shard::NodeGroups> groups_;
+  std::unique_ptr<shard::ClusterCopies> copies_;
+  std::unique_ptr<shard::Router> router_;
+  std::unique_ptr<shard::ClusterBackups> backups_;
   std::unique_ptr<shard::Placement> placement_;
-  std::unique_ptr<shard::Sharding> sharding_;     // null: the cluster is not sharded
-  std::unique_ptr<shard::ClusterCopies> copies_;  // likewise
-  std::unique_ptr<Governor> governor_;            // null: NodeOptions names no allocator
+  std::unique_ptr<shard::Sharding> sharding_;  // null: the cluster is not sharded
+  std::unique_ptr<Governor> governor_;         // null: NodeOptions names no allocator
   Group::Answers answers_;
   Stop stop_ = Stop::none;
   Instant drain_until_;
-  Instant check_level_at_{INT64_MIN};
   std::optional<Instant> first_turn_at_;
   bool caught_up_ = false;  // all its replicas have, since the start
   bool hurried_ = false;

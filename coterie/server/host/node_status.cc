@@ -5,6 +5,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/host/node.h"
+#include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
@@ -32,6 +33,22 @@ void add_saves(SaveStatus& all, const SaveStatus& one) {
   all.running_for = std::max(all.running_for, one.running_for);
 }
 
+// Of another replica on the same node.
+void add_replica(NodeStatus& all, GroupId group, const NodeStatus& one) {
+  all.log_bytes += one.log_bytes;
+  all.log_time = std::max(all.log_time, one.log_time);
+  all.recent_sync_ms = std::max(all.recent_sync_ms, one.recent_sync_ms);
+  for (const TieringFigure& figure : tiering_figures)
+    all.tiering.*figure.field += one.tiering.*figure.field;
+  if (one.feature_level.in_force != 0) add_saves(all.saves, one.saves);
+  all.disk_full = all.disk_full || one.disk_full;
+  if (all.encryption && one.encryption) add_encryption(*all.encryption, *one.encryption);
+  if (one.divergence.empty()) return;
+  all.divergence +=
+      fmt::format("{}group {}: {}", all.divergence.empty() ? "" : "; ", group, one.divergence);
+}
+
+// Of a data group, as its leader has announced it.
 void add_group(NodeStatus& status, const shard::GroupStatus& group) {
   status.keys += group.keys;
   status.data_bytes += group.bytes;
@@ -71,7 +88,12 @@ std::string Node::not_ready_reason() const {
                      group);
 }
 
-void Node::watch_reach() {
+void Node::watch_readiness() {
+  if (!caught_up_) {
+    if (!first_turn_at_) first_turn_at_ = world_.now().monotonic;
+    caught_up_ = !first_group_behind();
+  }
+  if (!sharding_) return;
   const Instant now = world_.now().monotonic;
   if (!sharding_->reach.is_due(now)) return;
   sharding_->reach.turn(
@@ -100,8 +122,7 @@ std::string Node::full_disk_warning() const {
       own = own || (replica != nullptr && replica->disk_is_full());
     }
   }
-  const DiskRoom room =
-      control_.replica() != nullptr ? control_.replica()->majority_room() : DiskRoom();
+  const DiskRoom room = control_.consensus().majority_room;
   if (majority) return "the disks of a majority are full: " + room.advice();
   return own ? "the disk of this node is full: make room" : "";
 }
@@ -110,48 +131,42 @@ MemoryPressure Node::memory_pressure() const {
   return governor_ ? governor_->pressure() : MemoryPressure::none;
 }
 
+// The members, the role and the places in the log are the control group's. All else covers the node.
 NodeStatus Node::status() const {
   NodeStatus status = control_.status();
+  if (const Catalog* known = catalog(); known != nullptr && known->data().current_import)
+    status.import_silent_ms = status.log_time.ms - known->data().current_import->heard_ms;
+  for (const auto& [group, replica] : groups_->replicas().all())
+    add_replica(status, group, replica->status());
+  const NodeOptions& options = control_.options();
+  status.process_id = options.process_id;
+  status.memory = options.memory_use ? options.memory_use()
+                                     : MemoryUse{.allocated_bytes = status.data_bytes,
+                                                 .allocated_peak_bytes = status.data_bytes};
+  if (governor_) governor_->add_to(status.memory);
+  status.not_ready_reason = not_ready_reason();
+  status.ready = status.not_ready_reason.empty();
+  status.waiting += router_->lanes().waiting() + copies_->waiting();
+  status.sync_times = sync_times();
   // A detour must not hide a broken link from the operator.
   for (MemberStatus& member : status.members) {
     if (own_world_->network().next_hop(member.node) != member.node) member.connected = false;
   }
-  if (governor_) governor_->add_to(status.memory);
-  if (const state::State* control = control_.local_state()) {
-    status.log_time = WallTime{control->now_ms()};
-    if (const auto& import = control->data().current_import)
-      status.import_silent_ms = control->now_ms() - import->heard_ms;
-  }
-  if (!sharding_) return status;
-  status.not_ready_reason = not_ready_reason();
-  status.ready = status.not_ready_reason.empty();
-  status.waiting += sharding_->lanes.waiting() + copies_->waiting();
-  for (const state::GroupRecord& record : groups_->map()->groups) {
-    if (const shard::HeardStatus* heard = groups_->status_of(record.id))
-      add_group(status, heard->status);
-  }
   // Files that are being deleted may be under any key.
-  if (status.encryption && groups_->replicas().deletes_files())
+  if (status.encryption &&
+      (groups_->replicas().deletes_files() || storage_->disk().journal().has_old_bytes()))
     status.encryption->up_to_date = false;
-  for (const auto& [group, replica] : groups_->replicas().all()) {
-    const NodeStatus own = replica->status();
-    status.log_bytes += own.log_bytes;
-    for (const TieringFigure& figure : tiering_figures)
-      status.tiering.*figure.field += own.tiering.*figure.field;
-    if (const state::State* local = replica->local_state())
-      status.log_time = std::max(status.log_time, WallTime{local->now_ms()});
-    if (replica->replica() != nullptr) add_saves(status.saves, own.saves);
-    status.disk_full = status.disk_full || own.disk_full;
-    if (status.encryption && own.encryption) add_encryption(*status.encryption, *own.encryption);
-    if (own.divergence.empty()) continue;
-    status.divergence +=
-        fmt::format("{}group {}: {}", status.divergence.empty() ? "" : "; ", group, own.divergence);
+  if (const state::ShardMap* map = groups_->map(); map != nullptr && !control_.is_witness()) {
+    for (const state::GroupRecord& record : map->groups) {
+      if (const shard::HeardStatus* heard = groups_->status_of(record.id))
+        add_group(status, heard->status);
+    }
   }
   return status;
 }
 
 std::optional<uint64_t> Node::state_digest() const {
-  const state::State* state = local_state();
+  const StateSnapshot state = snapshot();
   if (state == nullptr || state->keys_dropped() || control_.is_witness()) return std::nullopt;
   return state->digest();
 }
@@ -159,8 +174,8 @@ std::optional<uint64_t> Node::state_digest() const {
 std::vector<GroupDigest> Node::group_digests() const {
   std::vector<GroupDigest> digests;
   for (const auto& [group, replica] : groups_->replicas().all()) {
-    const state::State* state = replica->local_state();
-    if (state != nullptr && !state->keys_dropped())
+    const StateSnapshot state = replica->snapshot();
+    if (state != nullptr && !state->keys_dropped() && !replica->is_witness())
       digests.push_back({group, replica->cluster(), state->applied(), state->digest()});
   }
   return digests;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/state_summary.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::monitor {
@@ -36,7 +37,7 @@ class QueueCensus {
   static constexpr size_t named_max = 100, name_bytes_max = 200;
 
   using States =
-      std::map<uint64_t, const state::State*>;  // by group; they may change between calls
+      std::map<uint64_t, node::StateSnapshot>;  // by group; they may change between calls
 
   // Begins a walk unless one is under way.
   void step(const States& states, WallTime now);

@@ -4,12 +4,30 @@
 
 #include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/log/snapshot_format.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node::testing {
 namespace {
+
+TEST(FrozenCopies, AreDroppedByTheirUse) {
+  using enum FrozenCopies::Use;
+  FrozenCopies copies;
+  std::map<FrozenCopies::Use, FrozenCopies::Handle> held;
+  const auto left_after = [&](FrozenCopies::Shortage shortage) {
+    for (const auto use : {snapshot, backup, search})
+      held[use] = copies.add(use, [&held, use] { held.erase(use); });
+    copies.relieve(shortage);
+    EXPECT_EQ(held.size(), 1u);
+    return held.begin()->first;
+  };
+  EXPECT_EQ(left_after(FrozenCopies::Shortage::between_entries), snapshot);
+  EXPECT_TRUE(copies.pace().has_copies());
+  EXPECT_EQ(left_after(FrozenCopies::Shortage::within_entry), search);
+  EXPECT_FALSE(copies.pace().has_copies());
+}
 
 TEST(ApplyPace, FollowsTheSlowestCopyAtHighPressure) {
   ApplyPace pace;
@@ -69,7 +87,7 @@ class ShortOfMemory : public ::testing::Test {
     return cluster.at(id)->replies[ticket];
   }
   void press(uint64_t id, MemoryPressure pressure) {
-    submit(id, [&] { return node(id).replica()->set_pressure(pressure), Ticket(); });
+    submit(id, [&] { return inspect(node(id))->set_pressure(pressure), Ticket(); });
   }
   Ticket save(uint64_t id) {
     return submit(id, [&] { return *node(id).save(); });
@@ -150,7 +168,7 @@ TEST_F(ShortOfMemory, ASnapshotOnAFullDiskHoldsNothingUp) {
   press(leader, MemoryPressure::critical);
   cluster.disk(leader).set_capacity(cluster.disk(leader).used_bytes() + (3u << 20));
   EXPECT_THAT(reply_to(leader, save(leader)), ::testing::HasSubstr("not written"));
-  EXPECT_TRUE(node(leader).replica()->apply_pace().allows_entry());
+  EXPECT_TRUE(inspect(node(leader))->frozen_copies().pace().allows_entry());
   EXPECT_EQ(cluster.ask(leader, "del", {"key0"}), ":1\r\n");
 }
 
@@ -166,7 +184,7 @@ TEST_F(ShortOfMemory, AViewIsDroppedOnceItKeepsOldValues) {
 }
 
 TEST_F(ShortOfMemory, DigestsArePostponed) {
-  StateChecks& checks = node(leader).replica()->state_checks();
+  StateChecks& checks = inspect(node(leader))->state_checks();
   checks.applied(state_of(leader), 0);  // all parts are due
   press(leader, MemoryPressure::high);
   EXPECT_FALSE(checks.idle());

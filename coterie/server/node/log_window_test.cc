@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/node/testing/inspect.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -79,7 +80,7 @@ TEST_F(SmallWindow, AStartReplaysTheLogInPieces) {
 TEST_F(SmallWindow, PressureAndOtherGroupsShrinkIt) {
   cluster.simulation.crash(NodeId(follower));
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(cluster.set(leader, "key", std::string(100, 'x')));
-  Replica& replica = *cluster.at(leader)->node()->replica();
+  Replica& replica = *inspect(cluster.at(leader)->node());
   const auto entries_after = [&](const std::function<void()>& change) {
     cluster.simulation.poke(NodeId(leader), change);
     cluster.simulation.run_for(milliseconds(100));

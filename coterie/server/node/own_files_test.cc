@@ -269,8 +269,8 @@ TEST(LostValues, TheirKeysAreNamedAndNoScriptMeetsThem) {
   CheckedCluster cluster(1, with_cold_values);
   cluster.make_files();
   cluster.damage(".values", "<7>");
-  EXPECT_THAT(cluster.request([](ControlGroup& node) {
-    return node.read_backup(1, {BackupRequest::Kind::snapshot});
+  EXPECT_THAT(cluster.request([&](ControlGroup& /*control*/) {
+    return cluster.at(1)->whole_node().read_backup(1, {BackupRequest::Kind::snapshot});
   }),
               HasSubstr("delete the key \"7\" in database 0\r\n"));
   EXPECT_THAT(cluster.simulation.log_lines(),

@@ -43,9 +43,7 @@ bool could_accept(const state::CommandDefinition& command, const std::vector<std
 }
 
 audit::Outcome outcome_of_reply(std::string_view reply) {
-  if (!state::has_failed(reply)) return audit::Outcome::ok;
-  return state::failure_of(reply) == state::Failure::unknown ? audit::Outcome::unknown
-                                                             : audit::Outcome::failed;
+  return state::has_failed(reply) ? audit::Outcome::failed : audit::Outcome::ok;
 }
 
 std::string_view error_code_of(std::string_view reply) {

@@ -30,17 +30,14 @@ Joiner::Joiner(world::NetWorld& world, node::ControlGroup& node, const ServeOpti
 }
 
 bool Joiner::has_only_run_alone() const {
-  return node_.replica() != nullptr && node_.roster().version == 0 &&
-         node_.replica()->raft().last_index() &&
-         node_.replica()->raft().membership().members.size() == 1 &&
-         node_.replica()->raft().may_vote();
+  const node::ConsensusReport consensus = node_.consensus();
+  return consensus.may_vote && consensus.last && node_.roster().version == 0 &&
+         node_.membership().newest.members.size() == 1;
 }
 
 void Joiner::warn_if_it_votes() {
   const node::Seat* seat = node_.roster().find(options_.node);
-  const bool votes = seat != nullptr
-                         ? !seat->read_replica
-                         : node_.replica() != nullptr && node_.replica()->raft().may_vote();
+  const bool votes = seat != nullptr ? !seat->read_replica : node_.consensus().may_vote;
   if (!votes || std::exchange(warned_of_vote_, true)) return;
   world_.log(world::LogLevel::warning,
              fmt::format("--read-replica has no effect: node {0} has the place of a voter. To make "
@@ -53,7 +50,7 @@ void Joiner::attempt() {
   if (node_.removed()) return;
   if (options_.read_replica) warn_if_it_votes();
   const bool serves = node_.not_ready_reason().empty() && !has_only_run_alone();
-  const bool has_peers = node_.replica() != nullptr && !has_only_run_alone();
+  const bool has_peers = node_.is_enrolled() && !has_only_run_alone();
   if (serves || (has_peers && !first_attempt_ && pause_ < join_pause_most)) return try_later({});
   call([](JoinTarget& target) { return target.list(); },
        [this](const ListedCluster& listed) { on_list(listed); });
@@ -78,7 +75,7 @@ void Joiner::await(const std::shared_ptr<Call>& under_way, const Then& then) {
   }
   if (under_way->outcome) return then(*under_way->outcome);
   // A node that has data usually does not need the answer.
-  const bool matters = !first_attempt_ || node_.replica() == nullptr;
+  const bool matters = !first_attempt_ || !node_.is_enrolled();
   try_later(matters ? under_way->outcome.error().message : "");
 }
 

@@ -125,21 +125,19 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory) 
 
 void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Instant now) {
   const node::ControlGroup& node = groups.control();
-  const state::State* state = node.local_state();
-  if (state == nullptr) return;
+  if (!node.is_enrolled()) return;
   next_look_ = now + look_interval;
   if (now >= next_look_at_limit_) {
     next_look_at_limit_ = now + limit_look_interval;
     follow_limit(world);
   }
   // In a sharded cluster the fullest replica speaks for the node.
-  for (const GroupId group : groups.held_here()) {
-    const state::State* replica = groups.local_state(group);
-    if (replica != nullptr && !replica->keys_dropped() &&
-        state::memory_level(replica->data()) >= state::memory_level(state->data()))
-      state = replica;
+  const node::Group* fullest = &node;
+  for (const auto& [id, group] : groups.replicas().all()) {
+    if (groups.summary(id).has_keys && group->memory().level >= fullest->memory().level)
+      fullest = group;
   }
-  if (const std::string line = warnings_.observe(*state); !line.empty())
+  if (const std::string line = warnings_.observe(*fullest->snapshot()); !line.empty())
     world.log(world::LogLevel::warning, line);
   if (looks_while_ready_ < looks_of_a_start && node.not_ready_reason().empty() &&
       ++looks_while_ready_ == looks_of_a_start)

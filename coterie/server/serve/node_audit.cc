@@ -87,14 +87,15 @@ void NodeAudit::tick() {
 }
 
 void NodeAudit::watch_members(const node::ControlGroup& node) {
-  if (node.replica() == nullptr) return;
-  const raft::Raft& raft = node.replica()->raft();
-  const Index since = raft.membership_index();
-  if (since > raft.commit() || (since == members_checked_at_ && !members_.empty())) return;
+  if (!node.is_enrolled()) return;
+  const node::ConsensusReport consensus = node.consensus();
+  const Index since = consensus.membership_index;
+  if (since > consensus.commit || (since == members_checked_at_ && !members_.empty())) return;
   members_checked_at_ = since;
+  const raft::Membership membership = node.membership().newest;
   std::vector<std::string> members;
-  members.reserve(raft.membership().members.size());
-  for (const raft::Member& member : raft.membership().members) {
+  members.reserve(membership.members.size());
+  for (const raft::Member& member : membership.members) {
     members.push_back(fmt::format("{} {} {}", member.node,
                                   member.voter          ? (member.witness ? "witness" : "voter")
                                   : member.standby      ? "standby"
@@ -189,11 +190,11 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
   log_->write(record, now);
 }
 
-void NodeAudit::record_transaction(const std::vector<Command>& commands, std::string_view reply) {
+void NodeAudit::record_transaction(const std::vector<Command>& commands, std::string_view reply,
+                                   bool unknown) {
   skip_protocol_marks(reply);
   const auto elements = state::array_elements(reply);
   if (!elements) {
-    const bool unknown = outcome_of_reply(reply) == audit::Outcome::unknown;
     for (const Command& command : commands)
       record(command, unknown ? audit::Outcome::unknown : audit::Outcome::failed, reply);
     return;
@@ -246,17 +247,18 @@ void NodeAudit::dispatched(const Client& client, bool held) {
   if (held) {
     unanswered_.erase({client.info().id, sequence});
   } else {
-    answered(client, sequence, {});  // it is still here if it has no reply, as SHUTDOWN
+    answered(client, sequence, {}, false);  // it is still here if it has no reply, as SHUTDOWN
   }
 }
 
-void NodeAudit::answered(const Client& client, uint64_t sequence, std::string_view reply) {
+void NodeAudit::answered(const Client& client, uint64_t sequence, std::string_view reply,
+                         bool is_unknown) {
   const auto found = unanswered_.find({client.info().id, sequence});
   if (found == unanswered_.end()) return;
   const std::vector<Command> commands = std::move(found->second);
   unanswered_.erase(found);
-  if (!commands[0].within.empty()) return record_transaction(commands, reply);
-  record(commands[0], outcome_of_reply(reply), reply);
+  if (!commands[0].within.empty()) return record_transaction(commands, reply, is_unknown);
+  record(commands[0], is_unknown ? audit::Outcome::unknown : outcome_of_reply(reply), reply);
 }
 
 void NodeAudit::executed_in_script(const Client* client, uint32_t user,
@@ -264,7 +266,7 @@ void NodeAudit::executed_in_script(const Client* client, uint32_t user,
   if (!is_audited(call.command, call.args)) return;
   Actor actor = client != nullptr ? actor_of(*client) : Actor{};
   // The connection may have logged in as somebody else since. The state also knows the newest users.
-  const state::State* state = context_->view().local_state();
+  const node::Catalog* state = context_->view().catalog();
   const bool has_users = state != nullptr && state->users() != nullptr;
   const state::Users& users = has_users ? *state->users() : state::Users::initial();
   if (const state::Account* account = users.find(user)) actor.user = account->name;

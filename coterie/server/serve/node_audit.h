@@ -63,7 +63,8 @@ class NodeAudit final : public Audit {
   void dispatched(const Client& client, bool held) override;
   std::string_view queueing(const Client& client, const state::CommandDefinition& command,
                             std::span<const std::string_view> words) override;
-  void answered(const Client& client, uint64_t sequence, std::string_view reply) override;
+  void answered(const Client& client, uint64_t sequence, std::string_view reply,
+                bool is_unknown) override;
   void executed_in_script(const Client* client, uint32_t user, const state::ObservedCall& call,
                           std::string_view reply) override;
   void left(const Client& client) override;
@@ -85,7 +86,8 @@ class NodeAudit final : public Audit {
   std::optional<Command> command_of(const Client& client, const state::CommandDefinition& command,
                                     std::span<const std::string_view> words) const;
   void record(const Command& command, audit::Outcome outcome, std::string_view reply);
-  void record_transaction(const std::vector<Command>& commands, std::string_view reply);
+  void record_transaction(const std::vector<Command>& commands, std::string_view reply,
+                          bool unknown);
   void tick();
 
   world::NetWorld& world_;

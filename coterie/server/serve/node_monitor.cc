@@ -67,12 +67,12 @@ monitor::Reading NodeMonitor::read() {
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
   for (const auto& [id, group] : held_) {
-    const uint64_t rounds = group->replica() != nullptr ? group->replica()->leased_rounds() : 0;
+    const uint64_t rounds = group->consensus().leased_rounds;
     const uint64_t before = std::exchange(leased_rounds_[id], rounds);
     leased_read_batches_ += rounds >= before ? rounds - before : rounds;
   }
   reading.leased_read_batches = leased_read_batches_;
-  if (const state::State* local = node_.local_state()) {
+  if (const node::StateSnapshot local = node_.snapshot()) {
     reading.counted_bytes = state::counted_bytes(local->data());
     reading.credit_bytes = state::credit_bytes(local->data());
     reading.data_limit_bytes = state::data_limit_bytes(local->data());
@@ -123,8 +123,8 @@ void NodeMonitor::sample() {
 }
 
 monitor::QueueCensus::States NodeMonitor::states() const {
-  monitor::QueueCensus::States all{{state::control_group.value, node_.local_state()}};
-  for (const auto group : groups_.held_here()) all[group.value] = groups_.local_state(group);
+  monitor::QueueCensus::States all{{state::control_group.value, node_.snapshot()}};
+  for (const auto group : groups_.held_here()) all[group.value] = groups_.snapshot(group);
   std::erase_if(
       all, [](const auto& one) { return one.second == nullptr || one.second->keys_dropped(); });
   return all;
@@ -145,10 +145,10 @@ monitor::QueueFigures NodeMonitor::queues(bool with_names) {
 }
 
 void NodeMonitor::after_turn() {
-  if (node_.replica() == nullptr) return;
-  const raft::Raft& raft = node_.replica()->raft();
-  if (events_.is_new_leader(raft.term(), raft.leader()))
-    events_.note_leader(raft.term(), raft.leader(), world_.now().wall);
+  if (!node_.is_enrolled()) return;
+  const node::ConsensusReport control = node_.consensus();
+  if (events_.is_new_leader(control.term, control.leader))
+    events_.note_leader(control.term, control.leader, world_.now().wall);
 }
 
 std::optional<http::HttpReply> NodeMonitor::page(const http::HttpRequest& request) {

@@ -331,9 +331,7 @@ class Server {
   // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.
   uint64_t read_activity() {
     uint64_t sum = 0;
-    for (const auto& [id, group] : node_->held_groups()) {
-      if (const node::Replica* replica = group->replica()) sum += replica->read_activity();
-    }
+    for (const auto& [id, group] : node_->held_groups()) sum += group->consensus().read_activity;
     return sum / node_->held_groups().size();
   }
 

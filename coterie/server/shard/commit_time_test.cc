@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -57,7 +58,7 @@ TEST_F(CommitTime, ADeadCoordinatorHoldsItsKeysOnlyForAFewCommits) {
     cluster_.at(3).write(1, {"mset", "a", "1", "b", "1"}, [](const std::string& /*reply*/) {});
   });
   ASSERT_TRUE(cluster_.until(
-      [&] { return groups.local_state(GroupId(2))->data().shard->locks.holds_any(); }));
+      [&] { return node::live_state(groups.find(GroupId(2)))->data().shard->locks.holds_any(); }));
   cluster_.simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
   const Instant began = cluster_.simulation.now();
   EXPECT_EQ(cluster_.run({"incr", "a"}), cluster_.run({"incr", "b"}));

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 
@@ -96,7 +97,7 @@ TEST(ControlVoters, ARestartedNodeAsksForNoUpgradeBeforeItKnowsTheLevel) {
   cluster.simulation.disk(NodeId(1)).copy_files(
       sim::SimDisk(1), [](const std::string& name) { return name == "history"; });
   cluster.simulation.start(NodeId(1));
-  ASSERT_FALSE(cluster.at(1).node->local_state()->has(Feature::sharded_backups));
+  ASSERT_FALSE(node::live_state(cluster.at(1).node->control())->has(Feature::sharded_backups));
   const std::string reply = cluster.await([](node::Node& node) {
     return node.read_backup(1, {.kind = node::BackupRequest::Kind::point});
   });

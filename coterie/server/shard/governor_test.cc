@@ -3,6 +3,7 @@
 #include <set>
 
 #include "coterie/base/out_of_memory.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::shard::testing {
@@ -38,7 +39,7 @@ class GovernedNode : public ::testing::Test {
   bool all_groups_come_to(node::MemoryPressure pressure) {
     return nodes.until([&] {
       return std::ranges::all_of(nodes.at(1).node->held_groups(), [&](const auto& one) {
-        return one.second->replica()->pressure() == pressure;
+        return one.second->pressure() == pressure;
       });
     });
   }

@@ -16,6 +16,7 @@ uint64_t count_of_slots(const state::SlotRanges& ranges) {
 }
 
 bool counts_on(const state::GroupRecord& record, NodeId node) {
+  if (record.witness == node) return record.takes_witness();
   return std::ranges::count(record.members, node) > 0 && std::ranges::count(record.nodes, node) > 0;
 }
 
@@ -54,7 +55,7 @@ node::GroupHealth HealthWatch::health_of_control(const node::Shards& shards) con
   }
   control.record.members = control.status.voters;
   control.record.copies = static_cast<uint8_t>(std::min<size_t>(control.status.voters.size(), 255));
-  if (const state::State* state = groups_.local_state(state::control_group))
+  if (const node::StateSnapshot state = groups_.snapshot(state::control_group))
     add_condition(control.status, *state, groups_.now().wall);
   return control;
 }
@@ -73,9 +74,9 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
                                        ? health_of_control(shards)
                                        : node::GroupHealth{record, shards.group_status(record.id)});
     group.slots = count_of_slots(record.slots);
-    const state::State* own = groups_.local_state(record.id);
-    group.is_here = own != nullptr;
-    health.own_bytes += own != nullptr ? own->memory_bytes() : 0;
+    const node::Group* own = groups_.find(record.id);
+    group.is_here = own != nullptr && own->is_enrolled();
+    health.own_bytes += own != nullptr ? own->memory().data_bytes : 0;
   }
   health.moves.reserve(map.moves.size());
   for (const state::SlotMove& planned : map.moves) {
@@ -95,7 +96,7 @@ GroupId first_replica_missing(const NodeGroups& groups) {
   for (const state::GroupRecord& record : groups.map()->groups) {
     const node::Group* group = groups.replicas().find(record.id);
     if (counts_on(record, groups.self()) && groups.leader(record.id) && group != nullptr &&
-        group->replica() == nullptr)
+        !group->is_enrolled())
       return record.id;
   }
   return {};
@@ -109,7 +110,8 @@ GroupId first_replica_behind(const NodeGroups& groups, bool skips_leaderless) {
       continue;
     if (group == nullptr || !group->not_ready_reason().empty() || !group->freshness().complete_at)
       return record.id;
-    const raft::Member* own = group->replica()->raft().membership().find(groups.self());
+    const raft::Membership members = group->membership().newest;
+    const raft::Member* own = members.find(groups.self());
     if (own == nullptr || !own->voter) return record.id;
   }
   return {};

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
@@ -37,7 +38,7 @@ TEST(ShardHealth, ARestartedNodeIsReadyWhenItsReplicasHaveCaughtUp) {
   cluster.simulation.wipe(NodeId(3));
   cluster.simulation.start(NodeId(3));
   ASSERT_TRUE(cluster.until([&] { return cluster.at(3).node->not_ready_reason().empty(); }));
-  const state::State* copied = cluster.at(3).node->groups().local_state(GroupId(2));
+  const state::State* copied = node::live_state(cluster.at(3).node->groups().find(GroupId(2)));
   ASSERT_NE(copied, nullptr);
   EXPECT_EQ(copied->keys(), 1u);
 }

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/state_data.h"
@@ -62,7 +63,7 @@ TEST_F(PrefixRule, ThatIsOlderThanTheShardsHoldsInEveryLaterGroup) {
   change({.kind = Kind::pin, .group = GroupId(4), .tag = "q:"});
   EXPECT_EQ(gathered(), keys);
   EXPECT_EQ(cluster.run({"incr", key(3)}), ":1\r\n");
-  const state::State& newest = *cluster.at(1).node->groups().local_state(GroupId(4));
+  const state::State& newest = *node::live_state(cluster.at(1).node->groups().find(GroupId(4)));
   EXPECT_EQ(state::version_of(newest.data().keyspace.prefix_rules()),
             1u);  // one step within one group
   EXPECT_NE(

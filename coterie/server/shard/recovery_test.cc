@@ -4,7 +4,9 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/host/testing/restore_test_util.h"
+#include "coterie/server/journal/redo.h"
 #include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/revision_skip.h"
@@ -32,7 +34,7 @@ class AfterALoss : public ::testing::Test {
   std::string run(const std::vector<std::string>& words) { return cluster->run(words); }
   NodeGroups& groups(uint64_t id = 1) { return cluster->at(id).node->groups(); }
   const state::ShardState& shard_of(uint64_t group) {
-    return *groups().local_state(GroupId(group))->data().shard;
+    return *node::live_state(groups().find(GroupId(group)))->data().shard;
   }
   int64_t new_token(const std::string& key) {
     return std::stoll(run({"set", key, "holder", "TOKEN"}).substr(1));
@@ -71,15 +73,24 @@ class AfterALoss : public ::testing::Test {
     const auto parsed = parse_file_of_group(file);
     return parsed ? parsed->first.value : 1;
   }
+  // Without a journal, which has records of all groups.
+  Files files_at(uint64_t id) {
+    sim::SimDisk disk(1);
+    disk.copy_files(cluster->simulation.disk(NodeId(id)));
+    if (const auto redo = journal::read_journal(disk).value())
+      journal::carry_out(disk, *redo, [](const Result<void>& done) { EXPECT_TRUE(done); });
+    disk.run_completions();
+    return node::testing::files_of(disk);
+  }
   Files copy_of(uint64_t group, uint64_t id = 1) {
-    Files files = node::testing::files_of(cluster->simulation.disk(NodeId(id)));
+    Files files = files_at(id);
     std::erase_if(files, [&](const auto& file) { return group_of(file.first) != group; });
     return files;
   }
   // Restarts the node with other files for these groups.
   void replace(uint64_t id, const std::map<uint64_t, Files>& replicas) {
     cluster->simulation.crash(NodeId(id), {.kind = sim::CrashKind::process});
-    Files all = node::testing::files_of(cluster->simulation.disk(NodeId(id)));
+    Files all = files_at(id);
     std::erase_if(all, [&](const auto& file) { return replicas.contains(group_of(file.first)); });
     for (const auto& [group, files] : replicas) all.insert(files.begin(), files.end());
     cluster->simulation.wipe(NodeId(id));
@@ -127,7 +138,7 @@ class AfterALoss : public ::testing::Test {
     pass(seconds(3));
     for (const state::GroupRecord& group : groups().map()->groups) {
       for (const uint64_t id : {1, 2, 3})
-        ASSERT_NE(groups(id).local_state(group.id), nullptr) << "node " << id;
+        ASSERT_NE(node::live_state(groups(id).find(group.id)), nullptr) << "node " << id;
       EXPECT_EQ(state::slot_ranges_text(state::ranges_of(shard_of(group.id.value).owned)),
                 state::slot_ranges_text(group.slots));
       EXPECT_EQ(shard_of(group.id.value).locks.all().size(), 0u);
@@ -200,7 +211,7 @@ TEST_F(AfterALoss, ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived) {
   slow_the_network();
   begin_to_move("{a}", 2);
   ASSERT_TRUE(cluster->until([&] {
-    return state::import_footprint(groups().local_state(GroupId(2))->data()).nominal > 0;
+    return state::import_footprint(node::live_state(groups().find(GroupId(2)))->data()).nominal > 0;
   }));
   const Files copy = copy_of(2);
   ASSERT_TRUE(cluster->settles());
@@ -267,7 +278,8 @@ TEST_F(AfterALoss, AllGroupsGoOnFromCopiesOfDifferentMoments) {
 
 TEST_F(AfterALoss, ASkippedEntryLeavesTheOtherWritesOfItsGroup) {
   ASSERT_EQ(run({"set", "{b}poison", "x"}), "+OK\r\n");
-  const Index index = groups(groups().leader(GroupId(2)).value).local_state(GroupId(2))->applied();
+  const Index index =
+      node::live_state(groups(groups().leader(GroupId(2)).value).find(GroupId(2)))->applied();
   ASSERT_EQ(run({"set", "{b}later", "x"}), "+OK\r\n");
   pass(seconds(1));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}}, index));
@@ -280,7 +292,7 @@ TEST_F(AfterALoss, NoResolverRepeatsTheSkippedStepsOfATransaction) {
   cluster->simulation.poke(NodeId(1), [this] {
     cluster->at(1).write(9, {"mset", "{a}poison", "x", "{b}poison", "x"}, [](const auto&) {});
   });
-  const state::State& own = *groups().local_state(GroupId(2));
+  const state::State& own = *node::live_state(groups().find(GroupId(2)));
   const uint64_t keys = own.keys();
   ASSERT_TRUE(cluster->until([&] { return own.keys() > keys; }));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}, {3, copy_of(3)}}, own.applied()));
@@ -332,7 +344,7 @@ TEST_F(AfterALoss, ATransactionWaitsForTheRepairOfItsGroup) {
 }
 
 TEST_F(AfterALoss, ClaimedSlotsRaiseTheRevisionToThePresent) {
-  state::StateData data = groups().local_state(GroupId(3))->data();
+  state::StateData data = node::live_state(groups().find(GroupId(3)))->data();
   data.now_ms += 1'000;
   state::claim_slots(data, {{0, 0}});
   EXPECT_GE(data.revision, *state::revision_floor_at(data.now_ms));

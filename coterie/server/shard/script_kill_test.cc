@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -87,7 +88,8 @@ class ScriptCluster : public testing::ShardedProcesses {
     const auto digests = [&](uint64_t id) {
       std::vector<uint64_t> all;
       for (const auto& [number, group] : at(id).node->held_groups())
-        all.push_back(group->local_state() != nullptr ? group->local_state()->digest() : id);
+        all.push_back(node::live_state(*group) != nullptr ? node::live_state(*group)->digest()
+                                                          : id);
       return all;
     };
     simulation.run_for(seconds(2));

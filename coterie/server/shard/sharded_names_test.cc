@@ -1,6 +1,7 @@
 // ONCE and FENCE on whole nodes: through the first sharding, the upgrade to level 13, and slot moves.
 #include <gmock/gmock.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -40,7 +41,9 @@ TEST(ShardedNames, LeaveTheControlGroupAfterAnUpgrade) {
   cluster.change({.count = 2});
   ASSERT_TRUE(cluster.settles());
   use_names(cluster);
-  const auto in_control = [&] { return cluster.at(1).node->local_state()->data().once.clients(); };
+  const auto in_control = [&] {
+    return node::live_state(cluster.at(1).node->control())->data().once.clients();
+  };
   EXPECT_EQ(in_control(), 2u);
   cluster.options().replica.feature_level = feature_level_known;
   for (const NodeId id : cluster.simulation.nodes()) {

@@ -7,6 +7,7 @@
 #include "coterie/server/host/node.h"
 #include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -152,7 +153,7 @@ TEST_F(WholeNodes, ReadFromTheirOwnReplicaAndCountIt) {
   shard();
   simulation_.run_for(seconds(1));
   const auto hits_at = [&](uint64_t id) {
-    return at(id).node->groups().local_state(group)->data().activity->counters.hits;
+    return node::live_state(at(id).node->groups().find(group))->data().activity->counters.hits;
   };
   const uint64_t before = hits_at(leader_);
   for (const std::string_view value : {"1", "2", "3"}) {
@@ -229,7 +230,7 @@ TEST_F(WholeNodes, UseTheLeasesOfFollowers) {
     ASSERT_EQ(ask(follower_, get("key")), "$5\r\nvalue\r\n");
     simulation_.run_for(milliseconds(5));
   }
-  EXPECT_GT(at(follower_).node->groups().find(group)->replica()->leased_rounds(), 100);
+  EXPECT_GT(node::inspect(at(follower_).node->groups().find(group))->leased_rounds(), 100);
 }
 
 TEST_F(WholeNodes, RefuseAReadThatNamesANewerCatalog) {
@@ -262,7 +263,7 @@ TEST_F(WholeNodes, PauseReadsWhoseRepliesTheNetworkCannotCarrySoFast) {
     return ticket;
   });
   const node::Group& served = *at(leader_).node->groups().find(group);
-  const state::Activity& reads = *served.local_state()->data().activity;
+  const state::Activity& reads = *node::live_state(served)->data().activity;
   simulation_.run_for(milliseconds(20));
   EXPECT_GT(reads.counters.hits, 30);
   EXPECT_LT(reads.counters.hits, 40);
@@ -300,13 +301,13 @@ TEST_F(WholeNodes, SaveAllTheirReplicasBeforeTheyAnswer) {
   simulation_.run_for(seconds(5));  // until the map has stopped changing
   const auto save = [](node::Node& node) { return node.save().value(); };
   const auto changes = [&] { return at(leader_).node->status().saves.changes; };
-  const raft::Raft& raft = at(leader_).node->groups().find(group)->replica()->raft();
+  const raft::Raft& raft = node::inspect(at(leader_).node->groups().find(group))->raft();
   EXPECT_LT(changes(), 1'000'000);
   ASSERT_EQ(ask(leader_, save), "+OK\r\n");
   const std::string value(4u << 20, 'v');
   ASSERT_EQ(ask(leader_, write("set", {"large", value})), "+OK\r\n");
   ASSERT_EQ(ask(leader_, write("incr", {"counter"})), ":1\r\n");
-  const Index written = at(leader_).node->groups().local_state(group)->applied();
+  const Index written = node::live_state(at(leader_).node->groups().find(group))->applied();
   EXPECT_GT(changes(), 0);
   EXPECT_EQ(ask(leader_, save), "+OK\r\n");
   EXPECT_GE(raft.snapshot().index, written);

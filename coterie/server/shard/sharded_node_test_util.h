@@ -75,6 +75,8 @@ class ShardedProcesses {
       simulation.add_node(id, [this, id = id](world::World& world) {
         node::NodeOptions own = options_;
         own.node = id;
+        own.replica.raft.witness &=
+            id == options_.named.rbegin()->first;  // only the last can be one
         return std::make_unique<ShardedProcess>(world, own);
       });
     }

@@ -6,17 +6,6 @@
 namespace coterie::shard {
 
 namespace {
-RouterOptions router_options(world::World& world, const node::ReplicaOptions& replica,
-                             node::ClientSink& clients, bool was_running) {
-  const Duration election_timeout = replica.raft.election_timeout_min;
-  return {.run = world.entropy(),
-          .request_timeout = replica.request_timeout,
-          .patience = node::in_proportion(RouterOptions().patience, election_timeout),
-          .linger = milliseconds(1),
-          .clients = &clients,
-          .follows_direct_requests = was_running};
-}
-
 std::function<std::vector<NodeId>()> all_nodes_of(const NodeGroups& groups) {
   return [&groups] {
     std::vector<NodeId> all = groups.control().peers();
@@ -51,19 +40,11 @@ SlotRepair::Options repair_options(world::World& world, const NodeGroups& groups
 }
 }  // namespace
 
-Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients,
-                   bool was_running)
-    : options(router_options(world, groups.control().options().replica, clients, was_running)),
-      lanes(groups, options),
+Sharding::Sharding(world::World& world, NodeGroups& groups, Lanes& all_lanes, bool was_running)
+    : lanes(all_lanes),
       mover(groups, lanes.coordinator(), mover_options(world, groups)),
-      backups(groups, lanes.coordinator(), options,
-              groups.control().options().replica.snapshot_step_bytes_max,
-              [&groups](GroupId group) {
-                node::Replica* replica = groups.replica_of(group);
-                return replica == nullptr ? nullptr : &replica->backup_readers();
-              }),
       watch(groups, lanes, mover),
-      repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)),
+      repair(groups, lanes.coordinator(), repair_options(world, groups, lanes.options().patience)),
       subscribers(world, groups),
       loads(groups, lanes.slot_uses(), all_nodes_of(groups)),
       reach(groups, was_running) {}
@@ -71,23 +52,17 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
 void Sharding::turn(Instant now) {
   subscribers.turn(now);
   mover.turn();
-  backups.turn();
   watch.turn(now);
   repair.turn(now);
   loads.turn(now);
-  lanes.turn();
 }
 
 Instant Sharding::next_deadline() const {
-  if (lanes.has_work()) return Instant{INT64_MIN};
-  return std::min({lanes.next_deadline(), mover.next_deadline(), subscribers.next_deadline(),
-                   backups.next_deadline(), loads.next_deadline()});
+  return std::min({mover.next_deadline(), subscribers.next_deadline(), loads.next_deadline()});
 }
 
 void Sharding::take_answers(node::Group::Answers& answers) {
-  for (auto& answer : lanes.take_answers()) answers.push_back(std::move(answer));
   for (auto& answer : subscribers.take_answers()) answers.push_back(std::move(answer));
-  for (auto& answer : backups.take_answers()) answers.push_back(std::move(answer));
 }
 
 }  // namespace coterie::shard

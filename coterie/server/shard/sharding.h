@@ -1,7 +1,6 @@
 // What works across the groups of a sharded cluster. A node makes it when it first knows a shard map.
 #pragma once
 
-#include "coterie/server/shard/backups/cluster_backups.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/groups/subscriber_relay.h"
 #include "coterie/server/shard/health_watch.h"
@@ -15,18 +14,14 @@ namespace coterie::shard {
 
 struct Sharding {
   // `was_running`: the node has served clients without a map. All references outlive it.
-  Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients, bool was_running);
-  ~Sharding() { lanes.coordinator().close(); }
+  Sharding(world::World& world, NodeGroups& groups, Lanes& all_lanes, bool was_running);
 
   void turn(Instant now);
   Instant next_deadline() const;
   void take_answers(node::Group::Answers& answers);  // appends them
-  bool idle() const { return lanes.idle() && mover.idle(); }
 
-  const RouterOptions options;
-  Lanes lanes;
+  Lanes& lanes;
   Mover mover;
-  ClusterBackups backups;
   HealthWatch watch;
   SlotRepair repair;
   SubscriberRelay subscribers;

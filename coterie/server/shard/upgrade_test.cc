@@ -1,6 +1,7 @@
 // Sharded clusters under load that stay at feature level 12, and that go from there to the newest.
 #include <gmock/gmock.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 
@@ -74,9 +75,9 @@ class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
   void expect_level(uint16_t level, size_t voters) {
     for (uint64_t id = 1; id <= 4; ++id) {
       for (const auto& [group, held] : cluster.at(id).node->held_groups())
-        EXPECT_EQ(held->local_state()->feature_level(), level);
+        EXPECT_EQ(node::live_state(*held)->feature_level(), level);
     }
-    EXPECT_EQ(cluster.at(1).node->control().replica()->raft().membership().voters(), voters);
+    EXPECT_EQ(node::inspect(cluster.at(1).node->control())->raft().membership().voters(), voters);
   }
 
   std::map<uint64_t, uint64_t> steps{{1, 0}, {2, 0}, {3, 0}, {4, 0}};  // by node

@@ -77,7 +77,7 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehea
       lacks_a_step |= over_budget && !is_shard_answer(rehearsed.replies.back());
       rehearsed.growth.push_back(
           {growth_since(before, state_), check.take_asked_bytes(), over_budget});
-    } else if (failure_of(rehearsed.replies.back()) == Failure::out_of_memory) {
+    } else if (is_out_of_memory_error(rehearsed.replies.back().view())) {
       return asked.divisible ? reply_error("ERR no room for all these commands")
                              : rehearsed.replies.back();
     }

@@ -32,13 +32,13 @@ void TurnRunner::after_replies() {
 bool TurnRunner::has_parameters() const { return can_announce() && !unannounced_parameters(); }
 
 bool TurnRunner::can_announce() const {
-  const state::State* state = node_.local_state();
+  const node::Catalog* state = node_.catalog();
   return state != nullptr && state::is_known_at(configure_command(), state->feature_level()) &&
          !node_.control().is_witness() && node_.control().not_ready_reason().empty();
 }
 
 std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
-  const state::State* state = node_.local_state();
+  const node::Catalog* state = node_.catalog();
   const auto& started_with = state->settings().started_with;
   const auto recorded = started_with.find(self_);
   // One that the cluster does not know yet would have all the others refused with it.
@@ -60,7 +60,7 @@ void TurnRunner::announce_parameters() {
   const std::string node = std::to_string(self_.value);
   std::vector<std::string_view> args{node};
   for (const auto& [name, text] : *values) args.insert(args.end(), {name, text});
-  node_.control().write(configure_command(), 0, args);
+  node_.router().write({}, configure_command(), 0, args, {});
 }
 
 }  // namespace coterie::server

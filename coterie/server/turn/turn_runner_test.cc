@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace coterie::server {
@@ -48,7 +49,8 @@ class StartParameters : public ::testing::Test {
   }
   const state::State& state_after(Duration time) {
     simulation_.run_for(time);
-    return *static_cast<LoneNode*>(simulation_.process(only_node))->node->local_state();
+    return *node::live_state(
+        static_cast<LoneNode*>(simulation_.process(only_node))->node->control());
   }
   void restart() {
     simulation_.crash(only_node);

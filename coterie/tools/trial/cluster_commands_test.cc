@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/testing/test_client.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/clients/subscribers.h"
@@ -232,7 +233,7 @@ TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
   simulation.crash(NodeId(3));
   simulation.start(NodeId(3));
   ASSERT_TRUE(simulation.run_until(
-      [&] { return simulation.process(NodeId(3)) && at(NodeId(3)).node()->replica(); },
+      [&] { return simulation.process(NodeId(3)) && node::inspect(at(NodeId(3)).node()); },
       seconds(1)));
   call(connect(3), "SUBSCRIBE c");
   EXPECT_EQ(call(publisher, "PUBLISH c m"), "1");
@@ -484,7 +485,8 @@ TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
 TEST_F(ThreeNodes, ANewClusterHasAllCommandsThoughItsLeaderHasNotHeardAllNodes) {
   add_nodes();
   const auto founded = [&](uint64_t id) {
-    return simulation.process(NodeId(id)) != nullptr && at(NodeId(id)).node()->replica() != nullptr;
+    return simulation.process(NodeId(id)) != nullptr &&
+           node::inspect(at(NodeId(id)).node()) != nullptr;
   };
   ASSERT_TRUE(simulation.run_until([&] { return founded(1) && founded(2); }, seconds(5)));
   ASSERT_EQ(leader_at(1), 0u);

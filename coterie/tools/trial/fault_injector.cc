@@ -9,6 +9,7 @@
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/state_format.h"
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/member_operator.h"
 
@@ -84,7 +85,8 @@ bool FaultInjector::in_side(NodeId node, uint32_t side) {
 bool FaultInjector::whole(NodeId node) const {
   if (!simulation_.running(node)) return false;
   const auto* served = static_cast<const ServedNode*>(simulation_.process(node));
-  const node::Replica* replica = served->node() == nullptr ? nullptr : served->node()->replica();
+  const node::Replica* replica =
+      served->node() == nullptr ? nullptr : node::inspect(served->node());
   if (replica == nullptr) return false;
   const raft::Raft& raft = replica->raft();
   if (members_ != nullptr ? !members_->has_its_place(node) : !is_full_member(raft, nodes_.size()))

@@ -7,6 +7,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/fault_injector.h"
 
 namespace coterie::trial {
@@ -25,7 +26,8 @@ std::optional<NodeId> FaultInjector::leader() const {
   for (NodeId node : nodes_) {
     if (!simulation_.running(node)) continue;
     const auto* served = static_cast<const ServedNode*>(simulation_.process(node));
-    const node::Replica* replica = served->node() == nullptr ? nullptr : served->node()->replica();
+    const node::Replica* replica =
+        served->node() == nullptr ? nullptr : node::inspect(served->node());
     if (replica == nullptr || replica->raft().role() != raft::Role::leader) continue;
     newest = std::max(newest, std::optional(std::pair(replica->raft().term(), node)));
   }
@@ -83,7 +85,8 @@ void FaultInjector::look_in_storm() {
   for (NodeId node : nodes_) {
     if (!simulation_.running(node)) continue;
     const auto* served = static_cast<const ServedNode*>(simulation_.process(node));
-    const node::Replica* replica = served->node() == nullptr ? nullptr : served->node()->replica();
+    const node::Replica* replica =
+        served->node() == nullptr ? nullptr : node::inspect(served->node());
     if (replica == nullptr) continue;
     const raft::Raft& raft = replica->raft();
     Promised& promised = promised_[node];

@@ -14,6 +14,7 @@
 #include "coterie/server/connection/testing/flow_control_client.h"
 #include "coterie/server/host/node.h"
 #include "coterie/server/node/messages/shard_health.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace coterie::trial {
@@ -37,7 +38,8 @@ class FlowNode final : public world::Process {
   const server::Hub& hub() const { return hub_; }
   node::Node& node() { return *node_; }
   const raft::Raft* raft() const {
-    return node_->control().replica() == nullptr ? nullptr : &node_->control().replica()->raft();
+    return node::inspect(node_->control()) == nullptr ? nullptr
+                                                      : &node::inspect(node_->control())->raft();
   }
 
   void on_frame(NodeId from, Payload frame) override { node_->on_frame(from, std::move(frame)); }

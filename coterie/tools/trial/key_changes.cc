@@ -12,6 +12,7 @@
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/log/value_format.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
@@ -181,8 +182,8 @@ void KeyChanges::change(NodeId node, std::optional<size_t> key) {
 
 bool KeyChanges::reports_up_to_date(NodeId node) const {
   const node::ControlGroup* served = node_of(simulation_, node);
-  if (served == nullptr || served->replica() == nullptr) return false;
-  const auto& reencryption = served->replica()->snapshotter().reencryption();
+  if (served == nullptr || node::inspect(served) == nullptr) return false;
+  const auto& reencryption = node::inspect(served)->snapshotter().reencryption();
   if (!reencryption) return false;
   const node::EncryptionStatus status = reencryption->status();
   if (!status.up_to_date || status.key_id != id_of(nodes_.at(node).current)) return false;
@@ -194,8 +195,8 @@ NodeId KeyChanges::behind(const std::vector<NodeId>& members) const {
   if (!plan_.encryption) return {};
   for (const NodeId node : members) {
     const node::ControlGroup* served = node_of(simulation_, node);
-    const bool without_setting = served != nullptr && served->replica() != nullptr &&
-                                 !served->replica()->snapshotter().reencryption();
+    const bool without_setting = served != nullptr && node::inspect(served) != nullptr &&
+                                 !node::inspect(served)->snapshotter().reencryption();
     if (!without_setting && !reports_up_to_date(node)) return node;
   }
   return {};

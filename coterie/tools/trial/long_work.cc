@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
@@ -237,7 +238,7 @@ SimClient& LongWorkChecks::new_client(NodeId node) {
 }
 
 const node::Replica& LongWorkChecks::replica(NodeId node) const {
-  return *node_of(simulation_, node)->replica();
+  return *node::inspect(node_of(simulation_, node));
 }
 
 NodeId LongWorkChecks::leader() const {

@@ -108,6 +108,12 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
   if (plan.reuse)
     options.log.reuse_secret = static_cast<uint32_t>(mix_seed(plan.seed, node.value)) | 1;
+  if (const auto most = static_cast<int64_t>(knobs.local_delay_us)) {
+    options.local_delay = [most,
+                           random = Random(mix_seed(plan.seed, 9'100 + node.value))]() mutable {
+      return random.chance(0.5) ? microseconds(random.between(0, most)) : Duration();
+    };
+  }
   options.asks_for_detours = plan.self_repair;
   if (plan.self_repair) options.replica.scrub_pause = milliseconds(500);
   options.replica.raft.witness = node == witness_of(plan);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/frame_summary.h"
 
@@ -76,7 +77,7 @@ std::optional<Posture> Recording::posture_of(NodeId node) const {
   if (options_.posture) return options_.posture(node);
   const auto* served = dynamic_cast<const ServedNode*>(simulation_.process(node));
   if (served == nullptr || served->node() == nullptr) return std::nullopt;
-  const node::Replica* replica = served->node()->replica();
+  const node::Replica* replica = node::inspect(served->node());
   if (replica == nullptr) return Posture{{}, {}, {}, {}, "in no cluster"};
   const raft::Raft& raft = replica->raft();
   Posture posture{drawn_role(raft.role()), raft.term(), raft.leader(), raft.commit(), {}};

@@ -315,12 +315,13 @@ class Reader {
         plan.knobs.large_kib > 32u << 10)
       return bad(
           "at most 10000 for `round-trip-ms`, 1073741824 for `link-kib` and 32768 for `large-kib`");
-    if (std::max({plan.knobs.link_delay_us, plan.knobs.sync_delay_us, plan.knobs.cold_keys,
-                  plan.knobs.healing_ms}) > 50'000)
+    if (std::max({plan.knobs.link_delay_us, plan.knobs.sync_delay_us, plan.knobs.local_delay_us,
+                  plan.knobs.cold_keys, plan.knobs.healing_ms}) > 50'000)
       return bad(
-          "at most 50000 for `link-delay-us`, `sync-delay-us`, `cold-keys` and `healing-ms`");
-    if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.shards > 0 || plan.zones))
-      return bad("`witness` needs three nodes or more, and no shards, zones or changes of members");
+          "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys` and "
+          "`healing-ms`");
+    if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))
+      return bad("`witness` needs three nodes or more, and no zones or changes of members");
     for (const PlannedChange& one : plan.changes) {
       if (std::max(one.node, one.peer).value > plan.nodes)
         return bad(describe(one) + ": there is no such node");

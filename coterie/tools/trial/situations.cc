@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/checks/out_of_reach.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
@@ -33,7 +34,7 @@ void Situations::add(uint32_t what, uint32_t with, uint64_t faults) {
 }
 
 uint32_t Situations::conditions_of(sim::Simulation& simulation, const raft::Raft& machine) {
-  const node::Replica& replica = *node_of(simulation, machine.node())->replica();
+  const node::Replica& replica = *node::inspect(node_of(simulation, machine.node()));
   Node& node = nodes_[machine.node()];
   const bool leads = machine.role() == raft::Role::leader;
   const auto& peers = machine.progress();

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/ambushes.h"
@@ -356,7 +357,7 @@ class Trial {
     if (!members_settle() || (operations_ && !operations_->close(serving()))) return false;
     if (!await([&] { return tiered_.unsettled(serving()); })) return false;
     for (auto& runner : runners_) runner->move_to(serving());
-    if (shards_) shards_->move_to(nodes_);
+    if (shards_) shards_->move_to(serving());
     if (shards_ && !shards_->settle()) return false;
     // What nodes report of themselves must have reached the state too, and so must evictions.
     const auto outdated = [&] {
@@ -407,7 +408,7 @@ class Trial {
       if (plan_.changes_members() ? !members_.has_its_place(node)
                                   : !is_full_member(*raft, nodes_.size()))
         return false;
-      if (!node_of(simulation_, node)->replica()->idle()) return false;
+      if (!node::inspect(node_of(simulation_, node))->idle()) return false;
       const Index applied = state_of(node).applied();
       if (applied != raft->commit() || raft->commit() != raft->last_index()) return false;
       if (applied != state_of(nodes_[0]).applied()) return false;
@@ -419,7 +420,7 @@ class Trial {
 
   std::vector<NodeId> serving() const { return without_witness(plan_, nodes_); }
   const state::State& state_of(NodeId node) {
-    return node_of(simulation_, node)->replica()->state();
+    return node::inspect(node_of(simulation_, node))->state();
   }
 
   void read_all() {

@@ -206,7 +206,7 @@ void Logins::log_out(Client& client) {
 }
 
 void Logins::follow_users() {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || state->users() == known_users_.followed) return;
   known_users_.followed = state->users();
   for (const auto& [id, client] : clients_.all()) follow(*client);

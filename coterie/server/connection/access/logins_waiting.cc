@@ -57,13 +57,13 @@ bool Logins::guards_start() const {
   const Settings& settings = context_.settings();
   if (!starting_ || !settings.guards_start) return false;
   if (has_users() || users_pending()) return true;
-  return settings.password.empty() && (began_empty_ || context_.view().local_state() == nullptr);
+  return settings.password.empty() && (began_empty_ || context_.view().catalog() == nullptr);
 }
 
 bool Logins::is_catching_up() const {
   if (!guards_start()) return false;
   const node::NodeView& view = context_.view();
-  if (view.local_state() != nullptr) return static_cast<bool>(view.leader());
+  if (view.catalog() != nullptr) return static_cast<bool>(view.leader());
   // A node with an empty disk hears of no leader until it has been taken in.
   return std::ranges::any_of(view.status().members, [&](const node::MemberStatus& member) {
     return member.connected && member.node != context_.node();
@@ -128,7 +128,7 @@ void Logins::end_of_applying() {
 }
 
 void Logins::turn() {
-  if (starting_ && context_.view().local_state() == nullptr) began_empty_ = true;
+  if (starting_ && context_.view().catalog() == nullptr) began_empty_ = true;
   const Instant now = context_.now().monotonic;
   if (caught_up_ && now >= announce_at_) announce_start();
   if (!refreshing_.empty()) {
@@ -200,7 +200,7 @@ void Logins::announce_start() {
   announce_at_ = context_.now().monotonic + announce_users_interval;
   const state::CommandDefinition& change = *state::command_by_number(state::number::change_users);
   const node::NodeView& view = context_.view();
-  if (view.leader() && state::is_known_at(change, view.local_state()->feature_level()))
+  if (view.leader() && state::is_known_at(change, view.catalog()->feature_level()))
     context_.gateway().write({}, change, 0, args, {});
 }
 

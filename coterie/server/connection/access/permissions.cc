@@ -124,7 +124,7 @@ bool may_monitor(const NodeContext& context, const Account& account) {
 // An entry is being applied, and the clients follow its users only afterwards. So this asks the state.
 bool Permissions::may_see_in_monitor(const ClientInfo& monitor,
                                      const state::CommandDefinition& command, Words args) const {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || state->users() == nullptr) return true;
   const Account* account = state->users()->find(monitor.caller.user);
   if (account == nullptr || known_users_.caller_of(monitor, *account).login < account->locked_at)

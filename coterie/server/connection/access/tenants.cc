@@ -233,7 +233,7 @@ size_t Tenants::connections_of(std::string_view user) const {
 
 // Connections beyond a lowered limit stay open. Those from addresses that are not allowed do not.
 void Tenants::follow_user_limits() {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || state->data().user_limits == user_limits_) return;
   user_limits_ = state->data().user_limits;
   for (const auto& [id, client] : clients_.all()) leave_user(*client);

@@ -41,7 +41,8 @@ class Audit {
   virtual std::string_view queueing(const Client& client, const state::CommandDefinition& command,
                                     std::span<const std::string_view> words) = 0;
   // The reply with this number in the client's ReplyQueue is known.
-  virtual void answered(const Client& client, uint64_t sequence, std::string_view reply) = 0;
+  virtual void answered(const Client& client, uint64_t sequence, std::string_view reply,
+                        bool is_unknown) = 0;
   // A script of this node has executed a command. `client` is null if it has left, or if the script
   // comes from the backlog of EVENTUAL. `user`: the id that the request carries.
   virtual void executed_in_script(const Client* client, uint32_t user,

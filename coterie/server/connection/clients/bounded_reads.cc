@@ -97,9 +97,8 @@ void BoundedReads::command_done(Client& client) {
 BoundedReads::Finding BoundedReads::examine(const Reader& reader) const {
   const node::NodeView& view = context_.view();
   const ReadBounds& bounds = reader.bounds;
-  const state::State* state = view.local_state();
   const std::optional<Duration> staleness = staleness_at(*reader.asked, view.freshness());
-  const bool behind = state == nullptr ? bool{bounds.after} : state->applied() < bounds.after;
+  const bool behind = view.summary().applied < bounds.after;
   const bool too_stale = bounds.staleness && (!staleness || *staleness > *bounds.staleness);
   if (!behind && !too_stale) return Finding::serve;
   // A token names a committed entry, and the node has all that were committed when it was given.

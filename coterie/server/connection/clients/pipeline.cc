@@ -8,7 +8,6 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
-#include "coterie/server/node/requests/pipelined_reads.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -77,7 +76,7 @@ void Pipeline::decide_reads(Route route) {
 
 void Pipeline::answer(Reply reply) {
   if (Audit* audit = shared_.context.settings().audit) [[unlikely]]
-    audit->answered(client_, replies_.end_sequence(), reply.view());
+    audit->answered(client_, replies_.end_sequence(), reply.view(), false);
   if (is_error(reply)) shared_.measurements.count_error(reply.view().substr(1));
   if (waiting()) return replies_.answered(owe_reply(), std::move(reply));
   if (!owner_.info().silent() && !owner_.closed()) outbox_.push(reply, owner_.info().protocol);
@@ -113,9 +112,8 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
 // A sharded node has no keys here, and needs no guess: its router hands writes back too.
 ReplyForecast::Guess Pipeline::guess_reply(const CommandDefinition& read, uint8_t db,
                                            Words args) const {
-  const state::State* state = shared_.context.view().local_state();
-  if (state == nullptr || COTERIE_MUTANT("flow-mixed-reads-unweighed")) return {};
-  const auto bytes = node::estimate_pipelined_reply(*state, read, db, args, largest_write_bytes_);
+  if (COTERIE_MUTANT("flow-mixed-reads-unweighed")) return {};
+  const auto bytes = shared_.context.gateway().estimate_reply(read, db, args, largest_write_bytes_);
   return bytes ? shared_.requests.forecast().guess(read.number, *bytes) : ReplyForecast::Guess();
 }
 
@@ -224,7 +222,8 @@ bool Pipeline::unblock(Reply reply) {
   const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
   waiting.plan =
       std::make_unique<ReplyPlan>(FunctionPlan{[always, reply = std::move(reply)](Reply answer) {
-        return always || state::failure_of(answer) == state::Failure::withdrawn ? reply : answer;
+        return always || node::Response(answer).failure() == node::Failure::withdrawn ? reply
+                                                                                      : answer;
       }});
   return true;
 }
@@ -250,7 +249,7 @@ bool Pipeline::ask_next_read_of_exec(uint64_t sequence, Reply& answer) {
   return true;
 }
 
-bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
+bool Pipeline::take_answer(uint64_t sequence, node::Response&& reply) {
   PendingReply& pending = replies_.at(sequence);
   if (pending.plan != nullptr) {
     if (ask_next_read_of_exec(sequence, reply)) return false;
@@ -260,7 +259,7 @@ bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
   if (owner_.info().share != nullptr && reply.size() >= PipelineOwner::charged_bytes)
     owner_.charge_reply(reply.size());
   if (Audit* audit = shared_.context.settings().audit) [[unlikely]]
-    audit->answered(client_, sequence, reply.view());
+    audit->answered(client_, sequence, reply.view(), reply.failure() == node::Failure::unknown);
   const size_t bound = shared_.context.limits().output_bytes_max;
   if (reply.size() > bound) {
     COTERIE_COVERAGE_MARK("a reply larger than may wait for a client");

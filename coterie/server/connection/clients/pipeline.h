@@ -162,7 +162,7 @@ class Pipeline {
   bool unblock(Reply reply);
   void decide_reads(Route route);
   // The node has answered. If this returns true, Client::end_answers() is due.
-  bool take_answer(uint64_t sequence, Reply&& reply);
+  bool take_answer(uint64_t sequence, node::Response&& reply);
   // Moves the replies that are ready to the outbox.
   void flush();
   void withdraw_blocked();  // REQUIRES: blocked()

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "coterie/server/connection/clients/reply_forecast.h"
-#include "coterie/server/connection/clients/ticket_table.h"
+#include "coterie/server/node/messages/ticket_table.h"
 #include "coterie/server/state/data/activity.h"
 
 namespace coterie::server {
@@ -56,7 +56,7 @@ class Requests {
 
  private:
   state::Activity& activity_;
-  TicketTable<Expected> expected_;
+  node::TicketTable<Expected> expected_;
   UndecidedReads undecided_reads_;
   ReplyForecast forecast_;
 };

@@ -314,7 +314,7 @@ constexpr CommandDefinition acl_definitions[] = {
     {.number = 1127,
      .name = "acl",
      .arity = -2,
-     .group = "server",
+     .family = state::Family::server,
      .summary = "The users, and what they may do.",
      .arguments =
          "SETUSER username [rule ...] | DELUSER username | LIST | WHOAMI | LOG [count] | ...",

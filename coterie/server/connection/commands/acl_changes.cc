@@ -64,7 +64,7 @@ Result<ChangeWords> change_words(const Services& services, Words request) {
 }
 
 bool knows_users(const NodeContext& context) {
-  const state::State* state = context.view().local_state();
+  const node::Catalog* state = context.view().catalog();
   return state != nullptr && state::is_known_at(change_users_command(), state->feature_level());
 }
 

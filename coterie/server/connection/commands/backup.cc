@@ -1,4 +1,4 @@
-// See backup.h. The node does the work (server/node/replica/backup_readers.h).
+// See backup.h. The node does the work (server/shard/backups/cluster_backups.h).
 #include "coterie/server/connection/commands/backup.h"
 
 #include <memory>

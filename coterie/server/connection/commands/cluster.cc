@@ -262,7 +262,7 @@ Outcome run_cluster_myshardid(LocalCall& call) {
 }
 
 Outcome run_cluster_keyslot(LocalCall& call) {
-  const state::State* state = call.services.view().local_state();
+  const node::Catalog* state = call.services.view().catalog();
   const std::string_view key = call.words[2];
   call.reply.integer(state != nullptr ? state->data().keyspace.slot_of(key) : state::key_slot(key));
   return Outcome::done;
@@ -525,7 +525,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .name = "cluster",
      .arity = -2,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .summary = "The nodes as a Redis Cluster.",
      .arguments = "SLOTS | SHARDS | NODES | INFO | KEYSLOT key | MYID | FAILOVER | ...",
      .subcommands = cluster_subcommands},
@@ -533,7 +533,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .name = "asking",
      .arity = 1,
      .flags = flag_fast,
-     .group = "server",
+     .family = state::Family::server,
      .categories = acl_connection,
      .summary = "Accepted; every node serves every slot.",
      .local = &runs<as_cluster<run_asking>>},
@@ -542,7 +542,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .arity = -2,
      .flags = flag_admin | flag_of_sentinel,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .audit = state::Audit::never,
      .summary = "The nodes as a Sentinel describes them.",
      .arguments = "MASTERS | GET-MASTER-ADDR-BY-NAME name | REPLICAS name | SENTINELS name | ...",
@@ -552,7 +552,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .arity = -1,
      .flags = flag_admin | flag_noscript | flag_stale | flag_refused_in_multi,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .audit = state::Audit::with_arguments,
      .summary = "Hands leadership to another node.",
      .arguments = "[TO host port [FORCE]] [TIMEOUT milliseconds]",

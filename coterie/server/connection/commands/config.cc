@@ -103,7 +103,7 @@ void change_node(Services& services, const Change& change) {
 
 // The node's own parameters follow when the cluster has taken the others.
 void change_cluster(LocalCall& call, const Change& change) {
-  const state::State* state = call.services.view().local_state();
+  const node::Catalog* state = call.services.view().catalog();
   if (state != nullptr && !state->has(Feature::zones) &&
       change.of_cluster.contains("prefer-zone")) {
     return call.reply.error(state::setting_error(
@@ -227,7 +227,7 @@ constexpr CommandDefinition config_definitions[] = {
      .name = "config",
      .arity = -2,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .summary = "The parameters of this node and of the cluster.",
      .arguments = "GET pattern [pattern ...] | SET parameter value | ...",
      .subcommands = config_subcommands},

@@ -70,7 +70,7 @@ constexpr state::CommandDefinition cursor_definitions[] = {
     {.number = 1513,
      .name = "ft.cursor",
      .arity = -2,
-     .group = "search",
+     .family = state::Family::search,
      .summary = "The cursors of FT.AGGREGATE.",
      .subcommands = cursor_subcommands}};
 
@@ -89,7 +89,7 @@ void open_cursor(Services& services, Client& client, const state::CommandDefinit
   words.push_back(state::search::pages_option);
   FunctionPlan plan{[&services, user = owner_of_cursors(client)](Reply pages) {
     if (!pages.view().starts_with('*')) return pages;  // an error, or the word was a value
-    const state::State* state = services.view().local_state();
+    const node::Catalog* state = services.view().catalog();
     return services.search_cursors().open(
         std::move(pages), user, services.process().random_bits().value_or(0),
         state != nullptr ? state::working_bytes(state->data()) : 0, services.now().monotonic);

@@ -79,7 +79,7 @@ constexpr CommandDefinition eventual_client_definitions[] = {
      .flags = flag_write | flag_noscript | flag_stale | flag_refused_in_multi,
      .kind = state::CommandClass::cluster,
      .nested_at = 1,
-     .group = "coterie",
+     .family = state::Family::coterie,
      .summary = "Stores a write on this node's disk and answers; it is applied once, later.",
      .arguments = "command [argument ...]",
      .local = &runs<run_eventual>},
@@ -88,7 +88,7 @@ constexpr CommandDefinition eventual_client_definitions[] = {
      .arity = 2,
      .flags = flag_noscript | flag_stale | flag_refused_in_multi,
      .kind = state::CommandClass::cluster,
-     .group = "coterie",
+     .family = state::Family::coterie,
      .categories = state::acl_connection,
      .summary = "Waits until the writes that this node has stored with EVENTUAL are applied.",
      .arguments = "timeout",
@@ -107,7 +107,7 @@ Outcome run_coterie_backlog(LocalCall& call) {
   backlog_field(reply, "waits-for", status.waits_for);
   backlog_field(reply, "failed", status.failed);
   reply.bulk("failures");
-  const state::State* state = call.services.view().local_state();
+  const node::Catalog* state = call.services.view().catalog();
   const state::EventualMarks* marks = state != nullptr ? state->data().eventual.get() : nullptr;
   const size_t failures = marks != nullptr ? marks->failures.size() : 0;
   reply.array(failures);

@@ -108,7 +108,7 @@ std::string clients_section(const Facts& facts) {
   out.add("pubsub_clients", facts.subscribers);
   out.add("watching_clients", facts.watching_clients);
   out.add("tracking_clients", facts.services.tracking().clients());
-  const state::State* state = facts.services.view().local_state();
+  const node::StateSnapshot state = facts.services.view().snapshot();
   const auto blocking = state == nullptr ? state::BlockingCounts{}
                                          : state::blocking_counts(*state, facts.services.node());
   out.add("clients_in_timeout_table", blocking.with_timeout);
@@ -133,7 +133,7 @@ void add_scripts(Fields& out, const state::ScriptCounts& counts) {
 }
 
 uint64_t tiered_bytes_of_cluster(const Facts& facts) {
-  const state::State* local = facts.services.view().local_state();
+  const node::StateSnapshot local = facts.services.view().snapshot();
   if (local == nullptr) return 0;
   uint64_t bytes = state::tiered_bytes(local->data());
   for (size_t i = 1; facts.shards != nullptr && i < facts.shards->groups.size(); ++i)
@@ -150,7 +150,7 @@ void add_memory_limits(Fields& out, const Facts& facts) {
   constexpr std::string_view levels[] = {"ok", "nearly_full", "full"};
   if (facts.shards != nullptr) {
     out.add("memory_level", levels[std::min<size_t>(facts.shards->memory_level(), 2)]);
-  } else if (const state::State* state = facts.services.view().local_state()) {
+  } else if (const node::StateSnapshot state = facts.services.view().snapshot()) {
     out.add("memory_level", levels[static_cast<size_t>(state::memory_level(state->data()))]);
   }
 }
@@ -167,7 +167,7 @@ void add_views(Fields& out, const state::ViewFigures& views) {
 // a sharded cluster that includes the groups on other nodes, and with tiering the ceiling.
 uint64_t used_of_maxmemory(const Facts& facts) {
   const int64_t maxmemory = facts.services.cluster_settings().maxmemory;
-  const state::State* local = facts.services.view().local_state();
+  const node::StateSnapshot local = facts.services.view().snapshot();
   if (maxmemory == 0 || local == nullptr) return 0;
   const uint64_t counted = state::counted_bytes(local->data());
   const state::LimitUse own = state::fullest_limit(local->data());
@@ -197,7 +197,7 @@ std::string memory_section(const Facts& facts) {
   out.fraction("used_memory_dataset_perc", 100 * ratio(facts.dataset_bytes(), facts.grown_bytes()),
                "%");
   if (memory.machine_bytes > 0) out.bytes("total_system_memory", memory.machine_bytes);
-  if (const state::State* state = facts.services.view().local_state())
+  if (const node::StateSnapshot state = facts.services.view().snapshot())
     add_scripts(out, state::script_counts(*state));
   out.bytes("maxmemory", static_cast<uint64_t>(facts.services.cluster_settings().maxmemory));
   out.add("maxmemory_policy", parameter(facts, "maxmemory-policy"));
@@ -211,7 +211,7 @@ std::string memory_section(const Facts& facts) {
     compare("rss_overhead", memory.resident_bytes, process.allocator_resident_bytes);
   }
   if (memory.resident_bytes > 0) compare("mem_fragmentation", memory.resident_bytes, used);
-  const state::State* local = facts.services.view().local_state();
+  const node::StateSnapshot local = facts.services.view().snapshot();
   uint64_t counted =
       facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
   for (size_t i = 1; facts.shards != nullptr && i < facts.shards->groups.size(); ++i)
@@ -351,7 +351,7 @@ std::string modules_section(const Facts& facts) {
 
 std::string search_section(const Facts& facts) {
   Fields out("Search");
-  if (const state::State* local = facts.services.view().local_state())
+  if (const node::Catalog* local = facts.services.view().catalog())
     out.add("search_number_of_indexes", local->data().keyspace.indexes().size());
   return out.text;
 }
@@ -533,7 +533,7 @@ constexpr CommandDefinition info_definitions[] = {
      .arity = -1,
      .flags = flag_loading | flag_stale | flag_also_of_sentinel,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .categories = acl_dangerous,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "About this node, the cluster and its keys.",
@@ -544,7 +544,7 @@ constexpr CommandDefinition info_definitions[] = {
      .arity = 1,
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_also_of_sentinel,
      .kind = state::CommandClass::cluster,
-     .group = "server",
+     .family = state::Family::server,
      .categories = acl_admin | acl_dangerous,
      .audit = state::Audit::never,
      .summary = "The role as Redis clients expect it: by default master on every node.",

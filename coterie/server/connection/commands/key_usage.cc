@@ -27,7 +27,7 @@ struct Usage {
 };
 
 std::optional<Usage> usage_here(Services& services, uint8_t db, std::string_view key) {
-  const state::State* state = services.view().local_state();
+  const node::StateSnapshot state = services.view().snapshot();
   const state::KeyUsage* usage =
       state != nullptr ? state::find_usage(state->data(), db, key) : nullptr;
   if (usage == nullptr) return std::nullopt;
@@ -66,7 +66,7 @@ Outcome run_object_usage(LocalCall& call) {
   Client& client = call.client;
   const uint8_t db = client.info().db;
   const bool frequency = same_word(call.words[1], "freq");
-  const state::State* state = call.services.view().local_state();
+  const node::Catalog* state = call.services.view().catalog();
   const bool sharded = state != nullptr && state->data().shard != nullptr;
   if (call.in_transaction && sharded) {
     const Reply& answer = call.group_answer;
@@ -98,7 +98,7 @@ Outcome run_object_usage(LocalCall& call) {
 }
 
 void queue_object_usage(Services& services, Transaction& transaction, Words words) {
-  const state::State* state = services.view().local_state();
+  const node::Catalog* state = services.view().catalog();
   if (state == nullptr || state->data().shard == nullptr) return transaction.queue_local(words);
   transaction.queue_local_with_read(words, state::number::key_usage, words.subspan(2));
 }

@@ -44,7 +44,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (*slot < 0 || *slot >= state::slots || *count < 0)
     return call.refuse(lists ? "ERR Invalid slot or number of keys" : "ERR Invalid slot");
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
-  const state::State* state = call.services.view().local_state();
+  const node::StateSnapshot state = call.services.view().snapshot();
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
   if (state::shard_map(state->data()) != nullptr)
     return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
@@ -59,7 +59,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
 }
 
 void queue_keys_in_slot(Services& services, Transaction& transaction, Words words) {
-  const state::State* state = services.view().local_state();
+  const node::Catalog* state = services.view().catalog();
   const int64_t slot = state::parse_integer(words[2]).value_or(-1);
   if (state == nullptr || state::shard_map(state->data()) == nullptr || slot < 0 ||
       slot >= state::slots)

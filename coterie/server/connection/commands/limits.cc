@@ -24,10 +24,9 @@ namespace coterie::server {
 
 namespace {
 
-const state::StateData& data_with_limits(const NodeContext& context) {
-  static const state::StateData none;
-  const state::State* state = context.view().local_state();
-  return state != nullptr ? state->data() : none;
+node::StateSnapshot state_with_limits(const NodeContext& context) {
+  node::StateSnapshot state = context.view().snapshot();
+  return state != nullptr ? state : node::snapshot_of({});
 }
 
 std::vector<const state::Quota*> quotas_by_name(const state::StateData& data) {
@@ -103,7 +102,8 @@ Outcome run_coterie_setlimits(LocalCall& call) {
   const ClientInfo& info = call.client.info();
   const auto limit = state::changed_limit({}, call.words.subspan(3), feature_level_known);
   if (!limit) return call.refuse(limit.error().message);
-  if (limit->order_per_group && !data_with_limits(call.services).has(Feature::reads_without_locks))
+  if (limit->order_per_group &&
+      !state_with_limits(call.services)->has(Feature::reads_without_locks))
     return call.refuse("ERR ORDER can be set for a user when all nodes run this version");
   if (call.words[2] != info.user || limit->from.allows_remote(info.remote))
     return run_coterie_change_limits(call);
@@ -129,7 +129,8 @@ Outcome run_coterie_order(LocalCall& call) {
 }
 
 Outcome run_coterie_quotas(LocalCall& call) {
-  const state::StateData& data = data_with_limits(call.services);
+  const node::StateSnapshot snapshot = state_with_limits(call.services);
+  const state::StateData& data = snapshot->data();
   const std::vector<const state::Quota*> quotas = quotas_by_name(data);
   call.reply.array(quotas.size());
   const auto groups = reports_of_groups(call.services);
@@ -148,7 +149,7 @@ Outcome run_coterie_quotas(LocalCall& call) {
 }
 
 Outcome run_coterie_limits(LocalCall& call) {
-  const state::UserLimits* limits = data_with_limits(call.services).user_limits.get();
+  const auto limits = state_with_limits(call.services)->data().user_limits;
   call.reply.array(limits != nullptr ? limits->by_name.size() : 0);
   if (limits == nullptr) return Outcome::done;
   for (const auto& [user, limit] : limits->by_name) {
@@ -175,7 +176,8 @@ std::string limits_section(const NodeFacts& facts) {
       "rate_limit_waits:{}\r\nlogin_waits:{}\r\nthrottled_clients:{}\r\ntracked_addresses:{}\r\n",
       counters.refused_by_allow_list, counters.refused_by_connection_limit,
       counters.rate_limit_waits, counters.login_waits, throttled, services.tenants().addresses());
-  const state::StateData& data = data_with_limits(services);
+  const node::StateSnapshot snapshot = state_with_limits(services);
+  const state::StateData& data = snapshot->data();
   const auto groups = reports_of_groups(services);
   for (const state::Quota* quota : quotas_by_name(data)) {
     const auto [used, credit, status] = figures_of_quota(data, *quota, groups);

@@ -58,7 +58,7 @@ bool has_memory_for_export(const Services& services) {
 // Called when the node has applied all that was acknowledged before SYNC. Returns the refusal, if any.
 Reply begin_export(Services& services, Client& client) {
   RdbTransfer& transfer = *client.info().rdb_transfer;
-  const state::State* state = services.view().local_state();
+  const node::StateSnapshot state = services.view().snapshot();
   if (state == nullptr) return reply_error("TRYAGAIN this node is in no cluster yet");
   if (!may_export(services, client.info())) {
     return reply_error(

@@ -15,7 +15,7 @@ inline constexpr int64_t module_version = 80'000;  // 8.0.0
 
 // Only those whose commands the cluster's feature level has.
 inline std::vector<std::string_view> listed_modules(const NodeContext& context) {
-  const state::State* local = context.view().local_state();
+  const node::Catalog* local = context.view().catalog();
   std::vector<std::string_view> names;
   for (const auto& [name, feature] : {std::pair("ReJSON", Feature::json),
                                       {"search", Feature::search},

@@ -210,10 +210,10 @@ Outcome run_coterie_shard(LocalCall& call) {
   if (!lists && !change) return call.refuse("ERR " + change.error().message);
   if (shards == nullptr) return call.refuse("ERR this server cannot be sharded");
   if (call.client.pipeline().waiting()) return Outcome::held;
-  if (call.services.view().local_state() == nullptr) return call.refuse(no_cluster);
+  if (call.services.view().catalog() == nullptr) return call.refuse(no_cluster);
   if (lists) {
     call.reply.bulk(shards_json(*shards, call.services.view().status(),
-                                call.services.view().local_state()->data()));
+                                call.services.view().snapshot()->data()));
     return Outcome::done;
   }
   if (change->kind == ShardAction::add && shards->map() == nullptr && !may_end_backup) {

@@ -39,7 +39,7 @@ void exec_here(LocalCall& call, ReplyPlan plan) {
 // Behind a write it goes through the log, as other reads do.
 Route route_of_exec(const LocalCall& call) {
   const Client& client = call.client;
-  const state::State* known = call.services.view().local_state();
+  const node::Catalog* known = call.services.view().catalog();
   const bool reads = client.transaction().has_state_commands() &&
                      client.transaction().only_reads() && client.watches().empty() &&
                      client.pipeline().replies().log_under_way() == 0 && known != nullptr &&
@@ -149,7 +149,7 @@ constexpr CommandDefinition transaction_definitions[] = {
      .name = "multi",
      .arity = 1,
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
-     .group = "transactions",
+     .family = state::Family::transactions,
      .summary = "Starts a transaction: the commands that follow are queued.",
      .local = &runs<run_multi, local_governs>},
     {.number = 901,
@@ -157,14 +157,14 @@ constexpr CommandDefinition transaction_definitions[] = {
      .arity = 1,
      .flags =
          flag_noscript | flag_loading | flag_stale | flag_runs_in_multi | flag_runs_transaction,
-     .group = "transactions",
+     .family = state::Family::transactions,
      .summary = "Applies the queued commands as one.",
      .local = &runs<run_exec>},
     {.number = 902,
      .name = "discard",
      .arity = 1,
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
-     .group = "transactions",
+     .family = state::Family::transactions,
      .summary = "Drops the queued commands.",
      .local = &runs<run_discard>},
     {.number = 903,
@@ -172,7 +172,7 @@ constexpr CommandDefinition transaction_definitions[] = {
      .arity = -2,
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
      .keys = state::all_keys<key_ro>,
-     .group = "transactions",
+     .family = state::Family::transactions,
      .summary = "Makes EXEC fail when one of the keys changes before it.",
      .arguments = "key [key ...]",
      .local = &runs<run_watch, local_governs>},
@@ -180,7 +180,7 @@ constexpr CommandDefinition transaction_definitions[] = {
      .name = "unwatch",
      .arity = 1,
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale,
-     .group = "transactions",
+     .family = state::Family::transactions,
      .summary = "Forgets the watched keys.",
      .local = &runs<run_unwatch>},
 };

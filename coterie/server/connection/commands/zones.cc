@@ -38,7 +38,7 @@ Result<int64_t> parse_bounded(std::string_view option, std::string_view text, in
 std::string drain_change_error(const LocalCall& call) {
   if (const auto valid = state::check_drain_target(call.words[2]); !valid)
     return "ERR " + valid.error().message;
-  const state::State* state = call.services.view().local_state();
+  const node::Catalog* state = call.services.view().catalog();
   if (state == nullptr) return std::string(no_cluster_yet_error);
   if (state->has(Feature::zones)) return {};
   return "ERR nodes can be drained when the cluster has feature level 7, and this node has caught "
@@ -87,7 +87,7 @@ Result<ReadToken> token_of_cluster(const node::NodeView& view, std::string_view 
   const auto token = ReadToken::parse(text);
   if (!token)
     return fail(Fault::invalid, "BADTOKEN this is no read token: COTERIE READTOKEN gives one");
-  if (view.local_state() == nullptr) return fail(Fault::refused, std::string(no_cluster_yet_error));
+  if (view.catalog() == nullptr) return fail(Fault::refused, std::string(no_cluster_yet_error));
   if (token->cluster == view.cluster()) return *token;
   return fail(Fault::invalid,
               "BADTOKEN the read token is from another cluster, or from before a restore");
@@ -166,10 +166,11 @@ Outcome run_coterie_readonly(LocalCall& call) {
 Outcome run_coterie_readtoken(LocalCall& call) {
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
   const node::NodeView& view = call.services.view();
-  const state::State* state = view.local_state();
+  const node::Catalog* state = view.catalog();
   if (state == nullptr) return call.refuse(no_cluster_yet_error);
   ReadBounds bounds = call.services.bounded_reads().bounds_of(call.client);
-  cover_token(bounds, {view.cluster(), state->applied(), call.services.gateway().group_indexes()});
+  cover_token(bounds,
+              {view.cluster(), view.summary().applied, call.services.gateway().group_indexes()});
   ReadToken token{view.cluster(), bounds.after};
   if (!bounds.lacks_groups) token.groups = std::move(bounds.after_in_groups);
   if (COTERIE_MUTANT("read-token-one-short") && token.index) --token.index.value;

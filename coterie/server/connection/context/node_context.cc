@@ -6,7 +6,7 @@
 namespace coterie::server {
 
 const state::ClusterSettings& NodeContext::cluster_settings() const {
-  const state::State* state = view().local_state();
+  const node::Catalog* state = view().catalog();
   return state != nullptr ? state->settings() : state::default_cluster_settings();
 }
 

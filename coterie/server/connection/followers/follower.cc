@@ -188,7 +188,7 @@ void Follower::send_commands() {
 
 void Follower::begin_copy() {
   // The rest of the state is only for the file's notes on users, settings and the like.
-  const state::State* local = context_.view().local_state();
+  const node::StateSnapshot local = context_.view().snapshot();
   state::StateData data = local != nullptr ? local->data() : state::StateData();
   data.keyspace = frozen_->keyspace;
   data.libraries = frozen_->libraries;

@@ -26,9 +26,10 @@ bool Followers::may_follow(const ClientInfo& client) const {
 }
 
 std::string Followers::obstacle() const {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (context_.settings().witness) return std::string(node::witness_error);
-  if (state == nullptr || !state->applied()) return "this node has not joined its cluster yet";
+  if (state == nullptr || !context_.view().summary().applied)
+    return "this node has not joined its cluster yet";
   if (!state->has(Feature::redis_followers))
     return "a follower needs feature level 18: upgrade all nodes, and do not hold the level back";
   if (followers_.size() >= followers_max)
@@ -53,7 +54,7 @@ std::string Followers::add(Client& client, std::string_view history, uint64_t of
   if (!target) return target.error().message;
   if (const std::string reason = obstacle(); !reason.empty()) return "NOMASTERLINK " + reason;
   const uint64_t seed = context_.process().random_bits().value_or(
-      mix_seed(context_.view().local_state()->applied().value, info.id));
+      mix_seed(context_.view().summary().applied.value, info.id));
   followers_.try_emplace(info.id, context_, marks_, client,
                          FollowRequest{greeting.address(info.remote), greeting.target_name(),
                                        *target, std::string(history), offset},
@@ -111,7 +112,6 @@ void Followers::tend() {
   std::erase_if(followers_, [](const auto& one) { return one.second.has_ended(); });
 
   const node::MemoryPressure pressure = context_.view().memory_pressure();
-  if (pressure == node::MemoryPressure::critical) marks_.clear();
   marks_.forget_unused(context_.now().monotonic,
                        seconds(pressure == node::MemoryPressure::none ? 300 : 10));
 

@@ -46,7 +46,7 @@ static_assert(ConnectionLimits{}.subscribed_names_bytes_max <=
 // memory. Empty: there is room for `name`.
 std::string PubSub::no_room_error(Subscription kind, std::string_view name) const {
   if (subscriptions_.subscribers(name, kind) != nullptr) return {};
-  const state::State* local = context_.view().local_state();
+  const node::Catalog* local = context_.view().catalog();
   const uint64_t limit = context_.limits().subscribed_names_bytes_max;
   const uint64_t share = local == nullptr || local->settings().memory_ceiling == 0
                              ? limit

@@ -57,7 +57,7 @@ void deliver_lists(Client& receiver, std::string_view lists) {
 }  // namespace
 
 void Redirects::look_up(Client& client, ClientId id, Found found) {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || !state->has(Feature::redirects)) {
     return client.pipeline().answer(reply_error(
         fmt::format("ERR client ID {} belongs to another node: REDIRECT reaches other nodes when "

@@ -25,7 +25,7 @@ node::Ticket write(const NodeContext& context, uint16_t command, Words args) {
 }
 
 // The relay of a sharded cluster repairs lost counts itself.
-bool has_counts_of(const state::State& state, SessionId session) {
+bool has_counts_of(const node::Catalog& state, SessionId session) {
   if (state::relays_subscribers(state.data())) return session == state::relayed_session;
   return state.subscriber_counts().by_session().contains(session);
 }
@@ -33,13 +33,13 @@ bool has_counts_of(const state::State& state, SessionId session) {
 }  // namespace
 
 bool SubscriptionReports::in_use() const {
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   return state != nullptr && state->has(Feature::subscriber_counts);
 }
 
 void SubscriptionReports::changed(Subscription kind, std::string_view name, Client* client) {
   ++changes_;
-  if (withdrawn_ || context_.view().local_state() == nullptr || (caught_up_ && !in_use())) return;
+  if (withdrawn_ || context_.view().catalog() == nullptr || (caught_up_ && !in_use())) return;
   if (begun_) mark({kind, std::string(name)});
   want_turn();
   if (client == nullptr) return;
@@ -71,14 +71,14 @@ bool SubscriptionReports::idle() const {
   if (!waiting_.empty() || !unreported_.empty() || context_.now().monotonic >= check_links_at_)
     return false;
   if (!begun_) return !reported_ && subscriptions_.bytes() == 0;
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   return state != nullptr && has_counts_of(*state, session_);
 }
 
 void SubscriptionReports::turn() {
   wants_turn_ = false;
   if (withdrawn_ || idle()) return;
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || (failovers_.majority_lost() && !state::relays_subscribers(state->data())))
     return confirm_up_to(changes_);
   if (!in_use()) return catch_up();
@@ -98,7 +98,7 @@ void SubscriptionReports::catch_up() {
                 UnderWay::Kind::catch_up};
 }
 
-void SubscriptionReports::report(const state::State& state) {
+void SubscriptionReports::report(const node::Catalog& state) {
   if (begun_ && !has_counts_of(state, session_)) start_over();
   if (!begun_ && (reported_ || subscriptions_.bytes() > 0)) {
     for (const Subscription kind :
@@ -177,7 +177,7 @@ void SubscriptionReports::confirm_up_to(uint64_t change) {
 
 // The session of a node that has died stays open for half a minute, but its clients are gone. If
 // the node is only cut off, it finds its counts missing when it is back.
-void SubscriptionReports::drop_unreachable(const state::State& state) {
+void SubscriptionReports::drop_unreachable(const node::Catalog& state) {
   const Instant now = context_.now().monotonic;
   if (now < check_links_at_) return;
   check_links_at_ = now + link_check_interval;
@@ -186,9 +186,9 @@ void SubscriptionReports::drop_unreachable(const state::State& state) {
   if (counts.memory_bytes() == 0 || context_.view().leader() != context_.node()) return;
   const node::NodeStatus status = context_.view().status();
   for (const auto& [session, names] : counts.by_session()) {
-    const auto view = state.session(session);
-    if (status.roster_version == 0 || !view ||
-        std::ranges::count(status.members, view->node, &node::MemberStatus::node) > 0)
+    const NodeId owner = state.node_of(session);
+    if (status.roster_version == 0 || !owner ||
+        std::ranges::count(status.members, owner, &node::MemberStatus::node) > 0)
       continue;
     const std::string text = std::to_string(session.value);  // of a node that was removed
     const std::string_view argument = text;

@@ -63,12 +63,12 @@ class SubscriptionReports {
   bool idle() const;
   void mark(Name name);
   void start_over();
-  void report(const state::State& state);
+  void report(const node::Catalog& state);
   void send(UnderWay::Kind kind);
   void catch_up();
   void on_counts_dropped(UnderWay::Kind report);
   void confirm_up_to(uint64_t change);
-  void drop_unreachable(const state::State& state);
+  void drop_unreachable(const node::Catalog& state);
   void want_turn();
 
   const NodeContext& context_;

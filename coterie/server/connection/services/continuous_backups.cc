@@ -27,7 +27,7 @@ std::string continuous_backup_here(const Services& services) {
 }  // namespace
 
 std::optional<std::string> find_continuous_backup(Services& services, Client& client) {
-  if (services.view().local_state()->has(Feature::sharded_backups)) return "";
+  if (services.view().catalog()->has(Feature::sharded_backups)) return "";
   std::string here = continuous_backup_here(services);
   // Every backup records its time after its first round.
   const int64_t taken_ms = services.cluster_settings().backups.taken_ms;

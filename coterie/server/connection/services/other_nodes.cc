@@ -225,7 +225,7 @@ struct OtherNodes::Question {
 
   // A node that is linked to this one and has not answered is busy, and its subscribers are there.
   void stand_in_for_busy_nodes(const NodeContext& context, const std::set<NodeId>& answered) {
-    const state::State* state = context.view().local_state();
+    const node::Catalog* state = context.view().catalog();
     if (rule->counted == nullptr || state == nullptr || answered.size() + 1 >= context.nodes())
       return;
     const auto& counts = state->subscriber_counts().by_session();

@@ -226,7 +226,7 @@ void Recorder::count_for_keys(const ObservedCall& call, std::string_view reply) 
   std::vector<std::string_view> keys;
   state::add_named_keys(call.command, call.args, keys);
   if (keys.empty()) return;
-  const state::State* state = context_.view().local_state();
+  const node::Catalog* state = context_.view().catalog();
   hot_keys->add(keys, state != nullptr ? state->data().keyspace.prefix_rules().get() : nullptr,
                 call.spent, state::traffic_bytes_of(call, reply));
   hot_keys->overhead = hot_keys->overhead + (process_.monotonic() - began);

@@ -17,7 +17,7 @@ namespace coterie::server {
 class FollowedCluster {
  public:
   struct Gateway : FakeGateway {
-    const state::State* local_state() const override { return &state; }
+    const state::State* shown_state() const override { return &state; }
 
     state::State state;
     size_t proposed = 0;             // of those that were asked

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "coterie/server/node/messages/interfaces.h"
+#include "coterie/server/node/requests/pipelined_reads.h"
 
 namespace coterie::server {
 
@@ -17,7 +18,29 @@ class StubNode : public node::Gateway,
   node::Ticket ticket_of(uint64_t) const override { return 0; }
   size_t arguments_max() const override { return state::batch_arguments_max; }
 
-  const state::State* local_state() const override { return nullptr; }
+  // What the following five show. nullptr: the node is in no cluster.
+  virtual const state::State* shown_state() const { return nullptr; }
+  const node::Catalog* catalog() const override {
+    return shown_state() != nullptr ? &catalogs.refresh(shown_state()->data()) : nullptr;
+  }
+  node::StateSummary summary() const override {
+    return shown_state() != nullptr ? node::summary_of(shown_state()->data())
+                                    : node::StateSummary();
+  }
+  node::StateSnapshot snapshot() const override {
+    return shown_state() != nullptr ? node::snapshot_of(*shown_state()) : nullptr;
+  }
+  bool is_out_of_memory() const override {
+    return shown_state() != nullptr && node::is_above_limit(shown_state()->data());
+  }
+  std::optional<uint64_t> estimate_reply(const state::CommandDefinition& read, uint8_t db,
+                                         std::span<const std::string_view> args,
+                                         uint64_t written_bytes) const override {
+    if (shown_state() == nullptr) return std::nullopt;
+    return node::estimate_pipelined_reply(*shown_state(), read, db, args, written_bytes);
+  }
+  mutable node::CatalogPublisher catalogs;
+
   node::Freshness freshness() const override { return {}; }
   Now now() const override { return {}; }
   ClusterId cluster() const override { return {}; }

@@ -198,7 +198,7 @@ class StateGateway : public StubNode {
     return status;
   }
   std::optional<uint64_t> state_digest() const override { return state.digest(); }
-  const state::State* local_state() const override { return &state; }
+  const state::State* shown_state() const override { return &state; }
   node::MemoryPressure memory_pressure() const override { return pressure; }
   node::MemoryPressure pressure = node::MemoryPressure::none;
   bool transfer_leadership(NodeId) override { return false; }
@@ -328,7 +328,7 @@ class StateGateway : public StubNode {
   std::vector<std::string> log_;
   std::map<uint64_t, node::Ticket> tickets_;
   std::vector<Read> reads_;
-  std::vector<std::pair<node::Ticket, Reply>> answers_;
+  std::vector<std::pair<node::Ticket, node::Response>> answers_;
 };
 
 // A hub with its gateway.

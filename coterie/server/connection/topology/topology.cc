@@ -232,7 +232,7 @@ std::string cluster_port_error(const NodeContext& context, const Primaries& prim
   const Words args = request.words.subspan(request.command->name_words);
   const Primaries::Candidate* target = nullptr;
   uint16_t first_slot = 0;
-  const state::State* control = context.view().local_state();
+  const node::Catalog* control = context.view().catalog();
   for (const state::ArgumentRun& run : state::keys_of_request(*request.command, args).keys) {
     for (size_t i = 0; i < run.count; ++i) {
       const std::string_view key = args[run.first + i * run.step];

@@ -14,6 +14,7 @@
 
 #include "coterie/base/coverage_count.h"
 #include "coterie/server/host/node.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
@@ -34,7 +35,7 @@ class TestNode final : public world::Process, public ClientSink {
 
   ControlGroup* node() { return node_ ? &node_->control() : nullptr; }
   Node& whole_node() { return *node_; }
-  const Replica* replica() const { return node_ ? node_->control().replica() : nullptr; }
+  const Replica* replica() const { return node_ ? inspect(node_->control()) : nullptr; }
   std::map<Ticket, std::string> replies;
   state::Activity activity;
 

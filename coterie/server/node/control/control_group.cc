@@ -13,16 +13,18 @@ constexpr Duration removal_notice_patience = milliseconds(500);
 }  // namespace
 
 Result<std::unique_ptr<ControlGroup>> ControlGroup::start(world::World& world, NodeOptions options,
-                                                          ClientSink& clients) {
-  std::unique_ptr<ControlGroup> group(new ControlGroup(world, std::move(options), clients));
+                                                          ClientSink& clients, Tickets& tickets) {
+  std::unique_ptr<ControlGroup> group(
+      new ControlGroup(world, std::move(options), clients, tickets));
   COTERIE_CHECK(group->eventual_.backlog().open(group->options_.log.keys));
   COTERIE_CHECK(group->open());
   return group;
 }
 
-ControlGroup::ControlGroup(world::World& world, NodeOptions options, ClientSink& clients)
-    : Group(GroupIo(world), std::move(options), clients),
-      eventual_(world, options_.node, next_ticket_),
+ControlGroup::ControlGroup(world::World& world, NodeOptions options, ClientSink& clients,
+                           Tickets& tickets)
+    : Group(GroupIo(world), std::move(options), clients, tickets),
+      eventual_(world, options_.node, tickets),
       notices_(world, eventual_, in_proportion(removal_notice_patience, election_timeout())),
       questions_(world, clients),
       zones_(world, clients, options_.node, options_.zone, election_timeout()) {}
@@ -83,9 +85,10 @@ NodeStatus ControlGroup::status() const {
 Ticket ControlGroup::write_eventually(const state::CommandDefinition& definition, uint8_t db,
                                       std::span<const std::string_view> args, state::Caller caller,
                                       std::string_view user) {
-  if (const Ticket refused = refuse_unless_serving()) return refused;
+  if (!serves_clients()) return refuse(refusal());
   io_.want_turn();
-  if (const Ticket refused = refuse_in_doubt("not stored")) return refused;
+  if (const std::string error = refusal_in_doubt("not stored"); !error.empty())
+    return refuse(error);
   eventual_.backlog().set_wide_batches(log_.has_wide_batches());
   return eventual_.accept(replica_.get(), definition, db, args, caller, user,
                           parameters_.eventual_backlog_bytes_max);
@@ -101,12 +104,12 @@ void ControlGroup::cancel(Ticket ticket) {
 }
 
 bool ControlGroup::unblock(Ticket ticket) {
-  return eventual_.end_wait(ticket, replica_.get(), true) ||
-         (replica_ && replica_->unblock(ticket));
+  return eventual_.end_wait(ticket, replica_.get(), true) || Group::unblock(ticket);
 }
 
 Ticket ControlGroup::ask_others(const std::vector<std::string>& words, Duration timeout) {
-  return questions_.ask(next_ticket_, words, timeout) ? next_ticket_++ : 0;
+  const Ticket ticket = tickets_.take();
+  return questions_.ask(ticket, words, timeout) ? ticket : 0;
 }
 
 Reply ControlGroup::copies(bool synced) const {
@@ -114,22 +117,9 @@ Reply ControlGroup::copies(bool synced) const {
 }
 
 Ticket ControlGroup::await_copies(const CopiesWanted& wanted) {
-  if (!replica_ || !replica_->copies().await(next_ticket_, replica_->last_applied(), wanted))
-    return 0;
-  return next_ticket_++;
-}
-
-Ticket ControlGroup::read_backup(uint64_t reader, const BackupRequest& request) {
-  if (!replica_) return 0;
-  if (const Ticket refused = refuse_unless_serving()) return refused;
-  if (!disks_.recovery_refusal().empty()) return refuse(disks_.recovery_refusal());
-  replica_->backup_readers().submit(next_ticket_, reader, request, cluster(),
-                                    freshness().next_round);
-  return next_ticket_++;
-}
-
-void ControlGroup::end_backup(uint64_t reader) {
-  if (replica_) replica_->backup_readers().end(reader);
+  const Ticket ticket = tickets_.take();
+  return replica_ && replica_->copies().await(ticket, replica_->last_applied(), wanted) ? ticket
+                                                                                        : 0;
 }
 
 // Peers -------------------------------------------------------------------------------------------

@@ -22,9 +22,9 @@ struct VoterCandidate;
 class ControlGroup final : public Group, public EventualGateway {
  public:
   // Reads the directory. Errors tell the user what to do (another node's directory, an unknown
-  // format ...). `world` and `clients` outlive the group.
+  // format ...). All references outlive the group.
   static Result<std::unique_ptr<ControlGroup>> start(world::World& world, NodeOptions options,
-                                                     ClientSink& clients);
+                                                     ClientSink& clients, Tickets& tickets);
 
   // A turn ends with these two. In between, the caller delivers the answers.
   Answers run_turn();
@@ -37,15 +37,13 @@ class ControlGroup final : public Group, public EventualGateway {
   EventualWrites& eventual_writes() { return eventual_; }
 
   // As in the interfaces of messages/interfaces.h.
-  bool unblock(Ticket ticket);
   Ticket ask_others(const std::vector<std::string>& words, Duration timeout);
   Reply copies(bool synced) const;
   Ticket await_copies(const CopiesWanted& wanted);
-  Ticket read_backup(uint64_t reader, const BackupRequest& request);
-  void end_backup(uint64_t reader);
   std::optional<Duration> drain_grace() const { return zones_.grace(); }
 
   void cancel(Ticket ticket) override;
+  bool unblock(Ticket ticket) override;
   void on_link(NodeId peer, world::LinkChange change) override;
   void set_keys(const std::shared_ptr<const store::Keyring>& keys) override;
   void shut_down(std::function<void()> done) override;
@@ -72,7 +70,7 @@ class ControlGroup final : public Group, public EventualGateway {
   void tend_voters();
 
  private:
-  ControlGroup(world::World& world, NodeOptions options, ClientSink& clients);
+  ControlGroup(world::World& world, NodeOptions options, ClientSink& clients, Tickets& tickets);
 
   Hello own_hello() const override;
   void on_peer_hello(const Hello& hello) override;

@@ -18,16 +18,20 @@ constexpr Duration successor_patience = seconds(3);  // enough for a majority to
 }  // namespace
 
 bool ControlGroup::is_off_the_request_path() const {
-  const state::State* state = local_state();
+  const Catalog* state = catalog();
   const state::ShardMap* map = state == nullptr ? nullptr : state::shard_map(state->data());
   return map != nullptr && map->groups[0].slots.empty() && state->has(Feature::few_control_voters);
 }
 
 VoterCandidate ControlGroup::candidate_of(const MemberStatus& member) const {
   using enum VoterCandidate::Condition;
-  const std::vector<NodeId>& vacated = state::shard_map(local_state()->data())->vacated;
-  VoterCandidate candidate{member.node, member.voter, fit, member.zone,
-                           member.peer_address.substr(0, member.peer_address.rfind(':'))};
+  const std::vector<NodeId>& vacated = state::shard_map(catalog()->data())->vacated;
+  VoterCandidate candidate{member.node,
+                           member.voter,
+                           fit,
+                           member.zone,
+                           member.peer_address.substr(0, member.peer_address.rfind(':')),
+                           member.witness};
   if (member.draining || member.diverged || std::ranges::count(vacated, member.node) > 0)
     candidate.condition = unwanted;
   const raft::Raft& raft = replica_->raft();

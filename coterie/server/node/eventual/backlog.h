@@ -25,7 +25,7 @@ namespace coterie::node {
 
 class Backlog {
  public:
-  using Answers = std::vector<std::pair<Ticket, Reply>>;
+  using Answers = std::vector<std::pair<Ticket, Response>>;
 
   struct File {
     std::string name;

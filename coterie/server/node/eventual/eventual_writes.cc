@@ -36,7 +36,7 @@ Ticket EventualWrites::accept(const Replica* replica, const state::CommandDefini
                               uint8_t db, std::span<const std::string_view> args,
                               state::Caller caller, std::string_view user,
                               uint64_t backlog_bytes_max) {
-  const Ticket ticket = next_ticket_++;
+  const Ticket ticket = tickets_.take();
   const auto refuse = [&](std::string_view error) {
     answers_.emplace_back(ticket, reply_error(error));
     return ticket;
@@ -62,9 +62,10 @@ Ticket EventualWrites::accept(const Replica* replica, const state::CommandDefini
 
 Ticket EventualWrites::await(std::optional<Duration> timeout) {
   const Instant deadline = timeout ? world_.now().monotonic + *timeout : Instant::never();
-  waits_[next_ticket_] = {backlog_.stored(), deadline};
-  deadlines_.emplace(deadline, next_ticket_);
-  return next_ticket_++;
+  const Ticket ticket = tickets_.take();
+  waits_[ticket] = {backlog_.stored(), deadline};
+  deadlines_.emplace(deadline, ticket);
+  return ticket;
 }
 
 bool EventualWrites::end_wait(Ticket ticket, const Replica* replica, bool answers) {
@@ -120,7 +121,7 @@ void EventualWrites::send(Replica& replica, const Backlog::File& file) {
     args.push_back(file.writes[writes_sent_].view());
     bytes += args.back().size();
   }
-  request_ = next_ticket_++;
+  request_ = tickets_.take();
   if (is_routed) {
     route_(request_, *state::command_by_number(state::deliver_eventual_number), args);
   } else {
@@ -137,7 +138,7 @@ void EventualWrites::send(Replica& replica, const Backlog::File& file) {
 void EventualWrites::save_users(Replica& replica, Instant now) {
   if (now < save_from_ || !replica.has_unsaved_users()) return;
   save_from_ = now + eventual_save_interval;
-  const Ticket ticket = next_ticket_++;
+  const Ticket ticket = tickets_.take();
   replica.save(ticket);
   replica.cancel(ticket);
 }
@@ -148,9 +149,9 @@ void EventualWrites::take_own_reply(Backlog::Answers& replies) {
   const std::string_view reply = own->second.view();
   last_error_ = is_error(own->second) ? reply.substr(1, reply.size() - 3) : std::string_view();
   // A transaction can be refused as a whole, although its writes would pass one by one.
-  const state::Failure failure = state::failure_of(reply);
+  const Failure failure = own->second.failure();
   const bool is_too_much =
-      route_ && (failure == state::Failure::rejected || failure == state::Failure::out_of_memory);
+      route_ && (failure == Failure::rejected || failure == Failure::out_of_memory);
   is_too_large_ = writes_sent_ == 1 && last_error_.starts_with(state::too_large_across_groups);
   if (is_too_much) writes_max_ = std::max<size_t>(writes_sent_ / 2, 1);
   if (last_error_.empty()) writes_max_ = 2 * std::min(writes_max_, eventual_request_writes_max);

@@ -30,9 +30,9 @@ inline constexpr size_t eventual_command_bytes_max = 4u << 20;
 // Wherever it takes a pointer to the replica, null means that the node is in no cluster yet.
 class EventualWrites {
  public:
-  // `next_ticket` is the node's: requests of its own take their tickets from it.
-  EventualWrites(world::World& world, NodeId node, Ticket& next_ticket)
-      : world_(world), node_(node), next_ticket_(next_ticket), backlog_(world, node, answers_) {}
+  // `tickets` are the node's, and outlive it.
+  EventualWrites(world::World& world, NodeId node, Tickets& tickets)
+      : world_(world), node_(node), tickets_(tickets), backlog_(world, node, answers_) {}
 
   Backlog& backlog() { return backlog_; }
   const Backlog& backlog() const { return backlog_; }
@@ -78,7 +78,7 @@ class EventualWrites {
 
   world::World& world_;
   const NodeId node_;
-  Ticket& next_ticket_;
+  Tickets& tickets_;
   Backlog::Answers answers_;
   Backlog backlog_;
   std::map<Ticket, Wait> waits_;

@@ -16,6 +16,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/group_port.h"
 #include "coterie/server/state/execution/command.h"
 
 namespace coterie::node {
@@ -24,7 +25,8 @@ struct EarlyRequest {
   Ticket ticket = 0;
   const state::CommandDefinition* definition = nullptr;
   uint8_t db = 0;
-  enum class Way : uint8_t { write, read, stale_read } way = Way::write;
+  using Way = GroupRequest::Way;
+  Way way = Way::log;
   std::vector<std::string> args;
   Instant deadline;
 };
@@ -46,7 +48,7 @@ class EarlyRequests {
   // All that wait, oldest first; none are left.
   std::deque<EarlyRequest> take();
 
-  std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
   uint64_t pending_bytes() const { return pending_bytes_; }
 
  private:
@@ -56,7 +58,7 @@ class EarlyRequests {
   Duration request_timeout_;
   std::deque<EarlyRequest> waiting_;  // deadlines rise
   uint64_t pending_bytes_ = 0;
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::node

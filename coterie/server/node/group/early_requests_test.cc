@@ -17,7 +17,7 @@ class EarlyRequestsTest : public ::testing::Test {
     const state::CommandDefinition* definition = state::find_command(command);
     early_.submit(ticket, *definition, 3, args,
                   definition->kind == state::CommandClass::read ? EarlyRequest::Way::read
-                                                                : EarlyRequest::Way::write,
+                                                                : EarlyRequest::Way::log,
                   {now_, {}});
   }
   std::vector<Ticket> answered() {

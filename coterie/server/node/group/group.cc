@@ -5,6 +5,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/node/requests/pipelined_reads.h"
 #include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
@@ -19,10 +20,11 @@ constexpr std::string_view refusal_of_removed =
     "CLUSTERDOWN not executed: this node was removed from the cluster";
 }  // namespace
 
-Group::Group(GroupIo io, NodeOptions options, ClientSink& sink)
+Group::Group(GroupIo io, NodeOptions options, ClientSink& sink, Tickets& tickets)
     : io_(std::move(io)),
       options_(std::move(options)),
       sink_(sink),
+      tickets_(tickets),
       log_(
           io_.disk(), options_.log,
           [this](uint64_t number) {
@@ -81,19 +83,18 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
   options.raft.seed = io_.entropy();
   options.activity = sink_.key_activity();
   options.long_scripts = sink_.long_scripts();
-  replica_ = Replica::start(
-      io_, log_, std::move(recovery), std::move(snapshot), record, options,
-      {.published =
-           [this](const Payload& channel, const Payload& message) {
-             diverted_ ? diverted_({channel, message}) : sink_.on_published(channel, message);
-           },
-       .shard_published =
-           [this](const Payload& channel, const Payload& message) {
-             diverted_ ? diverted_({channel, message, true})
-                       : sink_.on_shard_published(channel, message);
-           }},
-      tiering_);
+  replica_ = Replica::start(io_, log_, std::move(recovery), std::move(snapshot), record, options,
+                            {.published =
+                                 [this](const Payload& channel, const Payload& message) {
+                                   publish({channel, message});
+                                 },
+                             .shard_published =
+                                 [this](const Payload& channel, const Payload& message) {
+                                   publish({channel, message, true});
+                                 }},
+                            tiering_);
   replica_->observe_by(sink_.observer());
+  replica_->set_replicas_of_node(replicas_of_node_);
   replica_->set_parameters(parameters_);
   divergence_.set_replica(enrollment_->identity().replica);
   member_changes_.emplace(
@@ -106,6 +107,18 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
     if (peer.heard && same_cluster(node)) replica_->on_hello(peer.hello, admits(peer));
   }
   ask_early_requests();
+}
+
+void Group::publish(const state::Published& message) {
+  if (diverted_) {
+    const state::StateData& data = replica_->state().data();
+    data.shard != nullptr ? diverted_(message, data.applied, data.shard->messages_followed)
+                          : diverted_(message, data.applied, {});
+  } else if (message.sharded) {
+    sink_.on_shard_published(message.channel, message.message);
+  } else {
+    sink_.on_published(message.channel, message.message);
+  }
 }
 
 void Group::apply_known_commits() {
@@ -133,22 +146,22 @@ void Group::set_keys(const std::shared_ptr<const store::Keyring>& keys) {
 
 // Requests ----------------------------------------------------------------------------------------
 
-Ticket Group::refuse(std::string_view error) {
-  refused_.emplace_back(next_ticket_, reply_error(error));
+Ticket Group::refuse(Ticket ticket, std::string_view error) {
+  refused_.emplace_back(ticket, reply_error(error));
   io_.want_turn();
-  return next_ticket_++;
+  return ticket;
 }
 
-Ticket Group::refuse_unless_serving() {
-  if (is_witness()) return refuse(witness_error);
-  if (has_diverged()) return refuse("CLUSTERDOWN not executed: " + divergence_.refusal());
-  return removed_ ? refuse(refusal_of_removed) : 0;
+std::string Group::refusal() const {
+  if (is_witness()) return std::string(witness_error);
+  if (has_diverged()) return "CLUSTERDOWN not executed: " + divergence_.refusal();
+  return removed_ ? std::string(refusal_of_removed) : std::string();
 }
 
-Ticket Group::refuse_in_doubt(const std::string& outcome) {
-  if (!replica_ || !members_->is_in_doubt() || peers_.empty()) return 0;
-  return refuse("LOADING " + outcome +
-                ": this node has just started, and is asking whether it is still a member");
+std::string Group::refusal_in_doubt(const std::string& outcome) const {
+  if (!replica_ || !members_->is_in_doubt() || peers_.empty()) return {};
+  return "LOADING " + outcome +
+         ": this node has just started, and is asking whether it is still a member";
 }
 
 // The timeouts of a turn's requests count from the first: the clocks cost a twentieth of a GET.
@@ -157,32 +170,36 @@ Now Group::time_of_requests() {
   return *first_request_at_;
 }
 
+void Group::submit(const GroupRequest& request) {
+  using enum GroupRequest::Way;
+  const auto& [ticket, way, command, db, args, caller, line] = request;
+  if (!serves_clients()) {
+    refuse(ticket, refusal());
+  } else if (!replica_) {
+    early_.submit(ticket, *command, db, args, way, io_.now());
+  } else if (way == log && replica_->needs_lost_value(*command, db, args)) {
+    refuse(ticket, damaged_value_error);
+  } else if (way == log) {
+    replica_->write(ticket, *command, db, args, time_of_requests(), caller);
+  } else if (way == stale_read && members_->is_in_doubt() && !peers_.empty()) {
+    refuse(ticket, refusal_in_doubt("not executed"));
+  } else {
+    replica_->read(ticket, *command, db, args, way == stale_read, time_of_requests(), caller, line);
+  }
+}
+
 Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
                     std::span<const std::string_view> args, state::Caller caller) {
-  if (const Ticket refused = refuse_unless_serving()) return refused;
-  if (replica_ && replica_->needs_lost_value(definition, db, args))
-    return refuse(damaged_value_error);
-  const Ticket ticket = next_ticket_++;
-  if (replica_) {
-    replica_->write(ticket, definition, db, args, time_of_requests(), caller);
-  } else {
-    early_.submit(ticket, definition, db, args, EarlyRequest::Way::write, io_.now());
-  }
+  const Ticket ticket = tickets_.take();
+  submit({ticket, GroupRequest::Way::log, &definition, db, args, caller});
   return ticket;
 }
 
 Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, state::Caller caller,
                    uint64_t line) {
-  if (const Ticket refused = refuse_unless_serving()) return refused;
-  if (const Ticket refused = stale ? refuse_in_doubt("not executed") : 0) return refused;
-  const Ticket ticket = next_ticket_++;
-  if (replica_) {
-    replica_->read(ticket, definition, db, args, stale, time_of_requests(), caller, line);
-  } else {
-    const auto way = stale ? EarlyRequest::Way::stale_read : EarlyRequest::Way::read;
-    early_.submit(ticket, definition, db, args, way, io_.now());
-  }
+  const Ticket ticket = tickets_.take();
+  submit({ticket, GroupRequest::way_of_read(stale), &definition, db, args, caller, line});
   return ticket;
 }
 
@@ -190,7 +207,7 @@ Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
 void Group::ask_early_requests() {
   for (const EarlyRequest& early : early_.take()) {
     const std::vector<std::string_view> args(early.args.begin(), early.args.end());
-    if (early.way == EarlyRequest::Way::write) {
+    if (early.way == EarlyRequest::Way::log) {
       replica_->write(early.ticket, *early.definition, early.db, args, io_.now());
     } else {
       const bool stale = early.way == EarlyRequest::Way::stale_read;
@@ -201,12 +218,32 @@ void Group::ask_early_requests() {
 
 void Group::cancel(Ticket ticket) { replica_ ? replica_->cancel(ticket) : early_.cancel(ticket); }
 
+bool Group::unblock(Ticket ticket) { return replica_ && replica_->unblock(ticket); }
+
+std::optional<Recalled> Group::recall(Ticket ticket) {
+  return replica_ ? replica_->recall(ticket) : std::nullopt;
+}
+
+std::optional<uint64_t> Group::estimate_reply(const GroupRequest& read,
+                                              uint64_t written_bytes) const {
+  if (!replica_) return std::nullopt;
+  return estimate_pipelined_reply(replica_->state(), *read.command, read.db, read.args,
+                                  written_bytes);
+}
+
+size_t Group::arguments_max() const {
+  return level_has(level_of_next_write(), Feature::many_arguments)
+             ? state::batch_arguments_max
+             : state::batch_arguments_max_level_1;
+}
+
 std::optional<Ticket> Group::save() {
   if (!replica_) return {};
-  if (has_diverged()) return refuse_unless_serving();
+  if (has_diverged()) return refuse(refusal());
   if (!disks_.recovery_refusal().empty()) return refuse(disks_.recovery_refusal());
-  replica_->save(next_ticket_);
-  return next_ticket_++;
+  const Ticket ticket = tickets_.take();
+  replica_->save(ticket);
+  return ticket;
 }
 
 uint64_t Group::pending_bytes() const {
@@ -216,8 +253,9 @@ uint64_t Group::pending_bytes() const {
 Ticket Group::change_members(const MemberChange& change) {
   if (removed_) return refuse(refusal_of_removed);
   if (!replica_) return 0;
-  member_changes_->ask(next_ticket_, change);
-  return next_ticket_++;
+  const Ticket ticket = tickets_.take();
+  member_changes_->ask(ticket, change);
+  return ticket;
 }
 
 bool Group::transfer_leadership(NodeId to) {
@@ -261,7 +299,7 @@ void Group::compare_replicas() {
   const Instant now = io_.now().monotonic;
   for (const StateDigest& digest : replica_->state_checks().work(now)) {
     divergence_.on_own_digest(digest);
-    replica_->backup_readers().on_digest(digest);
+    replica_->backup_log().on_digest(digest);
   }
   if (divergence_.refusal().empty()) return;
   COTERIE_COVERAGE_MARK("node: its replica has diverged");
@@ -301,9 +339,7 @@ Group::Answers Group::take_answers() {
   }
   if (has_diverged()) {
     // These were asked before the divergence was known, and answered from the wrong data.
-    for (auto& [ticket, reply] : answers)
-      reply =
-          reply_error("UNKNOWN the outcome of this command is not known: " + divergence_.refusal());
+    for (auto& [ticket, reply] : answers) reply = Response::unknown(": " + divergence_.refusal());
   }
   for (auto& refusal : std::exchange(refused_, {})) answers.push_back(std::move(refusal));
   return answers;

@@ -2,7 +2,8 @@
 // enrolled (enrollment.h), its Replica with the state. Every node has the control group
 // (control/control_group.h), and in a sharded cluster also data groups (shard/groups/data_group.h).
 //
-// Tickets and replies are as in messages/gateway.h, but each group counts its own tickets.
+// A group is sealed: it takes requests, orders and frames, and whatever it returns of its replica is a
+// value. Only tests and the simulator look inside (node/testing/inspect.h).
 #pragma once
 
 #include <cstdint>
@@ -18,28 +19,52 @@
 #include "coterie/server/node/group/divergence.h"
 #include "coterie/server/node/group/early_requests.h"
 #include "coterie/server/node/group/enrollment.h"
+#include "coterie/server/node/group/group_messages.h"
 #include "coterie/server/node/group/member_changes.h"
+#include "coterie/server/node/messages/group_port.h"
+#include "coterie/server/state/defragmenter.h"
 
 namespace coterie::node {
 
-class Group {
+class Group : public GroupPort {
  public:
-  using Answers = std::vector<std::pair<Ticket, Reply>>;
+  using Answers = std::vector<std::pair<Ticket, Response>>;
 
-  virtual ~Group() = default;
+  // GroupPort
+  void submit(const GroupRequest& request) final;
+  std::string refusal() const final;
+  void cancel(Ticket ticket) override;
+  bool unblock(Ticket ticket) override;
+  std::optional<Recalled> recall(Ticket ticket) final;
+  bool logs_reads() const final { return !replica_ || replica_->logs_reads(); }
+  std::optional<uint64_t> estimate_reply(const GroupRequest& read,
+                                         uint64_t written_bytes) const final;
+  Ticket ticket_of(uint64_t number) const final { return replica_->session().ticket_of(number); }
+  uint64_t pending_bytes() const final;
+  size_t arguments_max() const final;
 
+  // As submit(), with the next ticket.
   Ticket write(const state::CommandDefinition& definition, uint8_t db,
                std::span<const std::string_view> args, state::Caller caller = {});
   Ticket read(const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale, state::Caller caller = {},
-              uint64_t line = 0);                     // as in Reads::submit
+              uint64_t line = 0);
   std::optional<Ticket> save();                       // as in Durability
   Ticket change_members(const MemberChange& change);  // as in Administration
   bool transfer_leadership(NodeId to);                // likewise
-  virtual void cancel(Ticket ticket);
-  uint64_t pending_bytes() const;
-  // For a request that the caller answers itself.
-  Ticket take_ticket() { return next_ticket_++; }
+  void obey(const GroupOrder& order);
+
+  // REQUIRES of these five: summary().has_keys. A step returns true when its pass has ended.
+  bool defragment_step(Allocator& allocator, size_t pieces);
+  void defragment_keys(Allocator& allocator);
+  Reply dry_run(const state::Rehearse& request) const;  // as State::rehearse
+  FrozenCopies::Handle add_frozen_copy(FrozenCopies::Use use, std::function<void()> drop);
+  bool owns(const state::Keyspace& keys) const;
+  // REQUIRES of these three: is_enrolled(). As in BackupLog and Copies.
+  LogPosition position() const { return replica_->backup_log().position(); }
+  void read_entries(Index first, Index last,
+                    const std::function<void(const Result<LogPiece>&)>& done);
+  CopyCount poll_copies(Index entry, const CopiesWanted& wanted);
 
   void on_frame(NodeId from, const Payload& frame);
   virtual void on_link(NodeId peer, world::LinkChange change);
@@ -55,9 +80,9 @@ class Group {
   virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
   void set_ceiling_of_node(NodeCeiling ceiling);  // its limit of memory has changed
   // From now on published messages go there, and not to the clients.
-  void divert_messages(std::function<void(const state::Published&)> to) {
-    diverted_ = std::move(to);
-  }
+  using MessageTaker = std::function<void(const state::Published&, Index entry,
+                                          const std::vector<state::MessageMark>& follows)>;
+  void divert_messages(MessageTaker to) { diverted_ = std::move(to); }
   // At any moment: hands leadership over, waits (bounded) for what is under way, ends
   // the log cleanly; then calls done. Once.
   virtual void shut_down(std::function<void()> done);
@@ -66,7 +91,12 @@ class Group {
   virtual bool has_ended() const { return has_ended_; }
 
   // As in NodeView.
-  const state::State* local_state() const { return replica_ ? &replica_->state() : nullptr; }
+  const Catalog* catalog() const { return replica_ ? &replica_->catalog() : nullptr; }
+  StateSummary summary() const {
+    return replica_ ? summary_of(replica_->state().data()) : StateSummary();
+  }
+  StateSnapshot snapshot() const { return replica_ ? snapshot_of(replica_->state()) : nullptr; }
+  bool is_out_of_memory() const { return replica_ && is_above_limit(replica_->state().data()); }
   Freshness freshness() const {
     return replica_ ? replica_->freshness() : Freshness{.next_round = 1};
   }
@@ -76,8 +106,16 @@ class Group {
   NodeId leader() const;
   virtual NodeStatus status() const;
 
-  Replica* replica() { return replica_.get(); }  // nullptr: it is not enrolled yet
-  const Replica* replica() const { return replica_.get(); }
+  bool is_enrolled() const { return replica_ != nullptr; }
+  ConsensusReport consensus() const;
+  MembershipReport membership() const;
+  MemoryReport memory() const;
+  MemoryPressure pressure() const { return replica_ ? replica_->pressure() : MemoryPressure::none; }
+  // The feature level that all members know, and the one that its next entry will have. 0: it is not
+  // enrolled.
+  uint16_t agreed_level() const { return replica_ ? replica_->levels().agreed() : 0; }
+  uint16_t level_of_next_write() const { return replica_ ? replica_->level_of_next_write() : 0; }
+  size_t majority() const { return replica_ ? replica_->last_applied().majority : 0; }
   const NodeOptions& options() const { return options_; }
   const NodeParameters& parameters() const { return parameters_; }
   Duration election_timeout() const { return options_.replica.raft.election_timeout_min; }
@@ -98,6 +136,7 @@ class Group {
   bool is_witness() const { return options_.replica.raft.witness; }
   bool has(Feature feature) const { return replica_ && replica_->state().has(feature); }
   bool rests() const { return replica_ && replica_->raft().rests(); }
+  NodeId witness() const { return replica_ ? replica_->raft().membership().witness() : NodeId(); }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
   bool disk_is_full() const { return disks_.room().full; }
   Duration recent_sync() const { return log_.recent_sync(); }
@@ -109,8 +148,9 @@ class Group {
   bool rejoins() const { return history_->stopped_to_rejoin(); }
 
  protected:
-  // `sink` hears what the replica publishes and executes, and outlives the group.
-  Group(GroupIo io, NodeOptions options, ClientSink& sink);
+  // `sink` hears what the replica publishes and executes. It and `tickets` outlive the group.
+  Group(GroupIo io, NodeOptions options, ClientSink& sink, Tickets& tickets);
+  Replica* replica() const { return replica_.get(); }  // nullptr: it is not enrolled yet
   // Reads the files; before all else. Errors tell the user what to do.
   Result<void> open();
 
@@ -139,10 +179,11 @@ class Group {
   // Asked in each turn of the shutdown until it is true. `late`: the time for waiting is over.
   virtual bool may_close(bool late);
 
-  Ticket refuse(std::string_view error);
-  Ticket refuse_unless_serving();  // 0: it serves
-  // 0: it is sure enough to be a member. `outcome` says what has not happened.
-  Ticket refuse_in_doubt(const std::string& outcome);
+  Ticket refuse(std::string_view error) { return refuse(tickets_.take(), error); }
+  Ticket refuse(Ticket ticket, std::string_view error);
+  bool serves_clients() const { return !is_witness() && !has_diverged() && !removed_; }
+  // Empty: it is sure enough to be a member. `outcome` says what has not happened.
+  std::string refusal_in_doubt(const std::string& outcome) const;
   void on_busy(NodeId from, const Busy& busy);
   // Gives this replica up, which takes a restart, and then waits to be taken in by that group.
   void join_successor(const BootstrapRecord& record);
@@ -160,7 +201,8 @@ class Group {
   uint64_t whole_ceiling_ = options_.replica.memory_ceiling;  // of all groups of the node
   NodeParameters parameters_;
   ClientSink& sink_;
-  std::function<void(const state::Published&)> diverted_;
+  Tickets& tickets_;
+  MessageTaker diverted_;
   store::Log log_;
   std::shared_ptr<Tiering> tiering_ = make_tiering(io_, log_, options_.replica);
   PeerTable peers_;
@@ -168,12 +210,14 @@ class Group {
   std::optional<Members> members_;  // from open() on
   std::unique_ptr<Replica> replica_;
   std::optional<MemberChanges> member_changes_;  // with the replica
-  Ticket next_ticket_ = 1;
   Instant wakes_at_ = Instant::never();
   bool closing_ = false;  // the log is being closed
 
  private:
+  friend Replica* inspect(const Group* group);
+
   // group.cc
+  void publish(const state::Published& message);
   void ask_early_requests();
   Now time_of_requests();
   void compare_replicas();
@@ -222,6 +266,8 @@ class Group {
   Answers refused_;          // in this turn
   Instant hand_over_at_{0};  // the next attempt of a diverged leader
   Instant hello_at_{0};
+  uint64_t replicas_of_node_ = 1;
+  state::Defragmenter defragmenter_;
   bool misplaced_ = false;
   bool has_ended_ = false;
   bool hurried_ = false;

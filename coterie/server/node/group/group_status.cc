@@ -37,6 +37,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   for (uint8_t db = 0; db < state::databases; ++db) {
     status.databases.push_back({replica.state().keys_in(db), replica.state().expiring_in(db)});
   }
+  status.log_time = WallTime{replica.state().now_ms()};
   status.tiering = replica.tiering_status();
   status.data_bytes = replica.state().memory_bytes();
 }
@@ -92,14 +93,12 @@ std::string Group::not_ready_reason() const {
 NodeStatus Group::status() const {
   NodeStatus status;
   status.node = options_.node;
-  status.process_id = options_.process_id;
   if (cluster()) status.cluster = cluster().text();
   status.replica = enrollment_->identity().replica.text();
   status.role = role_text();
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
   status.recent_sync_ms = log_.recent_sync().seconds() * 1e3;
-  status.sync_times = log_.sync_times();
   status.disk_full = disk_is_full();
   status.feature_level = {replica_ ? replica_->state().feature_level() : uint16_t{0},
                           options_.replica.feature_level,
@@ -110,9 +109,6 @@ NodeStatus Group::status() const {
   }
   const raft::Raft* raft = replica_ ? &replica_->raft() : nullptr;
   if (replica_) add_replica_status(*replica_, status);
-  status.memory = options_.memory_use ? options_.memory_use()
-                                      : MemoryUse{.allocated_bytes = status.data_bytes,
-                                                  .allocated_peak_bytes = status.data_bytes};
   status.roster_version = members_->committed().version;
   for (const auto& [node, address] : members_->listed()) {
     MemberStatus member;

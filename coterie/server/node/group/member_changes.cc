@@ -26,9 +26,7 @@ constexpr const char* request_is_outdated = "the node that was asked has not cau
 
 Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
 
-Reply change_in_doubt(const std::string& why) {
-  return reply_error("UNKNOWN the outcome of this command is not known: " + why);
-}
+Response change_in_doubt(const std::string& why) { return Response::unknown(": " + why); }
 
 std::string members_need_upgrade(uint16_t level) {
   return fmt::format(
@@ -52,18 +50,31 @@ Result<void> check_address_is_free(const Roster& roster, const MemberChange& cha
 
 // A removed node never serves its replicas again. The node that was asked has them moved first, but only as
 // far as it knows the map and sees that node up. 0: each data group keeps a majority of its members.
-GroupId group_that_needs(NodeId node, const Roster& roster, const state::ShardMap* map) {
+GroupId group_that_needs(NodeId node, const Roster& roster, const state::ShardMap* map,
+                         const raft::Raft& leader) {
   if (map == nullptr || COTERIE_MUTANT("shard-removal-takes-majority")) return {};
+  const auto is_up = [&](NodeId member) {
+    const auto follower = leader.progress().find(member);
+    return member == leader.node() ||
+           (follower != leader.progress().end() && follower->second.recently_active);
+  };
   for (const state::GroupRecord& group : map->groups) {
-    if (std::ranges::count(group.members, node) == 0) continue;
+    if (std::ranges::count(group.members, node) == 0 && group.witness != node) continue;
     // Members that the plan has no place for do not count: the group may have dropped them already.
     int lost = 0, staying = 0;
     for (const NodeId member : group.members) {
-      if (member == node || roster.find(member) == nullptr) {
+      // Nothing is moved before a witness leaves, so the others must be able to do without it.
+      if (member == node || roster.find(member) == nullptr ||
+          (group.witness == node && !is_up(member))) {
         ++lost;
       } else if (std::ranges::count(group.nodes, member) > 0) {
         ++staying;
       }
+    }
+    if (group.witness == node || (group.witness && roster.find(group.witness) == nullptr)) {
+      ++lost;
+    } else if (group.witness && group.takes_witness() && is_up(group.witness)) {
+      ++staying;
     }
     if (staying <= lost) return group.id;
   }
@@ -88,7 +99,7 @@ void MemberChanges::end_turn() {
 }
 
 bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
-  const auto answer = [&](Reply reply) {
+  const auto answer = [&](Response reply) {
     answers_.emplace_back(ticket, std::move(reply));
     return true;
   };
@@ -117,7 +128,7 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
     const std::string& why = open.verdict->reason;
     return !awaits_replies &&
            answer(in_doubt || (open.changed && open.sent) ? change_in_doubt(why)
-                                                          : reply_error("ERR " + why));
+                                                          : Response(reply_error("ERR " + why)));
   }
   if (open.verdict) {
     // A LIST that follows at this node should show the change.
@@ -131,7 +142,8 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
                               : open.reason;
   if (!leaderless && !open.changed && !in_doubt && !open.reason.empty())
     return answer(reply_error("TRYAGAIN " + why));
-  return answer(open.sent ? change_in_doubt(why) : reply_error("CLUSTERDOWN not executed: " + why));
+  return answer(open.sent ? change_in_doubt(why)
+                          : Response(reply_error("CLUSTERDOWN not executed: " + why)));
 }
 
 // A leader that has been replaced without knowing it may find nothing to do in its old roster.
@@ -185,7 +197,7 @@ Instant MemberChanges::next_deadline() const {
   return next;
 }
 
-void MemberChanges::take_answers(std::vector<std::pair<Ticket, Reply>>& answers) {
+void MemberChanges::take_answers(std::vector<std::pair<Ticket, Response>>& answers) {
   for (auto& answer : answers_) answers.push_back(std::move(answer));
   answers_.clear();
 }
@@ -228,11 +240,14 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
   }
   if (request.change.kind == MemberChange::Kind::remove) {
     const state::ShardMap* map = state::shard_map(replica_.state().data());
-    if (const GroupId group = group_that_needs(request.change.node, next_roster(), map)) {
-      return reply(MemberOutcome::wait,
-                   fmt::format("group {} would have no majority without node {}: its replica must "
-                               "move first, see `coterie shard list`",
-                               group, request.change.node));
+    if (const GroupId group = group_that_needs(request.change.node, next_roster(), map, raft)) {
+      const bool is_witness = map->find(group)->witness == request.change.node;
+      return reply(
+          MemberOutcome::wait,
+          fmt::format(
+              "group {} would have no majority without node {}: {} first, see `coterie shard list`",
+              group, request.change.node,
+              is_witness ? "start or replace its other nodes" : "its replica must move"));
     }
   }
   verdict = raft.check_change(**planned, io_.now());
@@ -336,8 +351,11 @@ Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, 
   }
   if (change.witness && !replica_.state().has(Feature::witnesses))
     return refuse(std::string(witness_needs_upgrade));
-  if (change.witness && replica_.state().data().shard != nullptr)
-    return refuse("a sharded cluster cannot have a witness: add a node with data instead");
+  if (change.witness && replica_.state().data().shard != nullptr &&
+      !replica_.state().has(Feature::sharded_witnesses))
+    return refuse(
+        "a witness of a sharded cluster needs feature level 18: run this version on all nodes, "
+        "without feature-level-max");
   if (next.seats.size() >= seats_allowed()) {
     return refuse(fmt::format("a cluster has {} members at most{}: remove one first",
                               seats_allowed(),

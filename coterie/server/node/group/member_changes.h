@@ -51,7 +51,7 @@ class MemberChanges {
   Instant next_deadline() const;
   bool idle() const { return open_.empty(); }
   // Appends the replies that are ready.
-  void take_answers(std::vector<std::pair<Ticket, Reply>>& answers);
+  void take_answers(std::vector<std::pair<Ticket, Response>>& answers);
 
  private:
   struct Open {
@@ -98,7 +98,7 @@ class MemberChanges {
   std::map<NodeId, Instant> backlog_until_;  // these nodes have writes of EVENTUAL to deliver
   std::set<NodeId> too_old_;                 // these nodes cannot decode a MemberRequest
   std::map<NodeId, std::string> witness_refusals_;  // the last one that was logged
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::node

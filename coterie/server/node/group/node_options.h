@@ -38,6 +38,8 @@ struct NodeOptions {
   // Around a broken link (peer_paths.h), and for clients around this node (shard/reach_watch.h).
   // Simulations that need a link to stay cut leave it off.
   bool asks_for_detours = false;
+  // Draws the time that a message to or from one of its groups takes. Empty: it takes none.
+  std::function<Duration()> local_delay;
 };
 
 }  // namespace coterie::node

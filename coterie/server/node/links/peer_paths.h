@@ -21,7 +21,7 @@
 
 namespace coterie::node {
 
-class PeerPaths final : public world::Network, public Bundling {
+class PeerPaths final : public world::Network {
  public:
   // The first three are as in world::Process, for whole paths. A slow one is reported at both ends.
   struct Owner {
@@ -47,7 +47,8 @@ class PeerPaths final : public world::Network, public Bundling {
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId from);
   void tend();  // in each turn; it needs no turns of its own
-  void end_turn(bool bundles_next_turn) override;
+  // Sends the frames of this turn. Once it was called with `bundles_next_turn`, it must end every turn.
+  void end_turn(bool bundles_next_turn);
 
   NodeId next_hop(NodeId to) const;  // `to` itself, unless there is a detour
 

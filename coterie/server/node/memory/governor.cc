@@ -58,9 +58,7 @@ void Governor::look(Instant now) {
   room_at_look_ = room_for_data();
   is_recovery_due_ = is_short_of(0);
   if (gauge_.observe(use.taken) == MemoryPressure::critical) warn(use, now);
-  for (const auto& [id, group] : groups_) {
-    if (Replica* replica = group->replica()) replica->set_pressure(pressure());
-  }
+  for (const auto& [id, group] : groups_) group->obey(SetPressure{pressure()});
   pace_.observe(use, gauge_, now);
   decide_on_huge_pages(use);
   looked_at_ = now;
@@ -104,15 +102,11 @@ void Governor::warn(const HeapUse& use, Instant now) {
 bool Governor::defragment(size_t pieces) {
   auto group = groups_.lower_bound(group_in_pass_);
   if (group != groups_.end()) {
-    if (group->first != group_in_pass_) defragmenter_ = {};  // its group has left this node
     group_in_pass_ = group->first;
-    Replica* replica = group->second->replica();
-    if (replica != nullptr && !replica->state().keys_dropped() &&
-        !defragmenter_.step(replica->state_to_defragment(), allocator_, pieces))
+    if (group->second->summary().has_keys && !group->second->defragment_step(allocator_, pieces))
       return false;
     ++group;
   }
-  defragmenter_ = {};
   const bool ended =
       group == groups_.end() || COTERIE_MUTANT("shard-only-first-group-defragmented");
   group_in_pass_ = ended ? GroupId() : group->first;

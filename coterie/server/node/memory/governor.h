@@ -42,7 +42,7 @@ class Governor final : public state::WriteWatcher {
   bool defragment(size_t pieces);
 
   // governor_recovery.cc
-  std::vector<Replica*> replicas() const;
+  std::vector<Group*> groups_with_keys() const;
   uint64_t room_for_data() const;
   bool is_short_of(uint64_t bytes) const;
   bool has_copies() const;
@@ -66,7 +66,6 @@ class Governor final : public state::WriteWatcher {
 
   DefragmentationPace pace_;
   GroupId group_in_pass_;
-  state::Defragmenter defragmenter_;
   uint64_t passes_ = 0;
 };
 

@@ -18,8 +18,8 @@ void Governor::before_write(const state::Keyspace& keys, state::UndoCopy copy) {
   if (COTERIE_MUTANT("flow-writes-outrun-governor")) return;
   if (has_grown) look_within_turn();
   // Whoever tries commands on a copy may be pointing into the real state meanwhile.
-  const auto is_written = [&](Replica* one) { return &one->state().data().keyspace == &keys; };
-  if (std::ranges::none_of(replicas(), is_written)) return;
+  const auto is_written = [&](const Group* one) { return one->owns(keys); };
+  if (std::ranges::none_of(groups_with_keys(), is_written)) return;
   // Entries wait for copies, but this one has begun.
   if (has_grown && use_.taken + 2 * gauge_.notch() >= gauge_.limit()) give_up_copies();
   if (copy == imminent && !COTERIE_MUTANT("flow-script-freezes-scattered-keys"))
@@ -46,30 +46,28 @@ void Governor::make_room_for_request() {
 
 void Governor::defragment_at_once() {
   if (use_.scattered <= immovable_bytes_ + gauge_.notch() || has_copies()) return;
-  for (Replica* replica : replicas())
-    state::Defragmenter::pass_over_keys(replica->state_to_defragment(), allocator_);
+  for (Group* group : groups_with_keys()) group->defragment_keys(allocator_);
   ++passes_;
   use_ = measure_without_garbage();
   immovable_bytes_ = use_.scattered;
 }
 
 void Governor::look_within_turn() {
-  const Instant now = world_.now().monotonic;
-  look(now);
-  for (Replica* replica : replicas()) replica->apply_pace().observe(pressure(), now);
+  look(world_.now().monotonic);
+  for (Group* group : groups_with_keys()) group->obey(SetPressure{pressure(), true});
 }
 
 void Governor::give_up_copies() {
   // It would not help if other processes have filled the cgroup.
   if (!has_copies() || use_.allocated + use_.scattered < gauge_.ceiling() / 2) return;
-  for (Replica* replica : replicas()) replica->give_up_copies();
+  for (Group* group : groups_with_keys()) group->obey(DropFrozenCopies{});
   state::reclaim_all();
   look_within_turn();
 }
 
 bool Governor::has_copies() const {
-  return std::ranges::any_of(replicas(),
-                             [](Replica* one) { return one->apply_pace().has_copies(); });
+  return std::ranges::any_of(groups_with_keys(),
+                             [](const Group* one) { return one->memory().has_frozen_copies; });
 }
 
 // A notch early, since critical pressure costs clients their views and their connections.
@@ -80,20 +78,18 @@ bool Governor::is_short_of(uint64_t bytes) const {
 // Stored values count too: the cache has filled their part of the memory already.
 uint64_t Governor::room_for_data() const {
   uint64_t limit = gauge_.ceiling(), used = 0;
-  for (const Replica* replica : replicas()) {
-    const state::State& state = replica->state();
-    used += state.memory_bytes();
-    if (state.settings().maxmemory > 0)
-      limit = std::min(limit, static_cast<uint64_t>(state.settings().maxmemory));
+  for (const Group* group : groups_with_keys()) {
+    const MemoryReport memory = group->memory();
+    used += memory.data_bytes;
+    if (memory.maxmemory > 0) limit = std::min(limit, memory.maxmemory);
   }
   return state::bytes_above(limit, used);
 }
 
-std::vector<Replica*> Governor::replicas() const {
-  std::vector<Replica*> all;
+std::vector<Group*> Governor::groups_with_keys() const {
+  std::vector<Group*> all;
   for (const auto& [id, group] : groups_) {
-    Replica* replica = group->replica();
-    if (replica != nullptr && !replica->state().keys_dropped()) all.push_back(replica);
+    if (group->summary().has_keys) all.push_back(group.get());
   }
   return all;
 }

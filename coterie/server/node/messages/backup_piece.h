@@ -25,6 +25,8 @@ inline constexpr std::string_view sharded_cluster_has_no_log =
 inline constexpr std::string_view no_memory_for_backup_error =
     "TRYAGAIN a node was short of memory and has dropped its frozen copy: begin the backup again";
 
+inline constexpr size_t backup_piece_bytes_max = 2u << 20;  // so that no turn takes long
+
 // An entry, named so that it cannot be mistaken for one of another history.
 struct LogPosition {
   Index index;

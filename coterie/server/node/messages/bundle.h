@@ -18,14 +18,4 @@ Payload encode_bundle_head(std::span<const uint32_t> sizes);
 // The frames are slices of `bundle`. None: it is malformed.
 std::optional<std::vector<Payload>> open_bundle(const Payload& bundle);
 
-// A network that can hold the frames of a turn back, and send them together.
-class Bundling {
- public:
-  // Sends them. Once it was called with `bundles_next_turn`, it must end every turn.
-  virtual void end_turn(bool bundles_next_turn) = 0;
-
- protected:
-  ~Bundling() = default;
-};
-
 }  // namespace coterie::node

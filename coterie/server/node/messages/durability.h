@@ -20,13 +20,16 @@ struct CopiesWanted {
   std::optional<Duration> timeout = {};
 };
 
-// Of a program that backs up the cluster (backup_readers.h).
+inline constexpr size_t backup_readers_max = 8;             // on one node
+inline constexpr Duration backup_idle_limit = seconds(60);  // then a reader loses its place
+
+// Of a program that backs up the cluster (shard/backups/cluster_backups.h).
 struct BackupRequest {
   enum class Kind : uint8_t {
     snapshot,
     log,
     next,  // a further piece
-    // Only of a sharded cluster (shard/backups/cluster_backups.h).
+    // Only of a sharded cluster.
     point,
     group_log,
     rdb

@@ -18,6 +18,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/node/messages/response.h"
 #include "coterie/server/node/messages/staleness.h"
 #include "coterie/server/node/messages/status.h"
 #include "coterie/server/state/execution/command.h"
@@ -34,12 +35,21 @@ namespace coterie::node {
 
 using Ticket = uint64_t;
 
+// Gives out rising tickets. A node has one counter for all that its clients and its own parts ask.
+class Tickets {
+ public:
+  Ticket take() { return next_++; }
+
+ private:
+  Ticket next_ = 1;
+};
+
 class ClientSink {
  public:
   virtual ~ClientSink() = default;
   virtual void on_reply(Ticket ticket, Reply reply) = 0;
   // Those of a turn, in their order; they may be moved from.
-  virtual void on_replies(std::span<std::pair<Ticket, Reply>> replies) {
+  virtual void on_replies(std::span<std::pair<Ticket, Response>> replies) {
     for (auto& [ticket, reply] : replies) on_reply(ticket, std::move(reply));
   }
   // Another node asks about the clients here (Administration::ask_others). The answer is one RESP3 reply.
@@ -100,6 +110,14 @@ class Gateway {
   virtual std::optional<Recalled> recall(Ticket /*ticket*/) { return {}; }
   // False: the reads that write() has taken lately had small replies, or can be recalled.
   virtual bool logs_reads() const { return true; }
+  // A generous guess at the size of a read's reply, if writes of `written_bytes` come first. None: this
+  // node cannot tell.
+  virtual std::optional<uint64_t> estimate_reply(const state::CommandDefinition& /*read*/,
+                                                 uint8_t /*db*/,
+                                                 std::span<const std::string_view> /*args*/,
+                                                 uint64_t /*written_bytes*/) const {
+    return {};
+  }
   // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
   // unless it is served before. False: it does not wait there.
   virtual bool unblock(Ticket ticket) = 0;

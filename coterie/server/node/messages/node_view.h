@@ -8,12 +8,10 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/catalog.h"
 #include "coterie/server/node/messages/memory_pressure.h"
+#include "coterie/server/node/messages/state_summary.h"
 #include "coterie/server/node/messages/status.h"
-
-namespace coterie::state {
-class State;
-}  // namespace coterie::state
 
 namespace coterie::node {
 
@@ -45,8 +43,12 @@ class NodeView {
  public:
   virtual ~NodeView() = default;
 
-  // As far as it has been applied here; valid within the turn. nullptr: in no cluster yet.
-  virtual const state::State* local_state() const = 0;
+  // These three show the control group, as far as it has been applied here. A null pointer means that
+  // the node is in no cluster yet.
+  virtual const Catalog* catalog() const = 0;  // cheap; valid until the next entry is applied
+  virtual StateSummary summary() const = 0;
+  virtual StateSnapshot snapshot() const = 0;
+  virtual bool is_out_of_memory() const = 0;  // as is_above_limit(); cheap
   // Cheap.
   virtual Freshness freshness() const = 0;
   // This node's clocks, read anew.

@@ -142,7 +142,7 @@ struct NodeStatus {
   MemoryUse memory;         // without a process of its own `data_bytes` stand for it
   TieringStatus tiering = {};
   double recent_sync_ms = 0;
-  DurationHistogram sync_times;  // of the log, since the start
+  DurationHistogram sync_times;  // of all logs, since the start
   bool disk_full = false;
   bool loads_snapshot = false;  // the figures of the data are those from before
   bool ready = false;           // linearizable reads can be served now

@@ -56,7 +56,7 @@ class Copies {
   // `written`: this node's log has all committed entries up to it.
   void end_turn(Index written);
   Instant next_deadline() const { return waits_.empty() ? Instant::never() : look_at_; }
-  std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
 
  private:
   struct Wait {
@@ -94,7 +94,7 @@ class Copies {
   Instant look_at_{0};  // nothing changes for the waits before
   Instant ask_at_{0};
   bool asked_ = false;
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::node

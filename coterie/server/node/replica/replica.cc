@@ -89,7 +89,7 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
       reads_(options.request_timeout, options.raft.seed,
              in_proportion(Reads::usual_round_patience, options.raft.election_timeout_min)),
       snapshotter_(
-          core_, std::move(snapshot), catch_up_, backup_readers_,
+          core_, std::move(snapshot), catch_up_, backup_log_,
           {[this] { on_state_replaced(); }, [this](Instant now) { session_.keep_alive(now); }}) {
   key_reports_.follow(core_.state);
   reads_.note_scripts_in(options.long_scripts);
@@ -305,7 +305,7 @@ void Replica::apply_committed() {
     const Entry entry = std::move(to_apply_.front());
     to_apply_.pop_front();
     bytes += entry.bytes.size();
-    core_.apply_pace.applied(entry.bytes.size());
+    core_.frozen.pace().applied(entry.bytes.size());
     apply(entry);
     core_.tiering->applied();
     if (core_.options.after_apply) core_.options.after_apply(entry);
@@ -327,6 +327,7 @@ void Replica::apply(const Entry& entry) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))
       core_.applied_membership = *membership;
   }
+  catalogs_.state_changed();
   if (core_.raft.is_witness()) return pass_over(core_.state, entry);
   applied_.clear();
   if (core_.options.remote_sessions == nullptr) applied_.replies_of = session_.id();
@@ -343,9 +344,9 @@ void Replica::apply(const Entry& entry) {
     applied_.current_command = &applying->command;
   }
   core_.state.apply(entry, applied_, serving_pipelined_reads());
+  catalogs_.state_changed();  // it may have been asked for meanwhile
   if (applying != nullptr) applying->index = 0;
   if (core_.pressure != MemoryPressure::critical) state_checks_.applied(core_.state, before_ms);
-  backup_readers_.committed(entry);
   if (core_.options.remote_sessions == nullptr) key_reports_.after_apply(session_);
   const uint64_t revisions = core_.state.revision().value - revision_before.value;
   if (state::is_revision_skip(entry)) {
@@ -378,6 +379,7 @@ void Replica::apply(const Entry& entry) {
 
 void Replica::on_state_replaced() {
   if (!COTERIE_MUTANT("deferred-entries-outlive-snapshot")) to_apply_.clear();
+  catalogs_.state_changed();
   core_.tiering->forget_entries();
   proposer_.set_aside().clear();
   key_reports_.follow(core_.state);
@@ -385,7 +387,7 @@ void Replica::on_state_replaced() {
   session_.reconcile(core_.state, core_.io.now());
 }
 
-std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
+std::vector<std::pair<Ticket, Response>> Replica::take_answers() {
   auto answers = session_.take_answers();
   auto reads = reads_.take_answers();
   if (answers.empty()) answers.swap(reads);
@@ -393,7 +395,6 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
                  std::make_move_iterator(reads.end()));
   for (auto& answer : copies_.take_answers()) answers.push_back(std::move(answer));
   for (auto& saved : snapshotter_.saves().take_answers()) answers.push_back(std::move(saved));
-  for (auto& piece : backup_readers_.take_answers()) answers.push_back(std::move(piece));
   return answers;
 }
 
@@ -402,7 +403,6 @@ Instant Replica::next_deadline() const {
                            copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
   next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline(),
                    core_.tiering->next_deadline()});
-  if (!backup_readers_.idle()) next = std::min(next, backup_readers_.next_deadline());
   if (core_.entries_wait) next = std::min(next, core_.io.now().monotonic + waiting_entries_look);
   if (link_is_full_) next = std::min(next, core_.io.now().monotonic + full_link_look);
   if (state::reclaim_backlog() > 0)

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/node/messages/catalog.h"
 #include "coterie/server/node/messages/node_view.h"
 #include "coterie/server/node/replica/copies.h"
 #include "coterie/server/node/replica/key_reports.h"
@@ -90,7 +91,7 @@ class Replica {
   void end_turn();
   Instant next_deadline() const;
 
-  std::vector<std::pair<Ticket, Reply>> take_answers();
+  std::vector<std::pair<Ticket, Response>> take_answers();
   // The first three as in raft::Raft. A resting replica also sends no read probes. It needs a turn
   // about once a second, which next_deadline() leaves out.
   bool is_settled();
@@ -117,10 +118,8 @@ class Replica {
     if (std::exchange(core_.pressure, pressure) != pressure) core_.io.want_turn();
   }
   MemoryPressure pressure() const { return core_.pressure; }
-  // Those of its snapshot, of backups and of digests. Also between two commands of an entry.
-  void give_up_copies();
   bool wants_tiering() const;  // what this node tells the leader
-  ApplyPace& apply_pace() { return core_.apply_pace; }
+  FrozenCopies& frozen_copies() { return core_.frozen; }
   void recall_commit(Index index) { core_.raft.recall_commit(index); }
   void set_replicas_of_node(uint64_t count) { core_.replicas_of_node = count; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
@@ -140,10 +139,11 @@ class Replica {
 
   StateChecks& state_checks() { return state_checks_; }
   Copies& copies() { return copies_; }
-  BackupReaders& backup_readers() { return backup_readers_; }
+  BackupLog& backup_log() { return backup_log_; }
   Snapshotter& snapshotter() { return snapshotter_; }
   const Snapshotter& snapshotter() const { return snapshotter_; }
   Copies::Committed last_applied() const;
+  uint64_t applied_bytes() const { return core_.applied_bytes; }
   uint16_t level_of_next_write() const { return levels_.of_next_write(); }
   FeatureLevels& levels() { return levels_; }
   const FeatureLevels& levels() const { return levels_; }
@@ -152,6 +152,7 @@ class Replica {
   const raft::Raft& raft() const { return core_.raft; }
   NodeId leader() const;  // that can serve clients; 0: none is known, or the witness leads
   const state::State& state() const { return core_.state; }
+  const Catalog& catalog() { return catalogs_.newest(core_.state.data()); }
   // Only for moving its pieces in memory, which changes nothing that can be observed.
   state::State& state_to_defragment() { return core_.state; }
   const Session& session() const { return session_; }
@@ -204,7 +205,7 @@ class Replica {
   // replica_witness.cc
   void send_rules(const Hello& witness);
   // replica_pressure.cc
-  void drop_copies();
+  std::vector<FrozenCopies::Handle> register_copies();
   bool may_apply_entry() const;
   void pass_on_wait(Now now);
 
@@ -226,6 +227,7 @@ class Replica {
 
   ReplicaCore core_;
   Callbacks callbacks_;
+  CatalogPublisher catalogs_;
   state::ApplyEffects applied_;
   std::deque<Entry> to_apply_;  // the next few committed entries
   LogWindow log_window_{core_, to_apply_};
@@ -238,13 +240,9 @@ class Replica {
   uint64_t read_messages_ = 0;
   Copies copies_{core_.io, core_.log};
   StateChecks state_checks_;
-  BackupReaders backup_readers_{core_.io,
-                                core_.log,
-                                core_.raft,
-                                core_.state,
-                                core_.apply_pace,
-                                core_.options.request_timeout,
-                                core_.options.snapshot_step_bytes_max};
+  BackupLog backup_log_{core_.io, core_.log, core_.raft, core_.state,
+                        core_.options.snapshot_step_bytes_max};
+  std::vector<FrozenCopies::Handle> keepers_of_copies_ = register_copies();
   unsigned turns_deferred_ = 0;  // in a row, without applying
   CatchUp catch_up_{
       core_.raft, core_.log.places(), core_.options.catch_up_log_bytes,

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "coterie/server/log/log.h"
+#include "coterie/server/node/frozen/frozen_copies.h"
 #include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/node/replica/apply_pace.h"
 #include "coterie/server/node/replica/applying.h"
 #include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/group_io.h"
@@ -101,8 +101,8 @@ struct ReplicaCore {
   uint64_t replicas_of_node = 1;
   DiskRoom majority_room = {};
   MemoryPressure pressure = MemoryPressure::none;
-  ApplyPace apply_pace = {};
-  bool entries_wait = false;  // committed ones, because of that pace
+  FrozenCopies frozen = {};
+  bool entries_wait = false;  // committed ones, because of their pace
 
   void step(raft::Input&& input) { raft.step(std::move(input), io.now(), effects); }
 };

@@ -1,37 +1,43 @@
 // See replica.h. What a replica does about its frozen copies while memory is short.
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
+#include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/observer.h"
 
 namespace coterie::node {
 
-// All but the snapshot, without which the log would grow. Their readers can begin again.
-void Replica::drop_copies() {
-  if (!COTERIE_MUTANT("copy-of-view-outlives-pressure")) core_.state.drop_pinning_views();
-  core_.state.drop_trial_copies();
-  reads_.refuse_long_scripts("OOM this node is short of memory, and has stopped the script");
-  if (state::Activity* activity = core_.state.data().activity;
-      activity != nullptr && !COTERIE_MUTANT("copy-of-search-outlives-pressure"))
-    activity->search_copies.reset();
-  state_checks_.drop_pending();
-  backup_readers_.drop_copies();
-}
-
-void Replica::give_up_copies() {
-  state_checks_.drop_pending();
-  backup_readers_.drop_copies();
-  snapshotter_.give_up_copy();
+// The parts that keep several copies each. Their readers can begin again.
+std::vector<FrozenCopies::Handle> Replica::register_copies() {
+  using enum FrozenCopies::Use;
+  const auto stop_scripts = [this] {
+    reads_.refuse_long_scripts("OOM this node is short of memory, and has stopped the script");
+  };
+  const auto drop_marks = [this] {
+    const state::Observer* observer = core_.state.observer();
+    if (observer != nullptr && observer->follower_marks != nullptr)
+      observer->follower_marks->clear();
+  };
+  const auto drop_searches = [this] {
+    if (state::Activity* activity = core_.state.data().activity) activity->search_copies.reset();
+  };
+  FrozenCopies& all = core_.frozen;
+  return {all.add(view, [this] { core_.state.drop_pinning_views(); }),
+          all.add(dry_run, [this] { core_.state.drop_trial_copies(); }),
+          all.add(script, stop_scripts),
+          all.add(search, drop_searches),
+          all.add(follower, drop_marks),
+          all.add(digest, [this] { state_checks_.drop_pending(); })};
 }
 
 bool Replica::may_apply_entry() const {
-  return !core_.state.keys_dropped() && core_.apply_pace.allows_entry();
+  return !core_.state.keys_dropped() && core_.frozen.pace().allows_entry();
 }
 
 // While entries wait, a leader proposes no more writes. As during long work, no time limit runs.
 void Replica::pass_on_wait(Now now) {
-  core_.entries_wait = !to_apply_.empty() && (!core_.apply_pace.allows_entry() ||
+  core_.entries_wait = !to_apply_.empty() && (!core_.frozen.pace().allows_entry() ||
                                               core_.tiering->rewrites().expects_room());
   if (!core_.entries_wait) return;
   COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");

@@ -23,8 +23,7 @@ void Replica::ask_for_reads(Now now) {
       core_.step(raft::ReadIndex{*round});
     }
   }
-  if ((now.monotonic >= probe_at_ && !core_.raft.rests()) ||
-      backup_readers_.wants_round(reads_.next_round())) {
+  if (now.monotonic >= probe_at_ && !core_.raft.rests()) {
     probe_at_ = now.monotonic + probe_interval;
     logs_reads_ = false;
     if (auto round = reads_.begin_probe(now)) core_.step(raft::ReadIndex{*round});

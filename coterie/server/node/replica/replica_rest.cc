@@ -16,7 +16,7 @@ bool Replica::is_settled() {
                               (reencryption && reencryption->next_deadline() != Instant::never());
   const auto& shard = core_.state.data().shard;
   const bool has_requests = !proposer_.queue().empty() || !proposer_.set_aside().empty() ||
-                            !backup_readers_.idle() ||
+                            core_.frozen.pace().has_copies() ||
                             (shard != nullptr && !shard->locks.all().empty());
   return !works_on_files && !has_requests && state_checks_.idle() && reads_.complete_at() &&
          proposer_.leader_time_ms(core_.io.now());

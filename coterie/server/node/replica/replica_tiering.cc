@@ -51,7 +51,6 @@ void Replica::name_lost_keys(Instant now) {
                  "no peer has supplied the damaged values of these keys: " + lost_keys_.names());
   }
   if (lost_keys_.is_searching()) core_.io.want_turn();
-  backup_readers_.set_lost_keys(lost_keys_);
 }
 
 void Replica::exchange_values(Now now) {

@@ -30,13 +30,14 @@ void Replica::end_turn() {
   propose_entries(now);
   ask_for_reads(now);
   const bool may_apply = send_and_persist(now);
-  core_.apply_pace.observe(core_.pressure, now.monotonic);
+  core_.frozen.pace().observe(core_.pressure, now.monotonic);
   if (may_apply) apply_committed();
   log_window_.queue_committed();  // for the next turn
   pass_on_wait(now);
   proposer_.after_applying(now);
   answer_clients(now);
-  if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped()) drop_copies();
+  if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped())
+    core_.frozen.relieve(FrozenCopies::Shortage::between_entries);
   const bool snapshot_goes_on = snapshotter_.compact(now);
   tend_values(now);
   if (snapshot_goes_on || has_work_left()) core_.io.want_turn();
@@ -91,7 +92,6 @@ void Replica::answer_clients(Now now) {
   }
   copies_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));
   snapshotter_.saves().answer_up_to(core_.raft.snapshot().index, now);
-  if (!backup_readers_.idle()) backup_readers_.end_turn(loading ? 0 : reads_.applied_round(), now);
   key_reports_.after_reads(core_.applied_membership, core_.options.raft.node);
   proposer_.after_reads();
 }

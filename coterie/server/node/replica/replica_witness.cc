@@ -27,6 +27,7 @@ void Replica::on_rules(NodeId from, const WitnessRules& rules) {
                         "the users and settings from node " + std::to_string(from.value) +
                             " cannot be read: " + adopted.error().message);
   }
+  catalogs_.state_changed();
   awaits_rules_ = false;
 }
 

@@ -42,7 +42,7 @@ class Saves {
   void answer_up_to(Index snapshot, Now now);
 
   SaveStatus status(Revision revision, bool making, Now now) const;
-  std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
 
  private:
   Scrubber& scrubber_;
@@ -50,7 +50,7 @@ class Saves {
   std::map<Ticket, uint64_t> checked_;  // these have their snapshot, and await that verdict
   std::optional<uint64_t> check_;       // likewise for `wanted_`
   std::optional<Index> wanted_;         // the highest that was asked for
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
   SaveStatus status_;
   Revision saved_, saving_;
   Instant begun_;

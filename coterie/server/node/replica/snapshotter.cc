@@ -36,10 +36,10 @@ std::string base_in_words(const std::optional<store::SnapshotFile>& file) {
 }  // namespace
 
 Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest,
-                         CatchUp& catch_up, BackupReaders& backup_readers, Callbacks callbacks)
+                         CatchUp& catch_up, BackupLog& backup_log, Callbacks callbacks)
     : core_(core),
       catch_up_(catch_up),
-      backup_readers_(backup_readers),
+      backup_log_(backup_log),
       callbacks_(std::move(callbacks)),
       snapshots_(
           core.io.disk(), std::move(newest), core.options.snapshot_bytes_max,
@@ -191,7 +191,7 @@ bool Snapshotter::make_step(size_t bytes, Instant now) {
   if (!core_.raft.wants_snapshot() && core_.pressure == MemoryPressure::none)
     snapshot_pace_.stepped(snapshots_.made_bytes() - before, began, core_.io.now().monotonic);
   if (snapshots_.made_bytes() > before) {
-    frozen_->advance(snapshots_.made_bytes() - before);
+    frozen_->pace->advance(snapshots_.made_bytes() - before);
     advanced_at_ = now;
   } else if (core_.pressure == MemoryPressure::critical && snapshots_.holds_frozen_state() &&
              now - advanced_at_ >= stalled_snapshot_patience) {
@@ -259,7 +259,7 @@ void Snapshotter::snapshot_if_due(Now now) {
   compaction_.begun();
   disk_budget_.begun();
   snapshot_pace_ = {};
-  frozen_ = core_.apply_pace.add_copy();
+  frozen_ = core_.frozen.add(FrozenCopies::Use::snapshot, [this] { give_up_copy(); });
   advanced_at_ = now.monotonic;
   saves_.begun(core_.state.revision(), now);
   state::ChangedKeys changes = take_changes();
@@ -289,7 +289,7 @@ void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Resul
   core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made" +
                                           base_in_words(snapshots_.newest()));
   core_.step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
-  const Index needed = backup_readers_.first_kept(is_tight ? point.index : keep_from);
+  const Index needed = backup_log_.first_kept(is_tight ? point.index : keep_from);
   log_needed_from_ = needed > catch_up_.first_needed() ? needed : Index();
   core_.log.compact(std::min(needed, catch_up_.first_needed()));
 }

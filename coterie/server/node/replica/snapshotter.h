@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "coterie/server/node/replica/backup_readers.h"
+#include "coterie/server/node/replica/backup_log.h"
 #include "coterie/server/node/replica/catch_up.h"
 #include "coterie/server/node/replica/reencryption.h"
 #include "coterie/server/node/replica/replica_core.h"
@@ -26,7 +26,7 @@ class Snapshotter {
 
   // `newest`: what the log has found. All references outlive it.
   Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest, CatchUp& catch_up,
-              BackupReaders& backup_readers, Callbacks callbacks);
+              BackupLog& backup_log, Callbacks callbacks);
 
   void on_chunk(raft::Message&& message);
   // In each turn, in this order.
@@ -46,7 +46,6 @@ class Snapshotter {
   void retire() { retired_ = true; }
   // The state is wrong (group/divergence.h), so no snapshot is sent from now on.
   void distrust_state() { distrusted_ = true; }
-  void give_up_copy();  // a snapshot that is still reading the state fails
 
   const Snapshots& files() const { return snapshots_; }
   const DiskBudget& disk_budget() const { return disk_budget_; }
@@ -57,6 +56,7 @@ class Snapshotter {
   const std::optional<Reencryption>& reencryption() const { return reencryption_; }
 
  private:
+  void give_up_copy();  // a snapshot that is still reading the state fails
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void snapshot_if_due(Now now);
   bool wants_rewrite(Instant now) const;
@@ -72,7 +72,7 @@ class Snapshotter {
 
   ReplicaCore& core_;
   CatchUp& catch_up_;
-  BackupReaders& backup_readers_;
+  BackupLog& backup_log_;
   const Callbacks callbacks_;
   Snapshots snapshots_;
   DiskBudget disk_budget_{core_.log.reserve_bytes(), sizes_of_snapshot()};
@@ -86,7 +86,7 @@ class Snapshotter {
                           core_.options.keep_log_bytes, core_.options.snapshot_replay_time}};
   Index log_needed_from_;  // not 0: the disk keeps older entries only for a follower
   SnapshotPace snapshot_pace_;
-  ApplyPace::Handle frozen_;                     // while a snapshot holds a frozen state
+  FrozenCopies::Handle frozen_;                  // while a snapshot holds a frozen state
   Instant advanced_at_{0};                       // when that was last read
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   Instant entry_wanted_at_{0};

@@ -6,6 +6,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
@@ -25,6 +26,11 @@ state::StateData only_rules(const state::State& state) {
   rules.settings.raise_to(rules.feature_level);
   rules.settings.time_resets = {};
   rules.settings.tiering = false;
+  if (state::shard_map(from) != nullptr && from.has(Feature::sharded_witnesses)) {
+    rules.shard = std::make_shared<state::ShardState>();
+    rules.shard->group = from.shard->group;
+    rules.shard->map = from.shard->map;
+  }
   return rules;
 }
 

@@ -1,6 +1,7 @@
 // The state of a witness (server/raft/witness.cc). It executes no entry, so it has only a position in
 // the log and the cluster's rules: users, their limits, and settings. With these it guards its ports
-// like any other node. It copies them from a node with data, and they may be a second old.
+// like any other node. It copies them from a node with data, and they may be a second old. The rules of the
+// control group include the shard map, by which the witness joins data groups.
 #pragma once
 
 #include <cstdint>

@@ -107,7 +107,7 @@ class Reads {
   uint64_t applied_round() const { return applied_round_; }
   std::optional<Now> complete_at() const { return complete_at_; }
   Instant caught_up_at() const { return caught_up_at_; }  // the same, but moved by excuse()
-  std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
   uint64_t pending_bytes() const { return pending_bytes_; }
 
  private:
@@ -199,7 +199,7 @@ class Reads {
   Instant caught_up_at_{INT64_MIN / 2};
   Overdue overdue_;
   uint64_t pending_bytes_ = 0;
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::node

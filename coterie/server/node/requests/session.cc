@@ -16,7 +16,6 @@ namespace coterie::node {
 
 namespace {
 constexpr std::string_view not_executed = "CLUSTERDOWN not executed: no majority";
-constexpr std::string_view not_known = "UNKNOWN the outcome of this command is not known";
 constexpr std::string_view unblocked =
     "UNBLOCKED the session of this node was closed while the client was waiting";
 constexpr Duration open_interval = milliseconds(500);
@@ -158,7 +157,7 @@ Session::Request* Session::find(uint64_t number) {
   return &requests_[number - first_number_];
 }
 
-void Session::answer(Request& request, Reply reply) {
+void Session::answer(Request& request, Response reply) {
   if (request.wanted) answers_.emplace_back(request.ticket, std::move(reply));
   release(request);
 }
@@ -434,10 +433,10 @@ void Session::reconcile(std::optional<uint64_t> last_applied,
     // applied.
     COTERIE_COVERAGE_MARK("session: found closed in a snapshot");
     for (const auto& [number, ticket] : waiting_) {
-      if (ticket != 0) answers_.emplace_back(ticket, reply_error(not_known));
+      if (ticket != 0) answers_.emplace_back(ticket, Response::unknown());
     }
     for (size_t i = 0; i < sent_; ++i) {
-      answer(requests_[i], not_known);
+      answer(requests_[i], Response::unknown());
       requests_[i].answered = !COTERIE_MUTANT("unseen-close-sends-again");
     }
     start_session_anew();
@@ -458,7 +457,7 @@ void Session::reconcile(std::optional<uint64_t> last_applied,
     if (has_offer) offered.push_back(number);
     if (has_offer || (reply && reply->empty())) return false;
     if (ticket != 0)
-      answers_.emplace_back(ticket, reply ? *std::move(reply) : reply_error(not_known));
+      answers_.emplace_back(ticket, reply ? Response(*std::move(reply)) : Response::unknown());
     return true;
   });
   for (const uint64_t number : offered) accept_offer(number, now);
@@ -482,8 +481,9 @@ void Session::tick(Now now) {
     Request& request = requests_[i];
     if (!request.wanted) continue;
     if (request.deadline > now.monotonic) break;
-    answer(request,
-           i < sent_ && !COTERIE_MUTANT("unknown-told-as-failed") ? not_known : not_executed);
+    answer(request, i < sent_ && !COTERIE_MUTANT("unknown-told-as-failed")
+                        ? Response::unknown()
+                        : Response(Failure::unreachable, reply_error(not_executed)));
     if (i >= sent_) {
       forget_unsent(i--);
       continue;

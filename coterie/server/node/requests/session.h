@@ -106,7 +106,7 @@ class Session {
   Instant next_deadline(bool leader_known) const;
 
   // Replies for tickets, gathered since the last call.
-  std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
   // The unsent requests of clients get this error: the cluster's disks are full, the node stops.
   void answer_unsent(std::string_view error);
   // The same for those that `refuses` picks by their encoding. The session's own requests stay.
@@ -153,7 +153,7 @@ class Session {
   // Nobody waits for its reply any more.
   void release(Request& request);
   uint64_t next_number() const { return first_number_ + sent_; }
-  void answer(Request& request, Reply reply);
+  void answer(Request& request, Response reply);
   void answer(Request& request, std::string_view error);
   void drop_answered();
   void forget_unsent(size_t position);
@@ -194,7 +194,7 @@ class Session {
   unsigned resends_ = 0;       // in a row, without progress
   bool replies_full_ = false;  // the state keeps no more until some are acknowledged
   Instant block_sent_{0};      // when a block of this session last went out
-  std::vector<std::pair<Ticket, Reply>> answers_;
+  std::vector<std::pair<Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::node

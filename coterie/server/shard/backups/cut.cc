@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/state.h"
 
@@ -16,11 +17,11 @@ constexpr int64_t freeze_requests_max = 10;  // within the patience
 }  // namespace
 
 bool has_sharded_backups(const Groups& groups) {
-  const state::State* control = groups.local_state(state::control_group);
+  const node::Catalog* control = groups.catalog();
   return control != nullptr && control->has(Feature::sharded_backups);
 }
 
-Cut::Cut(Groups& groups, Coordinator& coordinator, const FrozenCopies& own,
+Cut::Cut(NodeGroups& groups, Coordinator& coordinator, const BackupCopies& own,
          const RouterOptions& options, node::BackupRequest request)
     : groups_(groups),
       coordinator_(coordinator),
@@ -59,7 +60,7 @@ void Cut::turn(Instant now) {
   if (now < next_deadline()) return;
   if (stage_ == Stage::made) {
     tell_holders(CopyMessage::Kind::keep);
-    return enter(Stage::made, FrozenCopies::idle_limit / 6);
+    return enter(Stage::made, BackupCopies::idle_limit / 6);
   }
   if (stage_ == Stage::pausing && now < deadline_ + groups_.slow_sync() * syncs_of_a_request)
     return begin();
@@ -96,7 +97,35 @@ void Cut::restart(GroupId obstacle, Duration pause) {
   enter(Stage::pausing, pause);
 }
 
+void Cut::on_caught_up(const Response& reply) {
+  COTERIE_ASSERT(stage_ == Stage::catching_up);
+  if (is_error(reply)) {
+    stage_ = Stage::failed;
+    failure_ = state::error_text(reply.view());
+    return;
+  }
+  holders_[state::control_group].position = groups_.control().position();
+  if (request_.kind == node::BackupRequest::Kind::log) return enter(Stage::made, {});
+  if (groups_.map() != nullptr) return restart(state::control_group, {});
+  id_ = Attempt(coordinator_, state::control_group, patience_).id();
+  give_up_at_ = groups_.now().monotonic + patience_;
+  freeze();
+}
+
+// A reader of the log learns from the control group whether there are others.
 void Cut::begin() {
+  COTERIE_ASSERT(stage_ == Stage::pausing && holders_.empty());
+  is_of_one_group_ = groups_.map() == nullptr || request_.kind == node::BackupRequest::Kind::log;
+  if (is_of_one_group_) {
+    stage_ = Stage::catching_up;
+    due_at_ = Instant::never();  // the read has a timeout of its own
+    if (COTERIE_MUTANT("backup-without-read-index")) return on_caught_up(reply_ok());
+    catch_up_with(groups_, state::control_group,
+                  [this, alive = std::weak_ptr(alive_)](const Response& reply) {
+                    if (!alive.expired()) on_caught_up(reply);
+                  });
+    return;
+  }
   unlocked_.reset();
   for (const state::GroupRecord& record : groups_.map()->groups) {
     if (std::ranges::count(request_.left_out, record.id) > 0) {
@@ -178,6 +207,7 @@ void Cut::lock(const Probes::Answers& probes) {
 // `slots`: those that the answers need not account for.
 void Cut::on_locked(const Attempt::LockResult& result, state::SlotSet slots) {
   using enum state::Locked::Outcome;
+  COTERIE_ASSERT(stage_ == Stage::locking);
   if (result.outcome == busy && !std::exchange(waits_, true)) return restart(result.refused_by, {});
   if (result.outcome != granted) return restart(result.refused_by, patience_ / 10);
   if (is_point()) {
@@ -239,11 +269,12 @@ void Cut::on_frozen(NodeId from, const CopyMessage& message) {
     return;
   found->second = {from, true, message.number, message.position, found->second.identity};
   if (std::ranges::all_of(holders_, [](const auto& one) { return one.second.has_frozen; }))
-    commit();
+    is_of_one_group_ ? enter(Stage::made, {}) : commit();
 }
 
 // The decision proves that no lock was released before the last one was granted.
 void Cut::commit() {
+  COTERIE_ASSERT(stage_ == Stage::freezing && attempt_ != nullptr);
   obstacle_ = {};
   time_ms_ = attempt_->time_ms();
   enter(Stage::committing, patience_);

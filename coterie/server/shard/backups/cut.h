@@ -4,6 +4,8 @@
 // It first probes the groups, so that it locks none while another is down. If two probes in a row find
 // the same places and no lock, they are a cut. Otherwise it locks everything, and probes once more. For a
 // snapshot or an export, one replica of each group freezes its state under those locks instead.
+//
+// The cut of a group that is alone needs no locks: any place after a linearizable read will do.
 #pragma once
 
 #include <map>
@@ -12,7 +14,7 @@
 #include <string>
 
 #include "coterie/server/node/messages/durability.h"
-#include "coterie/server/shard/backups/frozen_copies.h"
+#include "coterie/server/shard/backups/backup_copies.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/router/probes.h"
 #include "coterie/server/shard/router/routing.h"
@@ -32,9 +34,9 @@ class Cut {
     ClusterId identity = {};
   };
 
-  // `own`: this node's copies. The first three outlive it. `request`: for a snapshot, a point or an RDB
-  // file. REQUIRES: groups.map() != nullptr; has_sharded_backups() unless it is for a whole snapshot
-  Cut(Groups& groups, Coordinator& coordinator, const FrozenCopies& own,
+  // `own`: this node's copies. The first three outlive it. `request`: any but for a next piece or a
+  // group_log. REQUIRES: has_sharded_backups() unless it is for the log or a whole snapshot
+  Cut(NodeGroups& groups, Coordinator& coordinator, const BackupCopies& own,
       const RouterOptions& options, node::BackupRequest request);
   ~Cut();  // releases the copies
   Cut(const Cut&) = delete;
@@ -46,8 +48,9 @@ class Cut {
 
   // Not empty: it has given up, after the request timeout. It is an error for a client.
   const std::string& failure() const { return failure_; }
-  // From then on the following three stay as they are, and turn() keeps the copies alive.
+  // From then on the following four stay as they are, and turn() keeps the copies alive.
   bool is_made() const { return stage_ == Stage::made; }
+  bool is_of_one_group() const { return is_of_one_group_; }
   const state::TransactionId& id() const { return id_; }
   const std::map<GroupId, Holder>& holders() const { return holders_; }
   int64_t time_ms() const { return time_ms_; }
@@ -55,6 +58,7 @@ class Cut {
  private:
   enum class Stage : uint8_t {
     pausing,
+    catching_up,
     probing,
     locking,
     confirming,
@@ -65,6 +69,7 @@ class Cut {
   };
 
   void begin();
+  void on_caught_up(const Response& reply);
   void probe(void (Cut::*next)(const Probes::Answers&));
   void on_first_probes(const Probes::Answers& probes);
   void on_second_probes(const Probes::Answers& probes);
@@ -80,15 +85,16 @@ class Cut {
   bool is_point() const { return request_.kind == node::BackupRequest::Kind::point; }
   Duration bearable_wait() const;
 
-  Groups& groups_;
+  NodeGroups& groups_;
   Coordinator& coordinator_;
-  const FrozenCopies& own_;
+  const BackupCopies& own_;
   const node::BackupRequest request_;
   const Duration patience_;
   const Instant began_, deadline_;
   Stage stage_ = Stage::pausing;
   Instant due_at_;      // of the stage's next step
   Instant give_up_at_;  // of freezing
+  bool is_of_one_group_ = false;
   bool waits_ = false;  // for its locks
   GroupId obstacle_;    // the group that it has waited for last
   Instant obstacle_since_;

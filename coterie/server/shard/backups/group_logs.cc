@@ -9,8 +9,8 @@
 
 namespace coterie::shard {
 
-GroupLogs::GroupLogs(Groups& groups, LogOf log_of, const RouterOptions& options)
-    : groups_(groups), log_of_(std::move(log_of)), options_(options) {
+GroupLogs::GroupLogs(NodeGroups& groups, const RouterOptions& options)
+    : groups_(groups), options_(options) {
   groups_.listen(Topic::logs,
                  [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
 }
@@ -50,7 +50,7 @@ void GroupLogs::ask_next(Read& read) {
                       : fmt::format("TRYAGAIN no node sends the log of group {}", request.group)));
 }
 
-void GroupLogs::answer(node::Ticket ticket, Reply reply) {
+void GroupLogs::answer(node::Ticket ticket, Response reply) {
   answers_.emplace_back(ticket, std::move(reply));
   reads_.erase(ticket);
 }
@@ -58,7 +58,7 @@ void GroupLogs::answer(node::Ticket ticket, Reply reply) {
 void GroupLogs::on_message(NodeId from, const Payload& bytes) {
   using Kind = Message::Kind;
   const Result<Message> message = from_wire<Message>(bytes);
-  if (!message) return;
+  if (!message || groups_.map() == nullptr) return;
   if (message->kind == Kind::read) return serve(from, *message);
   const auto found = reads_.find(message->ticket);
   if (message->run != options_.run || found == reads_.end()) return;
@@ -71,9 +71,9 @@ void GroupLogs::on_message(NodeId from, const Payload& bytes) {
 
 void GroupLogs::serve(NodeId from, Message request) {
   using Kind = Message::Kind;
-  node::BackupReaders* log = log_of_(request.group);
+  node::Group* log = groups_.find(request.group);
   const state::GroupRecord* record = groups_.map()->find(request.group);
-  if (log == nullptr || record == nullptr || !request.first) {
+  if (log == nullptr || !log->is_enrolled() || record == nullptr || !request.first) {
     request.kind = Kind::no_replica;
     return groups_.send(from, Topic::logs, to_wire(request));
   }
@@ -94,6 +94,7 @@ void GroupLogs::serve(NodeId from, Message request) {
     }
     groups.send(from, Topic::logs, to_wire(message));
   };
+  log->obey(node::KeepLog{request.first.previous()});  // a reader may ask for its last entry again
   log->read_entries(request.first, request.last, send);
 }
 

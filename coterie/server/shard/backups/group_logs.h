@@ -8,25 +8,24 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/node/group/group.h"
 #include "coterie/server/node/messages/backup_piece.h"
-#include "coterie/server/node/replica/backup_readers.h"
-#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/router/routing.h"
 
 namespace coterie::shard {
 
 class GroupLogs {
  public:
-  // nullptr: this node has no replica of the group.
-  using LogOf = std::function<node::BackupReaders*(GroupId)>;
-
-  GroupLogs(Groups& groups, LogOf log_of, const RouterOptions& options);
+  GroupLogs(NodeGroups& groups, const RouterOptions& options);
 
   // Answered with a piece (backup_piece.h), which is empty if the leader has no such entry yet.
   void read(node::Ticket ticket, const node::BackupRequest& request);
   void turn(Instant now);
   Instant next_deadline() const;
-  std::vector<std::pair<node::Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<node::Ticket, Response>> take_answers() {
+    return std::exchange(answers_, {});
+  }
 
  private:
   // Its wire form is format (docs/formats/backup.md).
@@ -50,13 +49,12 @@ class GroupLogs {
   void serve(NodeId from, Message request);
   void ask(Read& read);
   void ask_next(Read& read);
-  void answer(node::Ticket ticket, Reply reply);
+  void answer(node::Ticket ticket, Response reply);
 
-  Groups& groups_;
-  const LogOf log_of_;
-  const RouterOptions options_;
+  NodeGroups& groups_;
+  const RouterOptions& options_;
   std::map<node::Ticket, Read> reads_;
-  std::vector<std::pair<node::Ticket, Reply>> answers_;
+  std::vector<std::pair<node::Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::shard

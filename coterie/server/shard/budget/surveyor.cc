@@ -52,8 +52,7 @@ void Surveyor::begin_if_due(Instant now) {
     watch_led_groups(now);
   } else if (!watch_is_owed_) {
     watch_is_owed_ = std::ranges::any_of(led_, [&](const auto& one) {
-      const state::State* local = groups_.local_state(one.first);
-      return local != nullptr && local->applied() != one.second.applied;
+      return groups_.summary(one.first).applied > one.second.applied;
     });
   }
   if (waiting_for_next_.empty() && now < due_at_) return;
@@ -66,24 +65,32 @@ void Surveyor::begin_if_due(Instant now) {
   enter(Stage::reading, now);
 }
 
+// False: the group has no shares.
+bool Surveyor::refresh(GroupId group, Led& led, Instant now) const {
+  if (groups_.summary(group).applied == led.applied) return bool{led.applied};
+  const node::StateSnapshot local = groups_.snapshot(group);
+  if (local == nullptr || local->data().room == nullptr) return false;
+  const state::RoomShares& shares = local->data().room->shares;
+  led.applied = local->applied();
+  led.need = need_of_survey(state::report_room(local->data()));
+  led.has_node_limit = shares.node.limit > 0;
+  if (std::exchange(led.based_on, shares.based_on) != shares.based_on) led.shared_at = now;
+  return true;
+}
+
 void Surveyor::watch_led_groups(Instant now) {
   watch_at_ = now + budget_watch_interval;
   watch_is_owed_ = false;
   due_at_ = Instant::never();
   std::map<GroupId, Led> before = std::exchange(led_, {});
   for (const GroupId group : groups_.led_here()) {
-    const state::State* local = groups_.local_state(group);
     const state::GroupRecord* record = groups_.map()->find(group);
-    if (local == nullptr || local->data().room == nullptr || record == nullptr ||
-        !may_hold_keys(*record))
-      continue;
-    const state::RoomShares& shares = local->data().room->shares;
-    Led& led = led_[group] = before[group];
-    if (std::exchange(led.applied, local->applied()) != local->applied())
-      led.need = need_of_survey(state::report_room(local->data()));
-    if (std::exchange(led.based_on, shares.based_on) != shares.based_on) led.shared_at = now;
+    if (record == nullptr || !may_hold_keys(*record)) continue;
+    Led led = before[group];
+    if (!refresh(group, led, now)) continue;
+    led_[group] = led;
     SurveyNeed need = led.need;
-    if (shares.node.limit > 0 && map_version_ != groups_.map()->version)
+    if (led.has_node_limit && map_version_ != groups_.map()->version)
       need = std::max(need, SurveyNeed::some_time);
     if (called_.contains(group) || groups_.has_full_disks(group))
       need = std::min(need, SurveyNeed::some_time);
@@ -117,7 +124,7 @@ void Surveyor::read_reports() {
     if (!may_hold_keys(record) || !groups_.leader(group) || !called_.insert(group).second) continue;
     awaited_.insert(group);
     groups_.read(group, {.command = state::command_by_number(state::number::room_report)},
-                 [this, group](const Reply& reply) {
+                 [this, group](const Response& reply) {
                    called_.erase(group);
                    auto report = state::decode_room_report(reply);
                    if (awaited_.erase(group) > 0 && report) answered_.insert(group);

@@ -42,8 +42,10 @@ class Surveyor {
     uint64_t based_on = 0;
     Instant shared_at = {};  // when it last got shares
     SurveyNeed need = SurveyNeed::none;
+    bool has_node_limit = false;
   };
 
+  bool refresh(GroupId group, Led& led, Instant now) const;
   void watch_led_groups(Instant now);
   void enter(Stage stage, Instant now);
   void read_reports();

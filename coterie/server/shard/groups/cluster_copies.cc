@@ -35,25 +35,24 @@ bool holds_writes(const state::GroupRecord& group) {
 
 }  // namespace
 
-ClusterCopies::ClusterCopies(Groups& groups, node::ControlGroup& control,
-                             const node::GroupMap& held)
-    : groups_(groups), control_(control), held_(held) {
+ClusterCopies::ClusterCopies(NodeGroups& groups, node::ControlGroup& control)
+    : groups_(groups), control_(control) {
   groups_.listen(Topic::copies,
                  [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
 }
 
 // A majority has written what is acknowledged. It has synced that only under --fsync always.
 node::CopyCount ClusterCopies::guaranteed(const state::GroupRecord& group, bool synced) const {
-  if (control_.replica() == nullptr ||
+  if (!control_.is_enrolled() ||
       (synced && control_.options().log.fsync != store::FsyncMode::always))
     return {};
-  const size_t others = group.id == state::control_group
-                            ? control_.replica()->last_applied().majority - 1
-                            : group.members.size() / 2;
+  const size_t others =
+      group.id == state::control_group ? control_.majority() - 1 : group.members.size() / 2;
   return {true, static_cast<int64_t>(others)};
 }
 
 Reply ClusterCopies::count(bool synced) const {
+  if (groups_.map() == nullptr) return control_.copies(synced);
   node::CopyCount lowest{true, INT64_MAX};
   for (const state::GroupRecord& group : groups_.map()->groups) {
     if (holds_writes(group)) lowest = lower_count(lowest, guaranteed(group, synced));
@@ -62,11 +61,12 @@ Reply ClusterCopies::count(bool synced) const {
 }
 
 node::Ticket ClusterCopies::await(const node::CopiesWanted& wanted) {
-  const state::State* control = control_.local_state();
+  if (groups_.map() == nullptr) return control_.await_copies(wanted);
+  const node::Catalog* control = control_.catalog();
   if (control == nullptr || !control->has(Feature::few_control_voters))
     return 0;  // older nodes do not answer
   const Instant now = look_at_ = groups_.now().monotonic;
-  const node::Ticket ticket = control_.take_ticket();
+  const node::Ticket ticket = groups_.tickets().take();
   waits_.emplace(ticket,
                  Wait{wanted, now, wanted.timeout ? now + *wanted.timeout : Instant::never(), now});
   return ticket;
@@ -138,15 +138,13 @@ void ClusterCopies::on_message(NodeId from, const Payload& bytes) {
     look_at_ = Instant{INT64_MIN};
     return;
   }
-  if (groups_.local_state(message->group) == nullptr) return;
-  node::Replica& replica = *held_.at(message->group)->replica();
-  if (message->group != state::control_group && !replica.proposing()) return;
-  node::Copies::Committed entry = replica.last_applied();
-  if (message->index) entry.index = message->index;
+  node::Group* own = groups_.find(message->group);
+  if (own == nullptr || !own->is_enrolled()) return;
+  if (message->group != state::control_group && !own->consensus().proposing) return;
+  if (!message->index) message->index = own->summary().applied;
   message->is_answer = true;
-  message->index = entry.index;
-  message->count = replica.copies().poll(
-      entry, {message->count.others, message->synced, message->count.synced_here});
+  message->count = own->poll_copies(
+      message->index, {message->count.others, message->synced, message->count.synced_here});
   groups_.send(from, Topic::copies, to_wire(*message));
 }
 

@@ -1,20 +1,20 @@
-// WAIT and WAITAOF in a sharded cluster. A connection's writes may be in any group, so the reply is the
+// WAIT and WAITAOF. A connection's writes may be in any group, so the reply is the
 // lowest count of all groups. The leader of a data group stands for "this node": it is asked again and
 // again which replicas have what it had applied at the first question (node/replica/copies.h).
+// The only group of an unsharded cluster need not be asked again: it answers when it has the copies.
 #pragma once
 
 #include <map>
 
 #include "coterie/server/node/control/control_group.h"
-#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
 
 class ClusterCopies {
  public:
-  // `held`: the replicas of this node. All three outlive it. REQUIRES: groups.map() != nullptr
-  ClusterCopies(Groups& groups, node::ControlGroup& control, const node::GroupMap& held);
+  ClusterCopies(NodeGroups& groups, node::ControlGroup& control);  // both outlive it
 
   // As in node::Durability. The first tells only what holds for every acknowledged write.
   Reply count(bool synced) const;
@@ -44,9 +44,8 @@ class ClusterCopies {
   node::CopyCount survey(node::Ticket ticket, Wait& wait, Instant now);
   void on_message(NodeId from, const Payload& bytes);
 
-  Groups& groups_;
+  NodeGroups& groups_;
   node::ControlGroup& control_;
-  const node::GroupMap& held_;
   std::map<node::Ticket, Wait> waits_;
   Instant look_at_{INT64_MIN};
 };

@@ -36,6 +36,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.zone = control.zone;
   options.log = control.log;
   options.log.segment_bytes = share_of_log(control.log.segment_bytes) / 4096 * 4096;
+  options.log.first_segment_bytes_max = 256u << 10;  // many groups hardly ever write
   options.replica = control.replica;
   options.replica.ceiling_of_node = control.replica.memory_ceiling;
   options.replica.catch_up_log_bytes = share_of_log(control.replica.catch_up_log_bytes);
@@ -48,18 +49,17 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
 // Any node may send requests to a group or get a replica of it, so the group waits for all of them.
 uint16_t level_of_cluster(const node::ControlGroup& control) {
   if (COTERIE_MUTANT("shard-level-above-cluster")) return UINT16_MAX;
-  const uint16_t lowest = first_level_of(Feature::shards);
-  const node::Replica* replica = control.replica();
-  return replica == nullptr ? lowest : std::max(lowest, replica->levels().agreed());
+  return std::max(first_level_of(Feature::shards), control.agreed_level());
 }
 }  // namespace
 
 DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
                      const state::GroupRecord* record)
-    : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this),
+    : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this,
+            *this),
       host_(host),
       files_(files),
-      service_(host.transport, host.control, *this, id),
+      service_(host.transport, host.control, *this, replica_, id),
       rest_(host.beats, peers_, id, election_timeout(),
             {[this](uint64_t told) { return refresh_hello(told); },
              [this] { return encode_message(GroupMessage(service_.status())); }}) {
@@ -74,7 +74,7 @@ Result<std::unique_ptr<DataGroup>> DataGroup::start(const GroupHost& host, Group
   std::unique_ptr<DataGroup> group(new DataGroup(host, id, files, record));
   if (const Result<void> opened = group->open(); !opened)
     return fail(opened.error().fault, group->io_.fatal_message(opened.error().message));
-  files.set_joining(group->replica() == nullptr);
+  files.set_joining(!group->is_enrolled());
   group->set_parameters(host.control.parameters());
   if (record != nullptr) group->follow(*record);
   return group;
@@ -130,6 +130,10 @@ void DataGroup::on_peer_busy(NodeId peer) {
 bool DataGroup::can_read(uint64_t catalog) const {
   return replica_ && !removed() && !has_diverged() && !replica_->state().keys_dropped() &&
          has_catalog(replica_->state(), catalog);
+}
+
+bool DataGroup::publishes_misses() const {
+  return includes(replica_->state().settings().notify_keyspace_events, state::EventClass::key_miss);
 }
 
 bool DataGroup::keeps_up(Instant now) const {
@@ -220,7 +224,7 @@ void DataGroup::end_turn(Instant now) {
     hear_beats();
     touched_ = false;
     io_.begin_turn();
-    const state::State* control = host_.control.local_state();
+    const node::Catalog* control = host_.control.catalog();
     if (replica_ && control != nullptr && !COTERIE_MUTANT("shard-level-waits-for-lost-member"))
       replica_->levels().follow_cluster(control->feature_level());
     run_replica(level_of_cluster(host_.control));

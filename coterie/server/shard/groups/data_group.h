@@ -25,7 +25,7 @@ struct GroupHost {
   NodeBeats& beats;
 };
 
-class DataGroup final : private node::ClientSink, public node::Group {
+class DataGroup final : private node::ClientSink, private node::Tickets, public node::Group {
  public:
   // `files` outlive it. `record`: nullptr if no map is known that has one.
   static Result<std::unique_ptr<DataGroup>> start(const GroupHost& host, GroupId id,
@@ -45,6 +45,7 @@ class DataGroup final : private node::ClientSink, public node::Group {
   bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
 
   bool can_read(uint64_t catalog) const;  // as in GroupRead
+  bool publishes_misses() const;          // REQUIRES: can_read()
   // It has lately had all that was committed, so a linearizable read will not wait long.
   bool keeps_up(Instant now) const;
   // From this replica's state, as in the control group. REQUIRES: can_read()

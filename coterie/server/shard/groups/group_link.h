@@ -44,7 +44,7 @@ struct LinkOptions {
 
 class GroupLink {
  public:
-  using Answers = std::vector<std::pair<CallId, Reply>>;
+  using Answers = std::vector<std::pair<CallId, Response>>;
 
   // The client's ticket for the command at this position of a call. 0: there is none.
   using TicketOf = std::function<node::Ticket(CallId call, uint64_t position)>;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
 namespace coterie::shard::testing {
@@ -148,7 +149,7 @@ TEST(GroupLink, ANodeThatWasCutOffForLongOpensANewSession) {
   LinkedCluster cluster;
   ASSERT_EQ(cluster.ask(5, "incr", {"counter"}), ":1\r\n");
   cluster.simulation.pause(NodeId(5));
-  const state::State& state = *cluster.at(1)->groups.local_state(GroupsCluster::group);
+  const state::State& state = *node::live_state(cluster.at(1)->groups.find(GroupsCluster::group));
   ASSERT_TRUE(cluster.run_until([&] { return state.sessions_of(NodeId(5)).empty(); }));
   cluster.simulation.unpause(NodeId(5));
   ASSERT_TRUE(cluster.run_until([&] { return !state.sessions_of(NodeId(5)).empty(); }));

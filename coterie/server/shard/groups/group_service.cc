@@ -58,22 +58,24 @@ bool has_catalog(const state::State& state, uint64_t catalog) {
 }
 
 GroupService::GroupService(Transport& transport, const node::ControlGroup& control,
-                           node::Group& group, GroupId id)
+                           node::Group& group, const std::unique_ptr<node::Replica>& replica,
+                           GroupId id)
     : transport_(transport),
       control_(control),
       self_(group.options().node),
       id_(id),
       patience_(node::in_proportion(usual_service_patience, group.election_timeout())),
-      group_(group) {}
+      group_(group),
+      replica_(replica) {}
 
 bool GroupService::serves() const {
-  const node::Replica* replica = group_.replica();
+  const node::Replica* replica = replica_.get();
   if (replica == nullptr || replica->raft().role() != raft::Role::leader) return false;
   return replica->proposing() && !group_.has_diverged();
 }
 
 void GroupService::follow_leadership() {
-  const Term term = serves() ? group_.replica()->raft().term() : Term();
+  const Term term = serves() ? replica_->raft().term() : Term();
   if (std::exchange(term_, term) == term) return;
   end_streams();
   tracer_.trace_log(bool{term});
@@ -144,7 +146,7 @@ bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& req
   std::vector<uint64_t> cancelled;
   for (LinkRequest& request : requests) {
     if (auto* blocks = std::get_if<Blocks>(&request)) {
-      group_.replica()->on_forward(from, {id_, blocks->pass, std::move(blocks->blocks)});
+      replica_->on_forward(from, {id_, blocks->pass, std::move(blocks->blocks)});
     } else if (auto* read = std::get_if<RemoteRead>(&request)) {
       if (!start_read(from, stream, std::move(*read))) return false;
     } else if (const auto* cancel = std::get_if<CancelRead>(&request)) {
@@ -225,12 +227,11 @@ void GroupService::on_follower_read(NodeId from, const FollowerRead& message) {
   follower_reads_[give_to_replica(read, true)] = {from, FollowerReply{message.run, {read.number}}};
 }
 
-void GroupService::answer_follower_read(node::Ticket ticket, Reply reply) {
+void GroupService::answer_follower_read(node::Ticket ticket, Response reply) {
   const auto entry = follower_reads_.extract(ticket);
-  if (entry.empty() || group_.replica() == nullptr) return;
+  if (entry.empty() || replica_ == nullptr) return;
   auto& [node, message] = entry.mapped();
-  if (transport_.is_congested(node) || state::failure_of(reply) == state::Failure::unreachable)
-    return;
+  if (transport_.is_congested(node) || reply.failure() == Failure::unreachable) return;
   message.answer.reply = reply.size() <= backlog_bytes_max
                              ? std::move(reply)
                              : reply_error(
@@ -259,7 +260,7 @@ std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
   return withdrawn;
 }
 
-void GroupService::on_read_reply(node::Ticket ticket, Reply reply) {
+void GroupService::on_read_reply(node::Ticket ticket, Response reply) {
   const auto found = reads_.find(ticket);
   if (found == reads_.end()) return answer_follower_read(ticket, std::move(reply));
   add_event(streams_.at(found->second.from),
@@ -456,7 +457,7 @@ bool GroupService::flush(Instant now) {
     send_events(node, stream, now);
     more |= regulate_reads(node, stream);
   }
-  const node::DiskRoom& room = group_.replica()->majority_room();
+  const node::DiskRoom& room = replica_->majority_room();
   // The status of a resting group is in its claim.
   announce_at_ = group_.rests() ? Instant::never() : std::min(announce_at_, now + status_interval);
   if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
@@ -484,8 +485,8 @@ void GroupService::on_slow_link(NodeId peer, Instant now) {
 }
 
 GroupStatus GroupService::status() const {
-  const raft::Raft& raft = group_.replica()->raft();
-  const node::DiskRoom& room = group_.replica()->majority_room();
+  const raft::Raft& raft = replica_->raft();
+  const node::DiskRoom& room = replica_->majority_room();
   GroupStatus status{.leader = self_,
                      .term = raft.term(),
                      .applied = state().applied(),

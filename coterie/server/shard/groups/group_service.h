@@ -14,6 +14,7 @@
 
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/group_frames.h"
+#include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/groups/stream_end.h"
 
 namespace coterie::shard {
@@ -29,7 +30,7 @@ class GroupService final : public node::RemoteSessions {
 
   // `control` knows the nodes of the cluster. All references outlive the service.
   GroupService(Transport& transport, const node::ControlGroup& control, node::Group& group,
-               GroupId id);
+               const std::unique_ptr<node::Replica>& replica, GroupId id);
 
   // `handed`: what this node's own link has handed over with the segment.
   void on_segment(NodeId from, ToService&& message, LinkRequests&& handed, Instant now);
@@ -39,7 +40,7 @@ class GroupService final : public node::RemoteSessions {
   void announce_to(NodeId node);
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId peer, Instant now);
-  void on_read_reply(node::Ticket ticket, Reply reply);
+  void on_read_reply(node::Ticket ticket, Response reply);
   void publish(Notices notices);
   // Where the replica notes what it executes, and what passes that on to the links.
   state::Activity& activity() { return activity_; }
@@ -85,7 +86,7 @@ class GroupService final : public node::RemoteSessions {
     RemoteRead read;
   };
 
-  const state::State& state() const { return group_.replica()->state(); }
+  const state::State& state() const { return replica_->state(); }
   void follow_leadership();
   void follow_interests();
   std::pair<NodeId, RequestName> asker_of_read(node::Ticket ticket) const;
@@ -95,7 +96,7 @@ class GroupService final : public node::RemoteSessions {
   bool take_requests(NodeId from, Stream& stream, LinkRequests&& requests);
   void attach_link(Stream& stream, const Attach& attach);
   node::Ticket give_to_replica(const RemoteRead& read, bool stale);
-  void answer_follower_read(node::Ticket ticket, Reply reply);
+  void answer_follower_read(node::Ticket ticket, Response reply);
   bool start_read(NodeId from, Stream& stream, RemoteRead&& read);
   std::vector<RemoteRead> withdraw_reads(NodeId from, const std::vector<uint64_t>* numbers);
   bool regulate_reads(NodeId node, Stream& stream);
@@ -110,6 +111,7 @@ class GroupService final : public node::RemoteSessions {
   const GroupId id_;
   const Duration patience_;
   node::Group& group_;
+  const std::unique_ptr<node::Replica>& replica_;  // the service is a part of its group
   state::Activity activity_;
   CallTracer tracer_{[this] { return control_.now().monotonic; }, activity_};
   Interests own_interests_;

@@ -11,25 +11,26 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/catalog.h"
+#include "coterie/server/node/messages/memory_pressure.h"
+#include "coterie/server/node/messages/response.h"
 #include "coterie/server/node/messages/staleness.h"
-#include "coterie/server/node/replica/apply_pace.h"
+#include "coterie/server/node/messages/state_summary.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
-
-namespace coterie::state {
-class State;
-struct ShardMap;
-}  // namespace coterie::state
 
 namespace coterie::shard {
 
 struct CallTrace;  // call_trace.h
 
+using node::Failure;
+using node::Response;
+
 // Names a request for cancel() and unblock(). Never 0.
 using CallId = uint64_t;
 // Called once, in a later turn or later in this one, never from within a call of Groups. It may make
 // further calls.
-using Done = std::function<void(Reply)>;
+using Done = std::function<void(Response)>;
 
 struct GroupRead {
   const state::CommandDefinition* command = nullptr;
@@ -90,8 +91,13 @@ class Groups {
 
   // The newest map that this node knows. nullptr: the cluster is not sharded. Valid within the turn.
   virtual const state::ShardMap* map() const = 0;
-  // This node's replica, as far as it has been applied. nullptr: it has none. Valid within the turn.
-  virtual const state::State* local_state(GroupId group) const = 0;
+  // As in node::NodeView. The catalog is the control group's. The other two show this node's replica of
+  // any group, and are empty if it has none.
+  virtual const node::Catalog* catalog() const = 0;
+  virtual node::StateSummary summary(GroupId group) const = 0;
+  virtual node::StateSnapshot snapshot(GroupId group) const = 0;
+  // At that replica. REQUIRES: summary(group).has_keys
+  virtual Reply dry_run(GroupId group, const state::Rehearse& request) const = 0;
   // False after a start, while this node may know only an older feature level of the control group.
   virtual bool has_caught_up() const { return true; }
   // For a request that needs a higher feature level than this node knows of.
@@ -114,10 +120,6 @@ class Groups {
   // For long work that is spread over many turns. While it is called often, all nodes count this one as busy.
   virtual void tell_of_work() {}
   virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
-  // Tells this node's replica that a copy of it has been frozen. REQUIRES: local_state(group)
-  virtual node::ApplyPace::Handle add_frozen_copy(GroupId /*group*/) {
-    return std::make_shared<node::ApplyPace::Copy>();
-  }
   // As in node::Gateway.
   virtual node::GroupIndexes group_indexes() const { return {}; }
   // The groups that this node leads, with the control group.

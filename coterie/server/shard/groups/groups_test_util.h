@@ -23,8 +23,8 @@ namespace coterie::shard::testing {
 class GroupsNode final : public world::Process, public node::ClientSink {
  public:
   GroupsNode(world::World& world, const node::NodeOptions& options)
-      : control(node::ControlGroup::start(world, options, *this)->release()),
-        groups(world, held, *control, *this),
+      : control(node::ControlGroup::start(world, options, *this, tickets)->release()),
+        groups(world, held, *control, *this, tickets),
         world_(world) {
     held[state::control_group].reset(control);
     if (const Result<void> opened = groups.open(); !opened) world.stop(opened.error().message);
@@ -56,6 +56,7 @@ class GroupsNode final : public world::Process, public node::ClientSink {
     world_.wake_at(std::min(next, control->wakes_at()));
   }
 
+  node::Tickets tickets;
   node::GroupMap held;
   node::ControlGroup* control;
   NodeGroups groups;

@@ -41,25 +41,27 @@ std::vector<GroupId> groups_in_doubt(const state::ShardMap& map) {
 }
 
 // Only the errors of sessions and reads: a script may fail with any other text.
-Reply name_group(GroupId group, Reply reply) {
+Response name_group(GroupId group, Response reply) {
   if (!is_error(reply)) return reply;
   const std::string_view error = reply.view().substr(1, reply.size() - 3);
   for (const std::string_view known :
        {"CLUSTERDOWN not executed: ", "UNKNOWN the outcome of this command is not known",
         "DISKFULL the disks of a majority"}) {
-    if (error.starts_with(known)) return reply_error(fmt::format("{} (group {})", error, group));
+    if (error.starts_with(known))
+      return {reply.failure(), reply_error(fmt::format("{} (group {})", error, group))};
   }
   return reply;
 }
 }  // namespace
 
 NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlGroup& control,
-                       node::ClientSink& clients)
+                       node::ClientSink& clients, node::Tickets& tickets)
     : world_(world),
       held_(held),
       control_(control),
       clients_(clients),
-      replicas_(held, {world, *this, control, clients, answers_, beats_}) {}
+      tickets_(tickets),
+      replicas_(held, {world, *this, control, clients, local_answers_, beats_}) {}
 
 Result<void> NodeGroups::open() {
   listen_for_delays();
@@ -78,7 +80,7 @@ Result<void> NodeGroups::open() {
 }
 
 void NodeGroups::follow_map() {
-  const state::State* state = control_.local_state();
+  const node::Catalog* state = control_.catalog();
   if (state == nullptr || state->data().shard == nullptr) return;
   const std::shared_ptr<const state::ShardMap>& newest = state->data().shard->map;
   if (!newest || (map_ && newest->version + (map_is_copy_ ? 1 : 0) <= map_->version)) return;
@@ -99,7 +101,9 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
   }
   replicas_.follow(*map_);
   rest_.follow(*map_);
-  control_.divert_messages([this](const state::Published& one) { on_control_message(one); });
+  control_.divert_messages([this](const state::Published& one, Index entry, const auto& follows) {
+    messages_.receive(state::control_group, {entry, {one}, follows}, world_.now().monotonic);
+  });
   for (GroupId group(2); group <= map_->last_group; group = group.next()) {
     if (has_left(group) && find_link(group) == nullptr) messages_.forget(group);
   }
@@ -121,8 +125,7 @@ void NodeGroups::abandon_calls(GroupId group) {
     if (call.group == group) open.push_back(id);
   }
   std::ranges::sort(open);
-  for (const CallId id : open)
-    answers_.emplace_back(id, reply_error("UNKNOWN the outcome of this command is not known"));
+  for (const CallId id : open) answers_.emplace_back(id, Response::unknown());
 }
 
 // A recovered group has gone back in time, so this node's session and term there mean nothing any more.
@@ -195,8 +198,8 @@ Reply NodeGroups::answer_of_removed_group(uint16_t command) {
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }
 
-CallId NodeGroups::refuse(Call call, Reply reply) {
-  answers_.emplace_back(control_.take_ticket(), std::move(reply));
+CallId NodeGroups::refuse(Call call, Response reply) {
+  answers_.emplace_back(tickets_.take(), std::move(reply));
   return expect(answers_.back().first, std::move(call));
 }
 
@@ -226,7 +229,7 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
     if (auto refusal = refusal_of_transaction(command.number, args))
       return refuse(std::move(call), *std::move(refusal));
   }
-  const CallId id = control_.take_ticket();
+  const CallId id = tickets_.take();
   link_to(group).write(id, command, args, time_of_calls());
   return expect(id, std::move(call));
 }
@@ -240,13 +243,13 @@ bool NodeGroups::save(Done done) {
     size_t left = 1;
   };
   const auto saving = std::make_shared<Saving>(Saving{std::move(done)});
-  const Done count = [saving](Reply reply) {
+  const Done count = [saving](Response reply) {
     if (is_error(reply)) saving->outcome = std::move(reply);
     if (--saving->left == 0) saving->done(saving->outcome);
   };
   expect(*ticket, {state::control_group, 0, count});
   for (const auto& [group, replica] : replicas_.all()) {
-    const CallId id = control_.take_ticket();
+    const CallId id = tickets_.take();
     if (!replica->save_for(id)) continue;
     ++saving->left;
     expect(id, {group, 0, count});
@@ -286,12 +289,14 @@ bool NodeGroups::unblock(CallId call) {
 }
 
 void NodeGroups::take_control_replies(node::Group::Answers& replies) {
+  if (calls_.empty()) return;
   for (auto& reply : std::exchange(replies, {}))
-    (calls_.contains(reply.first) ? answers_ : replies).push_back(std::move(reply));
+    (calls_.contains(reply.first) ? local_answers_ : replies).push_back(std::move(reply));
 }
 
 void NodeGroups::call_back() {
   if (map_) release_messages();
+  take_local_answers();
   const Instant now = world_.now().monotonic;
   for (const auto& [group, link] : links_) {
     if (link->is_due(now)) link->take_answers(answers_);
@@ -307,39 +312,27 @@ void NodeGroups::call_back() {
 
 // What is known of the groups -----------------------------------------------------------------------
 
-const node::Group* NodeGroups::find(GroupId group) const {
+node::Group* NodeGroups::find(GroupId group) const {
   if (group == state::control_group) return &control_;
-  const DataGroup* replica = replicas_.find(group);
+  DataGroup* replica = replicas_.find(group);
   const GroupLink* link = find_link(group);
   if (replica == nullptr || link == nullptr || !link->identity()) return nullptr;
   return replica->cluster() == link->identity() ? replica : nullptr;
 }
 
-const state::State* NodeGroups::local_state(GroupId group) const {
+node::StateSummary NodeGroups::summary(GroupId group) const {
   const node::Group* own = find(group);
-  return own == nullptr ? nullptr : own->local_state();
+  return own == nullptr ? node::StateSummary() : own->summary();
 }
 
-node::MemoryPressure NodeGroups::memory_pressure() const {
-  const node::Replica* replica = control_.replica();
-  return replica == nullptr ? node::MemoryPressure::none : replica->pressure();
-}
-
-node::Replica* NodeGroups::replica_of(GroupId group) {
-  if (find(group) == nullptr) return nullptr;
-  return group == state::control_group ? control_.replica() : replicas_.find(group)->replica();
-}
-
-node::ApplyPace::Handle NodeGroups::add_frozen_copy(GroupId group) {
-  node::Replica& replica = *replica_of(group);
-  replica.backup_readers().keep_log_from(replica.state().applied());
-  return replica.apply_pace().add_copy();
+node::StateSnapshot NodeGroups::snapshot(GroupId group) const {
+  const node::Group* own = find(group);
+  return own == nullptr ? nullptr : own->snapshot();
 }
 
 std::vector<GroupId> NodeGroups::led_here() const {
   std::vector<GroupId> groups;
-  if (control_.replica() != nullptr && control_.replica()->proposing())
-    groups.push_back(state::control_group);
+  if (control_.consensus().proposing) groups.push_back(state::control_group);
   for (const auto& [group, replica] : replicas_.all()) {
     if (replica->serves() && find(group) != nullptr && !has_left(group)) groups.push_back(group);
   }
@@ -354,8 +347,7 @@ NodeId NodeGroups::leader(GroupId group) const {
 }
 
 bool NodeGroups::has_full_disks(GroupId group) const {
-  if (group == state::control_group)
-    return control_.replica() != nullptr && control_.replica()->majority_room().full;
+  if (group == state::control_group) return control_.consensus().majority_room.full;
   const HeardStatus* heard = status_of(group);
   return heard != nullptr && heard->status.disks_full;
 }
@@ -411,7 +403,7 @@ bool NodeGroups::is_congested(NodeId to) const {
 }
 
 void NodeGroups::on_frame(NodeId from, Payload frame) {
-  if (!in_use() || !control_.is_peer(from)) return;
+  if ((!map_ && replicas_.empty()) || !control_.is_peer(from)) return;
   const std::optional<node::Envelope> envelope = node::open_envelope(frame);
   if (envelope && envelope->kind == node::EnvelopeKind::of_beat) return rest_.on_beat(from, frame);
   if (envelope && envelope->kind == node::EnvelopeKind::of_replica)
@@ -420,12 +412,6 @@ void NodeGroups::on_frame(NodeId from, Payload frame) {
   if (!envelope || !message)
     return world_.log(world::LogLevel::warning, fmt::format("malformed frame from node {}", from));
   inbox_.push_back({from, envelope->group, envelope->identity, *std::move(message)});
-}
-
-void NodeGroups::deliver_inbox() {
-  if (inbox_.empty()) return;
-  const Now now = world_.now();
-  for (Received& received : std::exchange(inbox_, {})) deliver(std::move(received), now);
 }
 
 void NodeGroups::deliver(Received&& received, Now now) {
@@ -498,7 +484,7 @@ void NodeGroups::excuse_slow_syncs() {
   if (extension.ns == 0 || COTERIE_MUTANT("shard-slow-calls-time-out")) return;
   const Duration limit = control_.options().replica.request_timeout + extension;
   const Duration time = tend_interval * (extension.ns * 1'000 / limit.ns) / 1'000;
-  if (node::Replica* replica = control_.replica()) replica->excuse_requests(time, now);
+  control_.obey(node::ExcuseRequests{time});
   for (const auto& [group, link] : links_) link->excuse_requests(time, now);
 }
 
@@ -551,12 +537,10 @@ void NodeGroups::run_replicas() {
   }
   deliver_inbox();
   for (const GroupId group : replicas_.end_turn(now.monotonic)) {
-    if (const state::State* own = local_state(group))
-      find_link(group)->note_reached(own->applied());
+    if (const Index applied = summary(group).applied) find_link(group)->note_reached(applied);
   }
-  if (map_ && control_.replica() != nullptr)
-    control_.replica()->ceiling().divide_by(map_->groups[0].slots.empty() ? control_group_divisor
-                                                                          : 1);
+  if (map_)
+    control_.obey(node::DivideCeiling{map_->groups[0].slots.empty() ? control_group_divisor : 1});
   control_was_called_ = false;
 }
 
@@ -579,9 +563,9 @@ Instant NodeGroups::finish_turn() {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());
   }
-  next = std::min({next, replicas_.next_deadline(), rest_.end_turn(now)});
-  if (bundling_ != nullptr) bundling_->end_turn(map_ && control_.has(Feature::bundled_frames));
-  const bool has_work = control_was_called_ || !inbox_.empty() || !answers_.empty();
+  next = std::min({next, replicas_.next_deadline(), delays_.next_deadline(), rest_.end_turn(now)});
+  const bool has_work =
+      control_was_called_ || !inbox_.empty() || !answers_.empty() || !local_answers_.empty();
   return has_work ? now.monotonic : next;
 }
 

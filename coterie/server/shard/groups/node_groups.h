@@ -13,11 +13,11 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/shard/groups/busy_times.h"
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/local_delays.h"
 #include "coterie/server/shard/groups/map_file.h"
 #include "coterie/server/shard/groups/reconciler.h"
 #include "coterie/server/shard/groups/replicas.h"
@@ -33,7 +33,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
 
   // `held` has `control`, and gets the data groups. `clients` gets what those publish. All outlive it.
   NodeGroups(world::World& world, node::GroupMap& held, node::ControlGroup& control,
-             node::ClientSink& clients);
+             node::ClientSink& clients, node::Tickets& tickets);
   // Reads the directory; before the first turn.
   Result<void> open();
 
@@ -48,7 +48,12 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   bool has_lost(NodeId node) const override { return lost_.contains(node); }
   uint64_t links_lost() const override { return links_lost_; }
   const state::ShardMap* map() const override { return map_.get(); }
-  const state::State* local_state(GroupId group) const override;
+  const node::Catalog* catalog() const override { return control_.catalog(); }
+  node::StateSummary summary(GroupId group) const override;
+  node::StateSnapshot snapshot(GroupId group) const override;
+  Reply dry_run(GroupId group, const state::Rehearse& request) const override {
+    return find(group)->dry_run(request);
+  }
   node::GroupIndexes group_indexes() const override;
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
@@ -64,8 +69,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
   void tell_of_work() override;
   bool has_caught_up() const override { return control_.freshness().complete_at.has_value(); }
-  node::MemoryPressure memory_pressure() const override;
-  node::ApplyPace::Handle add_frozen_copy(GroupId group) override;
+  node::MemoryPressure memory_pressure() const override { return control_.pressure(); }
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
   NodeId self() const override { return control_.options().node; }
@@ -77,8 +81,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::optional<node::NodeStatus> replica_status(GroupId group) const override;
 
   // Of a data group or the control group. nullptr: this node has no replica of it.
-  const node::Group* find(GroupId group) const;
-  node::Replica* replica_of(GroupId group);  // likewise
+  node::Group* find(GroupId group) const;
+  node::Tickets& tickets() { return tickets_; }
   const node::ControlGroup& control() const { return control_; }
   const Replicas& replicas() const { return replicas_; }
 
@@ -88,8 +92,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
 
   // Takes over the control group's map if that is newer. Cheap.
   void follow_map();
-  // False: none of the following has anything to do. Cheap.
-  bool in_use() const { return map_ || !calls_.empty() || !replicas_.empty(); }
+
   void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer);
@@ -147,9 +150,10 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   bool read_here(GroupId group, const GroupRead& read, const RemoteRead& remote);
   CallId expect(CallId id, Call call);
   static Reply answer_of_removed_group(uint16_t command);
-  CallId refuse(Call call, Reply reply);
+  CallId refuse(Call call, Response reply);
   Now time_of_calls();
   void deliver_inbox();
+  void take_local_answers();
   void deliver(Received&& received, Now now);
   void deliver_to_link(Received&& received, Now now);
   void call_back();
@@ -157,16 +161,16 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void listen_for_delays();
   void excuse_own_work(Now now);
   void excuse_slow_syncs();
-  // These four are in node_groups_news.cc.
+  // These three are in node_groups_news.cc.
   void compare_revisions();
   void send_news(GroupId group);
-  void on_control_message(const state::Published& message);
   void release_messages();
 
   world::World& world_;
   const node::GroupMap& held_;
   node::ControlGroup& control_;
   node::ClientSink& clients_;
+  node::Tickets& tickets_;
   MapFile file_{world_};
   ClusterId cluster_of_file_;
   std::shared_ptr<const state::ShardMap> map_;
@@ -174,6 +178,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
   std::vector<GroupId> in_doubt_;  // until their repair, these may hold slots that have moved away
   GroupLink::Answers answers_;
+  GroupLink::Answers local_answers_;  // of the groups of this node, on their way to `answers_`
+  LocalDelays delays_{control_.options().local_delay};
   NodeBeats beats_{
       {control_.options().replica.raft.heartbeat_interval, control_.election_timeout()}};
   Replicas replicas_;
@@ -185,7 +191,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   unsigned tends_ = 0;
   RestKeeper::Links links_;
   RestKeeper rest_{world_, control_, beats_, replicas_, links_};
-  node::Bundling* const bundling_ = dynamic_cast<node::Bundling*>(&world_.network());
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
   std::vector<Received> inbox_;

@@ -1,4 +1,4 @@
-// See node_groups.h: the delays that time limits leave out, and how nodes hear of them.
+// See node_groups.h: the delays of local messages, and those that time limits leave out.
 #include <utility>
 
 #include "coterie/server/shard/groups/node_groups.h"
@@ -16,6 +16,32 @@ void NodeGroups::listen_for_delays() {
   listen(Topic::work, [this](NodeId from, const Payload& /*message*/) {
     busy_.on_sign(from, world_.now().monotonic, work_sign_gap_max);
   });
+}
+
+void NodeGroups::deliver_inbox() {
+  if (inbox_.empty() && delays_.empty()) return;
+  const Now now = world_.now();
+  for (Received& received : std::exchange(inbox_, {})) {
+    if (delays_.are_wanted() && received.from == self()) {
+      delays_.hold(received.group, now.monotonic,
+                   [this, received]() mutable { deliver(std::move(received), world_.now()); });
+    } else {
+      deliver(std::move(received), now);
+    }
+  }
+  delays_.deliver_due(now.monotonic);
+}
+
+void NodeGroups::take_local_answers() {
+  for (auto& answer : local_answers_) {
+    if (delays_.are_wanted() && calls_.contains(answer.first)) {
+      delays_.hold(calls_.at(answer.first).group, world_.now().monotonic,
+                   [this, answer] { answers_.push_back(answer); });
+    } else {
+      answers_.push_back(std::move(answer));
+    }
+  }
+  local_answers_.clear();
 }
 
 void NodeGroups::tell_of_work() {

@@ -13,9 +13,8 @@ namespace coterie::shard {
 // Once in each tend_interval.
 void NodeGroups::compare_revisions() {
   constexpr unsigned tends_between = 5;
-  const state::State* control = control_.local_state();
-  if (control == nullptr || ++tends_ % tends_between != 0) return;
-  highest_revision_ = control->data().revision;
+  if (!control_.is_enrolled() || ++tends_ % tends_between != 0) return;
+  highest_revision_ = control_.summary().revision;
   for (const auto& [group, link] : links_) {
     if (link->status() != nullptr)
       highest_revision_ = std::max(highest_revision_, link->status()->status.revision);
@@ -24,7 +23,7 @@ void NodeGroups::compare_revisions() {
 
 // It goes into the same entry as the write that follows.
 void NodeGroups::send_news(GroupId group) {
-  const state::State* control = control_.local_state();
+  const node::Catalog* control = control_.catalog();
   if (!map_ || control == nullptr || !control->has(Feature::channels_in_slots) ||
       (group == state::control_group && map_->groups[0].slots.empty()))
     return;
@@ -42,25 +41,16 @@ void NodeGroups::send_news(GroupId group) {
   const Payload bytes = state::encode(state::Operation(std::move(news)));
   const std::string_view argument = bytes.view();
   write(group, *state::command_by_number(state::number::shard_operation), {&argument, 1},
-        [this, group](const Reply& reply) {
+        [this, group](const Response& reply) {
           if (!is_error(reply)) return;
           messages_.repeat_news_for(group);
           revisions_told_.erase(group);
         });
 }
 
-// While its entry is being applied.
-void NodeGroups::on_control_message(const state::Published& message) {
-  const state::State* control = control_.local_state();
-  Notices notices{control != nullptr ? control->applied() : Index(), {message}};
-  if (control != nullptr && control->data().shard != nullptr)
-    notices.follows = control->data().shard->messages_followed;
-  messages_.receive(state::control_group, notices, world_.now().monotonic);
-}
-
 void NodeGroups::release_messages() {
-  if (const state::State* control = control_.local_state()) {
-    messages_.advance(state::control_group, control->applied());
+  if (const node::Catalog* control = control_.catalog()) {
+    messages_.advance(state::control_group, control_.summary().applied);
     if (const auto& shard = control->data().shard) messages_.know_users(shard->catalog_version);
   }
   if (messages_.holds_any()) messages_.turn(world_.now().monotonic);

@@ -35,8 +35,7 @@ bool NodeGroups::read_here(GroupId group, const GroupRead& read, const RemoteRea
   const bool stale = remote.stale && replica->service().keeps(*remote.stale) &&
                      (replica->freshness().complete_at || !leader(group));
   // Only the leader can publish to all nodes that a key was missed.
-  const int64_t events = replica->local_state()->data().settings.notify_keyspace_events;
-  if (!stale && (!read.at_any_replica || includes(events, state::EventClass::key_miss) ||
+  if (!stale && (!read.at_any_replica || replica->publishes_misses() ||
                  !replica->keeps_up(time_of_calls().monotonic)))
     return false;
   replica->read_for(remote.number, read, stale, remote.no_touch);
@@ -53,14 +52,14 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   }
   if (turns_away(group, *read.command))
     return refuse(std::move(call), answer_of_removed_group(read.command->number));
-  const CallId id = control_.take_ticket();
+  const CallId id = tickets_.take();
   const state::Activity* activity = clients_.key_activity();
   RemoteRead remote{.number = id,
                     .catalog = read.catalog,
                     .no_touch = activity != nullptr && activity->not_touching.contains(read.ticket),
                     .stale = stale_bound_in(group, read)};
   if (!read_here(group, read, remote)) {
-    const state::State* control = control_.local_state();
+    const node::Catalog* control = control_.catalog();
     if (control != nullptr && control->settings().tiering) remote.line = read.line;
     if (control == nullptr || !control->has(Feature::reads_without_locks)) remote.stale.reset();
     PayloadBuilder command;

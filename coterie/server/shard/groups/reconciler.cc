@@ -25,27 +25,18 @@ bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
   return std::ranges::find(nodes, node) != nodes.end();
 }
 
-bool is_settled(const raft::Raft& raft) { return raft.membership_index() <= raft.commit(); }
-
-std::vector<NodeId> voters_of(const raft::Raft& raft) {
-  std::vector<NodeId> voters;
-  for (const raft::Member& member : raft.membership_at(raft.commit()).members) {
-    if (member.voter) voters.push_back(member.node);
-  }
-  return voters;
-}
-
 // The operator's rate is for planned moves. A group that has lost a copy gets it back at full speed.
-uint64_t copy_rate_of(const state::ShardMap& map, const raft::Raft& raft) {
-  const bool lacks_a_voter = std::ranges::any_of(raft.progress(), [](const auto& follower) {
-    return follower.second.member.voter && !follower.second.recently_active;
+uint64_t copy_rate_of(const state::ShardMap& map, const DataGroup& own) {
+  if (map.cause.empty()) return 0;
+  const bool lacks_a_voter = std::ranges::any_of(own.membership().followers, [](const auto& one) {
+    return one.second.votes && !one.second.answers;
   });
-  return map.cause.empty() || lacks_a_voter ? 0 : map.move_bytes_per_second;
+  return lacks_a_voter ? 0 : map.move_bytes_per_second;
 }
 
-bool could_lead(const raft::Progress& follower) {
-  return follower.member.voter && follower.recently_active && !follower.damaged &&
-         !follower.snapshotting;
+bool could_lead(const node::MembershipReport& members, NodeId node) {
+  const auto follower = members.followers.find(node);
+  return follower != members.followers.end() && follower->second.could_lead;
 }
 }  // namespace
 
@@ -67,10 +58,10 @@ void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Ins
     if (own == nullptr || (skips_resting_ && own->rests_untouched())) continue;
     if (!record.identity || own->cluster() != record.identity) continue;
     Duty& duty = duties_[record.id];
-    if (own->replica() != nullptr) own->replica()->set_reluctant(should_follow);
+    own->obey(node::AvoidLeading{should_follow});
     if (own->serves()) {
       duty.fit_since.reset();
-      own->replica()->set_copy_rate(copy_rate_of(map, own->replica()->raft()));
+      own->obey(node::LimitCopyRate{copy_rate_of(map, *own)});
       const bool leaves = fresh && !stopping && change_members(record, *own, duty, now);
       if (leaves || should_follow) hand_over(record, *own, duty, now);
     } else if (fresh && !should_follow && control_.drain_reason().empty()) {
@@ -84,24 +75,29 @@ void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Ins
 bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty,
                                 Instant now) {
   using enum node::MemberChange::Kind;
-  const raft::Raft& raft = own.replica()->raft();
-  if (record.nodes.empty() || !is_settled(raft) || now < duty.change_at || own.changes_members())
+  const node::MembershipReport members = own.membership();
+  if (record.nodes.empty() || !members.is_settled || now < duty.change_at || own.changes_members())
     return false;
+  const NodeId witness = record.takes_witness() && control_.has(Feature::sharded_witnesses)
+                             ? control_.witness()
+                             : NodeId();
   const auto ask = [&](node::MemberChange::Kind kind, NodeId node) {
     duty.change_at = now + scaled(usual_change_pause);
     own.touch();
-    own.change_members({kind, node});
+    own.change_members({.kind = kind, .node = node, .witness = kind == add && node == witness});
     return false;
   };
-  const raft::Membership& membership = raft.membership();
+  const raft::Membership& membership = members.newest;
   std::vector<NodeId> surplus;  // voters; those that do not answer come first
   for (const raft::Member& member : membership.members) {
-    if (is_among(record.nodes, member.node) || member.node == raft.node()) continue;
+    const bool stays =
+        member.witness ? member.node == witness : is_among(record.nodes, member.node);
+    if (stays || member.node == groups_.self()) continue;
     // One that has left the cluster never votes again, and would only raise the majority.
     const bool has_left =
         control_.roster().version > 0 && control_.roster().find(member.node) == nullptr;
     if (!member.voter || has_left) return ask(remove, member.node);
-    const bool answers = raft.progress().at(member.node).recently_active;
+    const bool answers = members.followers.at(member.node).answers;
     surplus.insert(answers ? surplus.end() : surplus.begin(), member.node);
   }
   bool all_vote = true;
@@ -112,20 +108,19 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
   }
   if (!all_vote && !COTERIE_MUTANT("shard-replica-removed-before-successor-votes")) return false;
   if (!surplus.empty()) return ask(remove, surplus.front());
-  return !is_among(record.nodes, raft.node());
+  if (witness && !membership.witness()) return ask(add, witness);
+  return !is_among(record.nodes, groups_.self());
 }
 
 // The followers take turns, because the first may be stopping as well.
 void Reconciler::hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty,
                            Instant now) {
-  const raft::Raft& raft = own.replica()->raft();
-  if (now < duty.hand_over_at || raft.hands_over()) return;
+  const node::MembershipReport members = own.membership();
+  if (now < duty.hand_over_at || members.hands_over) return;
   std::vector<NodeId> heirs;
   for (const auto* nodes : {&record.nodes, &record.members}) {
     for (const NodeId node : *nodes) {
-      const auto follower = raft.progress().find(node);
-      if (follower != raft.progress().end() && could_lead(follower->second) &&
-          !control_.is_drained(node) && !is_among(heirs, node))
+      if (could_lead(members, node) && !control_.is_drained(node) && !is_among(heirs, node))
         heirs.push_back(node);
     }
   }
@@ -143,8 +138,7 @@ void Reconciler::ask_to_lead(const state::GroupRecord& record, const DataGroup& 
   const std::optional<Now> complete_at = own.freshness().complete_at;
   const bool is_fit = !record.nodes.empty() && record.nodes.front() == groups_.self() &&
                       complete_at && now - complete_at->monotonic <= scaled(usual_fit_within) &&
-                      own.replica()->raft().may_vote() && !own.disk_is_full() &&
-                      !own.has_diverged();
+                      own.consensus().may_vote && !own.disk_is_full() && !own.has_diverged();
   // On slow disks, a hand-over would stop the group for many seconds.
   if (!is_fit || groups_.slow_sync() > control_.options().replica.raft.tolerated_silence)
     return duty.fit_since.reset();
@@ -163,10 +157,8 @@ void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::Shard
   if (record == nullptr || record->nodes.empty() || record->nodes.front() != from ||
       own == nullptr || !own->serves() || control_.is_drained(from))
     return;
-  const raft::Raft& raft = own->replica()->raft();
-  const auto follower = raft.progress().find(from);
-  if (raft.hands_over() || follower == raft.progress().end() || !could_lead(follower->second))
-    return;
+  const node::MembershipReport members = own->membership();
+  if (members.hands_over || !could_lead(members, from)) return;
   own->touch();
   own->transfer_leadership(from);
 }
@@ -188,8 +180,7 @@ void Reconciler::note_forgotten_groups(const state::ShardMap& before,
 // has further voters was recorded before, by a control group that has lost that entry.
 bool Reconciler::may_replace(const state::GroupRecord& record, DataGroup& own, Instant now) {
   if (!own.replaces(record.identity)) return false;
-  if (own.replica()->raft().membership().voters() > 1 ||
-      COTERIE_MUTANT("shard-needless-recovery-takes-over"))
+  if (own.membership().newest.voters() > 1 || COTERIE_MUTANT("shard-needless-recovery-takes-over"))
     return true;
   // A leader that has just lost its majority still counts as one for a while.
   Duty& duty = duties_[record.id];
@@ -210,7 +201,7 @@ bool Reconciler::may_replace(const state::GroupRecord& record, DataGroup& own, I
 // It changes the control group's own map, because the node's copy lacks the pins. If another node was
 // quicker, the next look finds the newer map.
 void Reconciler::record_members(Instant now) {
-  const state::ShardMap* map = state::shard_map(control_.local_state()->data());
+  const state::ShardMap* map = state::shard_map(control_.catalog()->data());
   if (recording_ || now < record_at_ || map == nullptr) return;
   std::optional<state::ShardMap> next;
   for (const auto& [group, own] : replicas_.all()) {
@@ -219,11 +210,14 @@ void Reconciler::record_members(Instant now) {
     if (record == nullptr || !own->serves()) continue;
     const bool is_successor = record->identity && record->identity != own->cluster();
     if (is_successor && !may_replace(*record, *own, now)) continue;
-    std::vector<NodeId> voters = voters_of(own->replica()->raft());
-    if (record->identity == own->cluster() && record->members == voters) continue;
+    const node::MembershipReport members = own->membership();
+    if (record->identity == own->cluster() && record->members == members.committed_voters &&
+        record->witness == members.committed_witness)
+      continue;
     if (!next) next = *map;
     next->find(group)->identity = own->cluster();
-    next->find(group)->members = std::move(voters);
+    next->find(group)->members = members.committed_voters;
+    next->find(group)->witness = members.committed_witness;
     if (is_successor && !COTERIE_MUTANT("shard-recovery-without-repair"))
       next->find(group)->repair = state::GroupRecord::Repair::recovered;
   }

@@ -56,6 +56,7 @@ void Replicas::follow(const state::ShardMap& map) {
 }
 
 bool Replicas::belongs_here(const state::GroupRecord& record) const {
+  if (host_.control.is_witness()) return record.takes_witness() || record.witness;
   const NodeId self = host_.control.options().node;
   return std::ranges::count(record.nodes, self) > 0 ||
          (!record.identity && std::ranges::count(record.founders, self) > 0);
@@ -109,6 +110,7 @@ void Replicas::tend(const state::ShardMap& map, bool fresh, GroupId durable, Ins
 }
 
 void Replicas::share_memory() {
+  for (const auto& [id, group] : groups_) group->obey(node::SetReplicasOfNode{groups_.size()});
   for (const auto& [group, replica] : all_)
     replica->set_memory_ceiling(
         ceiling_of_data_group(host_.control.options().replica.memory_ceiling, all_.size()));

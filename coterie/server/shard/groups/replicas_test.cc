@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
 namespace coterie::shard::testing {
@@ -31,7 +32,7 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
   const GroupId first = GroupsCluster::group, second = first.next();
   GroupsCluster cluster(4, 1, released);
   const auto level_of = [&](GroupId id) {
-    return cluster.at(1)->groups.local_state(id)->feature_level();
+    return node::live_state(cluster.at(1)->groups.find(id))->feature_level();
   };
   const auto upgrade = [&](uint64_t id) {
     cluster.options.replica.feature_level = feature_level_known;
@@ -69,7 +70,7 @@ TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
     cluster.simulation.start(NodeId(id));
   }
   cluster.simulation.run_for(seconds(5));
-  EXPECT_EQ(cluster.at(1)->groups.local_state(GroupsCluster::group)->feature_level(),
+  EXPECT_EQ(node::live_state(cluster.at(1)->groups.find(GroupsCluster::group))->feature_level(),
             feature_level_known);
 }
 
@@ -262,7 +263,7 @@ TEST(Replicas, NoneIsGivenUpWhileItsSuccessorIsDown) {
   cluster.simulation.crash(NodeId(4));
   cluster.move_group({1, 2, 4}, 1);
   cluster.simulation.run_for(seconds(4));
-  EXPECT_NE(cluster.at(3)->groups.local_state(GroupsCluster::group), nullptr);
+  EXPECT_NE(node::live_state(cluster.at(3)->groups.find(GroupsCluster::group)), nullptr);
   EXPECT_EQ(cluster.at(1)->groups.map()->find(GroupsCluster::group)->members, node_ids({1, 2, 3}));
   cluster.simulation.start(NodeId(4));
   EXPECT_TRUE(cluster.settles_on({1, 2, 4}));

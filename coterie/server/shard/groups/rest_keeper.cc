@@ -20,8 +20,10 @@ void RestKeeper::follow(const state::ShardMap& map) {
   const NodeId self = control_.options().node;
   partners_.clear();
   for (const state::GroupRecord& record : map.groups) {
-    if (std::ranges::count(record.members, self) + std::ranges::count(record.nodes, self) == 0)
+    if (std::ranges::count(record.members, self) + std::ranges::count(record.nodes, self) == 0 &&
+        record.witness != self)
       continue;
+    if (record.witness) partners_.insert(record.witness);
     partners_.insert(record.members.begin(), record.members.end());
     partners_.insert(record.nodes.begin(), record.nodes.end());
   }

@@ -69,7 +69,7 @@ bool SubscriberRelay::update(GroupId group, Copy& copy, Instant now) {
 
 bool SubscriberRelay::is_counted(GroupId group, SessionId session) const {
   if (group == state::control_group) {
-    const state::State* control = groups_.local_state(group);
+    const node::Catalog* control = groups_.catalog();
     return control == nullptr || control->subscriber_counts().by_session().contains(session);
   }
   const HeardStatus* heard = groups_.status_of(group);
@@ -122,17 +122,17 @@ void SubscriberRelay::drop_unreachable(Instant now) {
   check_links_at_ = now + counts_kept_without_link / 4;
   const std::map<NodeId, Instant> before = std::exchange(unreachable_since_, {});
   for (const GroupId group : groups_.led_here()) {
-    const state::State* led = groups_.local_state(group);
-    if (group == state::control_group || led == nullptr) continue;
+    if (group == state::control_group || !groups_.summary(group).has_subscribers) continue;
+    const node::Catalog* led = groups_.find(group)->catalog();
     for (const auto& [session, counts] : led->subscriber_counts().by_session()) {
-      const auto view = led->session(session);
-      if (!view || counts.size() == 0 || view->node == groups_.self() ||
-          (groups_.control().is_peer(view->node) && world_.network().connected(view->node)))
+      const NodeId node = led->node_of(session);
+      if (!node || counts.size() == 0 || node == groups_.self() ||
+          (groups_.control().is_peer(node) && world_.network().connected(node)))
         continue;
-      const auto known = before.find(view->node);
+      const auto known = before.find(node);
       const Instant since = known == before.end() ? now : known->second;
       if (now - since < counts_kept_without_link) {
-        unreachable_since_[view->node] = since;
+        unreachable_since_[node] = since;
         continue;
       }
       const std::string text = std::to_string(session.value);

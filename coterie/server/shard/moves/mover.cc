@@ -144,7 +144,7 @@ void Mover::drive(GroupId from, Sender& sender, bool leads) {
 
 void Mover::begin_batch(GroupId from, Sender& sender) {
   const state::ShardMap& map = *groups_.map();
-  const state::State* replica = groups_.local_state(from);
+  const node::StateSnapshot replica = groups_.snapshot(from);
   const BytePace& pace = sender.source.pace;
   sender.look_at = pace.free_at() > now() ? pace.free_at() : now() + mover_look_interval;
   if (pace.free_at() > now() || replica == nullptr || replica->data().shard == nullptr) return;
@@ -254,7 +254,7 @@ std::vector<node::MoveReport> Mover::reports() const {
 void Mover::cancel_abandoned_imports() {
   const std::map<uint64_t, WatchedImport> before = std::exchange(imports_, {});
   for (const GroupId group : groups_.led_here()) {
-    const state::State* replica = groups_.local_state(group);
+    const node::StateSnapshot replica = groups_.snapshot(group);
     const state::ShardState* shard = replica == nullptr ? nullptr : replica->data().shard.get();
     if (shard == nullptr || shard->imports == nullptr) continue;
     if (groups_.map()->awaits_repair(group))

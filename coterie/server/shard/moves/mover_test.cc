@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/shard/router/testing/groups_of_states.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/testing/log_driver.h"
 
@@ -18,7 +19,7 @@ using MoveWords = state::LogDriver::Words;
 constexpr GroupId source_group{2}, target_group{3};
 constexpr state::SlotRange every_slot{0, state::slots - 1};
 
-class GroupsInMemory : public Groups {
+class GroupsInMemory : public GroupsOfStates {
  public:
   struct Group {
     state::LogDriver log;
@@ -40,10 +41,7 @@ class GroupsInMemory : public Groups {
   CallId read(GroupId, const GroupRead&, Done) override { return ADD_FAILURE(), ++last_call_; }
   void cancel(CallId call) override { waiting_.erase(call); }
   bool unblock(CallId) override { return false; }
-  const state::ShardMap* map() const override {
-    return state::shard_map(local_state(state::control_group)->data());
-  }
-  const state::State* local_state(GroupId group) const override { return &all[group].log.state; }
+  const state::State* state_of(GroupId group) const override { return &all[group].log.state; }
   std::vector<GroupId> led_here() const override { return {led.begin(), led.end()}; }
   NodeId leader(GroupId) const override { return self(); }
   void send(NodeId, Topic, Payload message) override { messages_.push_back(std::move(message)); }
@@ -140,7 +138,7 @@ class MoverTest : public ::testing::Test {
     for (int i = 0; i < 5; ++i) step();
   }
 
-  const state::StateData& data(GroupId group) const { return groups.local_state(group)->data(); }
+  const state::StateData& data(GroupId group) const { return groups.state_of(group)->data(); }
   bool is_paused() const { return data(source_group).shard->locks.holds_any(); }
   uint64_t arriving_bytes() const { return state::import_footprint(data(target_group)).heap; }
   std::string run_in(GroupId id, const MoveWords& words) {
@@ -165,8 +163,8 @@ class MoverTest : public ::testing::Test {
   void expect_all_in_target() {
     EXPECT_TRUE(data(target_group).shard->owned.all());
     EXPECT_EQ(groups.map()->find(target_group)->slots, state::SlotRanges{every_slot});
-    EXPECT_EQ(groups.local_state(source_group)->keys(), 0u);
-    EXPECT_EQ(groups.local_state(target_group)->keys(), single.state.keys());
+    EXPECT_EQ(groups.state_of(source_group)->keys(), 0u);
+    EXPECT_EQ(groups.state_of(target_group)->keys(), single.state.keys());
     EXPECT_EQ(data(target_group).keyspace.memory_bytes(), single.state.memory_bytes());
     EXPECT_EQ(arriving_bytes(), 0u);
   }
@@ -241,7 +239,7 @@ TEST_F(MoverTest, UnlocksWhenTheLastRoundTurnsOutLarge) {
                 write_keys("{t}", 100, 4'000);
             });
   run_until_moved();
-  EXPECT_EQ(groups.local_state(target_group)->keys(), 101u);
+  EXPECT_EQ(groups.state_of(target_group)->keys(), 101u);
   EXPECT_LE(report().longest_pause_us, 8'000u);
 }
 
@@ -359,13 +357,13 @@ TEST_F(MoverTest, HandsNothingToAGroupThatLeavesTheMapAtAnyStep) {
     change_map([&](state::ShardMap& map) { map.moves.clear(), map.groups.pop_back(); });
     for (int i = 0; i < 5; ++i) step();
     ASSERT_TRUE(data(source_group).shard->owned.all()) << steps;
-    ASSERT_EQ(groups.local_state(source_group)->keys(), 10u);
+    ASSERT_EQ(groups.state_of(source_group)->keys(), 10u);
     ASSERT_FALSE(is_paused());
     ASSERT_EQ(state::import_footprint(data(target)).heap, 0u);
     ASSERT_LT(steps, 100);
   }
   run_until_moved();
-  EXPECT_EQ(groups.local_state(groups.map()->last_group)->keys(), 10u);
+  EXPECT_EQ(groups.state_of(groups.map()->last_group)->keys(), 10u);
 }
 
 TEST_F(MoverTest, CancelsAnAbandonedImportButNoSlowOne) {
@@ -390,8 +388,8 @@ TEST_F(MoverTest, MovesOnlySmallBatchesWhileMemoryIsShort) {
   run_until([&] { return arriving_bytes() > 0; });
   groups.pressure = node::MemoryPressure::critical;
   for (int i = 0; i < 2'000; ++i) step();
-  EXPECT_GT(groups.local_state(target_group)->keys(), 0u);
-  EXPECT_GE(groups.local_state(source_group)->keys(), 50u);
+  EXPECT_GT(groups.state_of(target_group)->keys(), 0u);
+  EXPECT_GE(groups.state_of(source_group)->keys(), 50u);
   EXPECT_NE(report().error.find("short of memory"), std::string::npos);
   groups.pressure = node::MemoryPressure::high;
   run_until_moved();

@@ -14,11 +14,11 @@ void NameInheritance::turn(Instant now) {
   constexpr Duration look_interval = milliseconds(100);
   if (now >= look_at_) {
     look_at_ = now + look_interval;
-    const state::State* control = groups_.local_state(state::control_group);
+    const node::Catalog* control = groups_.catalog();
     if (control != nullptr && control->has(Feature::names_in_slots) &&
         control->data().shard != nullptr &&
         groups_.leader(state::control_group) == groups_.self()) {
-      look(control->data());
+      look(groups_.snapshot(state::control_group)->data());
     } else {
       heirs_.clear();
     }
@@ -67,13 +67,14 @@ void NameInheritance::serve(const state::GroupRecord& group, const state::StateD
   std::shared_ptr<Heir>& heir = heirs_[group.id];
   if (heir == nullptr) heir = std::make_shared<Heir>();
   heir->identity = group.identity;
-  const state::State* replica = groups_.local_state(group.id);
+  if (heir->stage == served) return;
+  const node::StateSnapshot replica = groups_.snapshot(group.id);
   if (replica != nullptr && replica->data().shard != nullptr && replica->data().shard->keeps_names)
     heir->stage = served;
   if (!groups_.leader(group.id)) return;
   if (heir->stage == unknown) {
     heir->stage = asked;
-    const auto on_reply = [weak = std::weak_ptr(heir)](Reply reply) {
+    const auto on_reply = [weak = std::weak_ptr(heir)](Response reply) {
       const auto keeps = GroupReply<uint64_t>(std::move(reply)).answer;
       if (const auto own = weak.lock())
         own->stage = !keeps ? unknown : *keeps == 1 ? served : lacking;

@@ -59,18 +59,18 @@ void NameTransfer::turn() {
 // A node that subscribes later knows the target by the time that the control group has counted it.
 std::vector<NodeId> NameTransfer::listeners() const {
   std::vector<NodeId> nodes;
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   if (control == nullptr) return nodes;
   for (const auto& [session, counts] : control->subscriber_counts().by_session()) {
-    if (const auto view = control->session(session); view && counts.size() > 0)
-      nodes.push_back(view->node);
+    if (const NodeId node = control->node_of(session); node && counts.size() > 0)
+      nodes.push_back(node);
   }
   return nodes;
 }
 
 void NameTransfer::send(state::MergeNames piece) {
   const uint64_t number = ++last_call_;
-  calls_[number] = send_operation(groups_, to_, std::move(piece), [this, number](Reply bytes) {
+  calls_[number] = send_operation(groups_, to_, std::move(piece), [this, number](Response bytes) {
     calls_.erase(number);
     progress_at_ = groups_.now().monotonic;
     const GroupReply<uint64_t> reply(std::move(bytes));

@@ -11,7 +11,7 @@ namespace coterie::shard {
 
 void RuleWatch::turn(Instant now) {
   constexpr Duration compare_interval = seconds(1);
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   const state::ShardMap* map = control == nullptr ? nullptr : state::shard_map(control->data());
   if (map == nullptr) return;
   if (now >= compare_at_) {
@@ -30,7 +30,7 @@ void RuleWatch::compare_rules(const state::StateData& control) {
   const std::map<GroupId, Difference> before = std::exchange(differing_, {});
   if (COTERIE_MUTANT("shard-missed-rules-not-spread")) return;
   for (const GroupId group : groups_.led_here()) {
-    const state::State* replica = groups_.local_state(group);
+    const node::StateSnapshot replica = groups_.snapshot(group);
     if (replica == nullptr || replica->data().shard == nullptr ||
         replica->data().shard->owned.none())
       continue;
@@ -51,7 +51,7 @@ bool RuleWatch::concerns(GroupId group) const {
 
 std::optional<BatchPlan> RuleWatch::plan(GroupId group, const state::StateData& replica,
                                          const BatchLimits& limits) const {
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   const state::ShardMap* map = control == nullptr ? nullptr : state::shard_map(control->data());
   // Locks must not be held while a group is down.
   const auto is_missing = [&](const state::GroupRecord& one) {

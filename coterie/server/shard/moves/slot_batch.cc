@@ -21,7 +21,7 @@ constexpr unsigned batch_rounds_max = 16;  // the round after these is the last,
 constexpr Duration piece_interval_max = seconds(10);
 constexpr Duration fetched_values_look_interval = milliseconds(2);
 
-std::string reason_in_reply(const Reply& reply) {
+std::string reason_in_reply(const Response& reply) {
   if (!is_error(reply)) return "the target has sent an unexpected reply";
   return std::string(reply.view().substr(1, reply.view().find('\r') - 1));
 }
@@ -53,7 +53,7 @@ void SlotBatch::ask_target(const state::Operation& operation,
                            void (SlotBatch::*answered)(const GroupReply<uint64_t>&)) {
   const uint64_t number = ++last_call_;
   calls_[number] =
-      send_operation(groups_, plan_.to, operation, [this, number, answered](const Reply& reply) {
+      send_operation(groups_, plan_.to, operation, [this, number, answered](const Response& reply) {
         calls_.erase(number);
         progress_at_ = now();
         (this->*answered)(GroupReply<uint64_t>(reply));
@@ -86,7 +86,7 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
 
 void SlotBatch::begin_round() {
   COTERIE_ASSERT(calls_.empty() && (attempt_ ? stage_ == Stage::catching_up : has_import_));
-  const state::State* replica = groups_.local_state(plan_.from);
+  const node::StateSnapshot replica = groups_.snapshot(plan_.from);
   if (replica == nullptr || replica->keys_dropped()) return end({});
   const state::Keyspace& keyspace = replica->data().keyspace;
   // The target would find keys that are not in its slots.
@@ -215,7 +215,7 @@ void SlotBatch::on_locked(const Attempt::LockResult& result) {
   COTERIE_ASSERT(stage_ == Stage::locking);
   if (!result.error.empty()) return end(reason_in_reply(result.error));
   if (result.outcome != state::Locked::Outcome::granted) return end({});
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   if (plan_.rehash && (control == nullptr || !may_rehash(plan_, result.granted, control->data())))
     return end({});
   locked_.clear();
@@ -228,7 +228,7 @@ void SlotBatch::on_locked(const Attempt::LockResult& result) {
 
 // If this node has just lost the lead, its replica can be behind the answer to the Lock.
 bool SlotBatch::replica_has_lock() const {
-  const state::State* replica = groups_.local_state(plan_.from);
+  const node::StateSnapshot replica = groups_.snapshot(plan_.from);
   const state::ShardState* shard = replica == nullptr ? nullptr : replica->data().shard.get();
   const auto* transaction = shard == nullptr ? nullptr : shard->locks.find(attempt_->id());
   return transaction != nullptr && transaction->stage == state::GroupTransaction::Stage::holding;

@@ -33,7 +33,7 @@ SlotRepair::~SlotRepair() {
 }
 
 const state::ShardMap* SlotRepair::control_map() const {
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   return control == nullptr ? nullptr : state::shard_map(control->data());
 }
 
@@ -92,7 +92,7 @@ void SlotRepair::on_locked(const Attempt::LockResult& result) {
                                             : state::slot_set_of(result.granted.at(group).owned);
   }
   // This node may have lost the lead, and its map must have every handover that the groups have.
-  call_ = catch_up_with(groups_, state::control_group, [this, owned](const Reply& reply) {
+  call_ = catch_up_with(groups_, state::control_group, [this, owned](const Response& reply) {
     call_ = 0;
     is_error(reply) ? give_up() : commit(owned);
   });
@@ -109,7 +109,7 @@ void SlotRepair::commit(const SlotsByGroup& owned) {
   for (const auto& [group, slots] : owned) held |= slots;
   is_complete = is_complete && (held.all() || tried_.knows_all_groups);
   RepairPlan plan = plan_slot_repair(map, owned, is_complete);
-  const state::StateData& control = groups_.local_state(state::control_group)->data();
+  const state::StateData& control = groups_.catalog()->data();
   const Payload feed_rules = state::encode_feed_rules(control, control.shard->feeds_version);
   const uint64_t data_groups = map.groups.size() - 1;
   std::map<GroupId, std::vector<state::Step>> parts;

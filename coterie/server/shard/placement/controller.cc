@@ -27,7 +27,7 @@ constexpr Duration retired_farewell = seconds(1);
 }  // namespace
 
 const state::ShardMap* applied_map(const Groups& groups) {
-  const state::State* control = groups.local_state(state::control_group);
+  const node::Catalog* control = groups.catalog();
   return control == nullptr ? nullptr : state::shard_map(control->data());
 }
 
@@ -84,7 +84,7 @@ void Controller::look(const state::ShardMap& map, Instant now) {
   if (repairs.map == map) return;
   ++repairs.map.version;
   storing_ = send_operation(groups_, state::control_group, state::SetMap{std::move(repairs.map)},
-                            [this, notes = std::move(repairs.notes)](const Reply& reply) {
+                            [this, notes = std::move(repairs.notes)](const Response& reply) {
                               storing_ = 0;
                               look_at_ = groups_.now().monotonic + controller_delay;
                               if (GroupReply<uint64_t>(reply).answer != 1u) return;
@@ -125,7 +125,7 @@ bool Controller::may_drop(const state::GroupRecord& group, Instant now) {
   Retirement& retirement = retirements_[group.id];
   if (retirement.call == 0 && retirement.drop_at == Instant::never()) {
     retirement.call = send_operation(
-        groups_, group.id, state::Retire{group.id}, [this, &retirement](const Reply& reply) {
+        groups_, group.id, state::Retire{group.id}, [this, &retirement](const Response& reply) {
           retirement.call = 0;
           if (GroupReply<uint64_t>(reply).answer == 1u)
             retirement.drop_at = groups_.now().monotonic + scaled(retired_farewell);

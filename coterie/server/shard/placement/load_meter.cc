@@ -85,7 +85,7 @@ void LoadMeter::turn(Instant now) {
     total += rate;
   }
   uses_.assign(state::slots, 0);
-  const state::State* control = groups_.local_state(state::control_group);
+  const node::Catalog* control = groups_.catalog();
   if (total < idle_rate || control == nullptr ||
       !level_has(control->feature_level(), Feature::slot_loads))
     return;

@@ -54,9 +54,10 @@ NodeId node_with_backlog(const node::NodeStatus& status) {
 }
 }  // namespace
 
-Placement::Placement(world::World& world, node::ControlGroup& control, Groups& groups,
-                     const GroupStatuses& statuses, const Options& options)
+Placement::Placement(world::World& world, node::Tickets& tickets, const node::ControlGroup& control,
+                     Groups& groups, const GroupStatuses& statuses, const Options& options)
     : world_(world),
+      tickets_(tickets),
       control_(control),
       groups_(groups),
       statuses_(statuses),
@@ -74,8 +75,8 @@ Placement::~Placement() {
 
 node::GroupStatus Placement::group_status(GroupId group) const {
   node::GroupStatus status;
-  if (const state::State* own = control_.local_state();
-      own != nullptr && group == state::control_group) {
+  if (const node::StateSnapshot own =
+          group == state::control_group ? control_.snapshot() : nullptr) {
     status = {.leader = control_.leader(),
               .term = own->applied_term(),
               .applied = own->applied(),
@@ -94,7 +95,7 @@ node::GroupStatus Placement::group_status(GroupId group) const {
 
 ClusterFacts Placement::facts() const {
   const node::NodeStatus status = control_.status();
-  ClusterFacts facts{.preferred_zone = status.preferred_zone};
+  ClusterFacts facts{.preferred_zone = status.preferred_zone, .witness = control_.witness()};
   facts.nodes.reserve(status.members.size());
   for (const node::MemberStatus& member : status.members) {
     facts.nodes.push_back(
@@ -104,9 +105,10 @@ ClusterFacts Placement::facts() const {
          .up = member.connected && !member.silent && !member.awaited && !member.diverged,
          .drained = member.draining,
          .read_replica = member.read_replica || member.witness,
-         .memory_ceiling = control_.memory_ceiling_of(member.node)});
+         .memory_ceiling = control_.memory_ceiling_of(member.node),
+         .witness = member.witness});
   }
-  if (const state::State* own = control_.local_state()) {
+  if (const node::StateSnapshot own = control_.snapshot()) {
     facts.memory_by_need = level_has(own->feature_level(), Feature::memory_by_need);
     facts.bytes[state::control_group] = own->memory_bytes() - state::tiered_bytes(own->data());
     facts.large_slots[state::control_group] = large_slots_of(*own);
@@ -127,7 +129,7 @@ node::ShardWork Placement::work() const {
   if (map() == nullptr) return {};
   const ClusterFacts known = facts();
   node::ShardWork work{pending_work(*map(), known)};
-  if (const state::State* own = control_.local_state()) {
+  if (const node::Catalog* own = control_.catalog()) {
     for (const state::PrefixWork& one : state::prefix_work(own->data())) {
       work.pending.push_back(fmt::format("the keys with the prefix '{}' are moving to {}",
                                          readable(one.prefix),
@@ -157,15 +159,15 @@ node::ShardWork Placement::work() const {
 }
 
 node::Ticket Placement::change(const node::ShardChange& change) {
-  const node::Replica* replica = control_.replica();
-  if (replica == nullptr) return 0;
-  const node::Ticket ticket = control_.take_ticket();
+  if (!control_.is_enrolled()) return 0;
+  const node::Ticket ticket = tickets_.take();
   requests_.emplace(ticket, Request{change, groups_.now().monotonic});
-  const uint16_t level = std::max(replica->state().feature_level(), replica->level_of_next_write());
-  if (const NodeId witness = replica->raft().membership().witness(); witness && map() == nullptr) {
-    answer(ticket, reply_error(fmt::format("ERR a cluster with a witness cannot be sharded: add a "
-                                           "node with data, and remove node {}",
-                                           witness)));
+  const uint16_t level =
+      std::max(control_.catalog()->feature_level(), control_.level_of_next_write());
+  if (control_.witness() && map() == nullptr && !level_has(level, Feature::sharded_witnesses)) {
+    answer(ticket, reply_error(groups_.level_error(
+                       "ERR a cluster with a witness can be sharded from feature level 18 on: run "
+                       "this version on all nodes, without feature-level-max")));
   } else if (level_has(level, Feature::shards)) {
     store(ticket, {}, {});  // it is refused, and then this node knows the newest map
   } else {
@@ -195,10 +197,10 @@ node::Ticket Placement::vacate(NodeId node, bool dry_run) {
 }
 
 void Placement::store(node::Ticket ticket, state::ShardMap next, Reply success) {
-  const auto done = [this, ticket, success](Reply reply) {
+  const auto done = [this, ticket, success](Response reply) {
     Request& request = requests_.at(ticket);
     request.call = 0;
-    if (success.empty() && failure_of(reply) == Failure::unknown)
+    if (success.empty() && reply.failure() == Failure::unknown)
       return answer(ticket,
                     reply_error("CLUSTERDOWN not executed: the control group does not answer"));
     if (is_error(reply)) return answer(ticket, std::move(reply));
@@ -227,7 +229,7 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   using enum node::ShardChange::Kind;
   if (request.change.kind == add_prefix || request.change.kind == drop_prefix)
     return change_prefix(ticket, request);
-  const state::State* control = control_.local_state();
+  const node::Catalog* control = control_.catalog();
   const bool ends_eventual =
       map() == nullptr && (control == nullptr || !control->has(Feature::sharded_eventual));
   if (const NodeId node = ends_eventual ? node_with_backlog(control_.status()) : NodeId()) {
@@ -256,7 +258,7 @@ void Placement::plan(node::Ticket ticket, Request& request) {
       request.change.accepts_loss
           ? plan_loss_of_group(current, known, request.change,
                                bool{group_status(request.change.group).leader},
-                               control_.local_state()->feature_level())
+                               control_.catalog()->feature_level())
           : plan_change(current, known, request.change);
   if (!next) return answer(ticket, reply_error("ERR " + next.error().message));
   const bool changes = *next != current;
@@ -267,7 +269,7 @@ void Placement::plan(node::Ticket ticket, Request& request) {
 }
 
 void Placement::change_prefix(node::Ticket ticket, Request& request) {
-  const state::State* own = control_.local_state();
+  const node::Catalog* own = control_.catalog();
   if (own == nullptr || !own->data().has(Feature::prefix_rules)) {
     return answer(ticket,
                   reply_error(fmt::format("ERR prefix rules need feature level {}: run this "
@@ -289,13 +291,13 @@ void Placement::change_prefix(node::Ticket ticket, Request& request) {
   const std::string_view args[] = {adds ? "add" : "drop", request.change.tag};
   request.call =
       groups_.write(state::control_group, *state::command_by_number(state::change_prefixes_number),
-                    args, [this, ticket, answer_with_plan](Reply reply) {
+                    args, [this, ticket, answer_with_plan](Response reply) {
                       if (is_error(reply)) return answer(ticket, std::move(reply));
                       answer_with_plan(GroupReply<uint64_t>(reply).answer == 1u);
                     });
 }
 
-void Placement::answer(node::Ticket ticket, Reply reply) {
+void Placement::answer(node::Ticket ticket, Response reply) {
   requests_.erase(ticket);
   answers_.emplace_back(ticket, std::move(reply));
   world_.want_turn();

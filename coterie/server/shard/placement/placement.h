@@ -32,8 +32,8 @@ class Placement final : public node::Shards {
     std::function<node::SlotLoads()> loads = {};
   };
   // `control`: this node's part of the control group. All four outlive it.
-  Placement(world::World& world, node::ControlGroup& control, Groups& groups,
-            const GroupStatuses& statuses, const Options& options);
+  Placement(world::World& world, node::Tickets& tickets, const node::ControlGroup& control,
+            Groups& groups, const GroupStatuses& statuses, const Options& options);
   ~Placement() override;
 
   const state::ShardMap* map() const override { return groups_.map(); }
@@ -51,7 +51,9 @@ class Placement final : public node::Shards {
   void turn();
   Instant next_deadline() const;
   bool has_requests() const { return !requests_.empty() || !answers_.empty(); }
-  std::vector<std::pair<node::Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<node::Ticket, Response>> take_answers() {
+    return std::exchange(answers_, {});
+  }
 
  private:
   struct Request {
@@ -67,10 +69,11 @@ class Placement final : public node::Shards {
   void store(node::Ticket ticket, state::ShardMap next, Reply success);
   void plan(node::Ticket ticket, Request& request);
   void change_prefix(node::Ticket ticket, Request& request);
-  void answer(node::Ticket ticket, Reply reply);
+  void answer(node::Ticket ticket, Response reply);
 
   world::World& world_;
-  node::ControlGroup& control_;
+  node::Tickets& tickets_;
+  const node::ControlGroup& control_;
   Groups& groups_;
   const GroupStatuses& statuses_;
   const Options options_;
@@ -78,7 +81,7 @@ class Placement final : public node::Shards {
   uint64_t map_version_ = 0;
   Instant map_changed_at_;
   std::map<node::Ticket, Request> requests_;
-  std::vector<std::pair<node::Ticket, Reply>> answers_;
+  std::vector<std::pair<node::Ticket, Response>> answers_;
 };
 
 }  // namespace coterie::shard

@@ -61,7 +61,7 @@ Reply judge_tried_step(Pass& pass, const Call& call, GroupId group, uint64_t has
   if (Reply refusal = refusal_of_dry_run(pass, call, group, hash); !refusal.empty())
     reply = std::move(refusal);
   if (pass.ledger() == nullptr) return reply;
-  if (state::failure_of(reply) == state::Failure::out_of_memory) {
+  if (state::is_out_of_memory_error(reply.view())) {
     pass.drop_refused_step();
   } else if (const auto tried = pass.known().tried_growth.find(hash);
              tried != pass.known().tried_growth.end()) {

@@ -57,7 +57,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
     replies.push_back(of_group.execute(SessionId(), 0, request));
     if (requests.size() > 1 && (scratch.keyspace.memory_bytes() >
                                     pass_.known().values.memory_bytes() + shared_growth_bytes_max ||
-                                state::failure_of(replies.back()) == state::Failure::out_of_memory))
+                                state::is_out_of_memory_error(replies.back().view())))
       return {.outgrown = true};
   }
   if (auto shortfall = pass_.shortfall()) return *std::move(shortfall);

@@ -62,13 +62,13 @@ bool Coordinator::is_running(const state::TransactionId& id) const {
 }
 
 uint64_t Coordinator::catalog() const {
-  const state::State* control = control_state();
+  const node::Catalog* control = groups_.catalog();
   if (control == nullptr || control->data().shard == nullptr) return 0;
   return control->data().shard->catalog_version;
 }
 
 uint64_t Coordinator::time_resets() const {
-  const state::State* control = control_state();
+  const node::Catalog* control = groups_.catalog();
   return control == nullptr ? 0 : control->settings().time_resets.asked;
 }
 
@@ -81,7 +81,7 @@ void Coordinator::send_catalog(GroupId group, Done done) {
   std::vector<Done>& waiting = catalogs_[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
-  const auto answer_all = [this, key](const Reply& reply) {
+  const auto answer_all = [this, key](const Response& reply) {
     const auto entry = catalogs_.extract(key);
     for (const Done& one : entry.mapped()) one(reply);
   };
@@ -90,7 +90,7 @@ void Coordinator::send_catalog(GroupId group, Done done) {
     catch_up_with(groups_, state::control_group, answer_all);
     return;
   }
-  const Payload contents = state::encode_catalog(control_state()->data());
+  const Payload contents = state::encode_catalog(groups_.snapshot(state::control_group)->data());
   send_operation(groups_, group, state::SetCatalog{group, key.second, contents}, answer_all);
 }
 
@@ -182,7 +182,7 @@ void Attempt::ask(GroupId group) {
   has_waited_ |= waits_;
   coordinator_.settlements_.send(group);
   lock.told = told_before_;
-  send_operation(groups_, group, lock, [this, alive = alive_, group](const Reply& reply) {
+  send_operation(groups_, group, lock, [this, alive = alive_, group](const Response& reply) {
     if (*alive) on_locked(group, GroupReply<state::Locked>(reply));
   });
 }
@@ -220,7 +220,8 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
     result_.refused_by = group;
     result_.failure = reply.failure;
     // A request that waited when its session was closed has merely lost its place.
-    if (!locked && reply.failure != Failure::withdrawn) result_.error = reply.bytes;
+    if (!locked && reply.failure != Failure::withdrawn)
+      result_.error = static_cast<const Reply&>(reply.bytes);
     if (locked && participants_[group] == 0) participants_.erase(group);
   }
   std::exchange(locked_, nullptr)(std::move(result_));
@@ -251,7 +252,7 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
   asked_ = {home_};
   send_operation(
       groups_, home_, commit,
-      [this, alive = alive_](const Reply& reply) {
+      [this, alive = alive_](const Response& reply) {
         if (*alive) on_decision(GroupReply<state::Decision>(reply));
       },
       ticket_);
@@ -261,12 +262,13 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
   COTERIE_ASSERT(phase_ == Phase::deciding);
   asked_.clear();
   failure_ = reply.failure;
+  const Reply& error = reply.bytes;
   const std::optional<state::Decision>& decision = reply.answer;
   if (reply.failure == Failure::unknown && !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
-    return end_commit(Fate::unknown, reply.bytes);
+    return end_commit(Fate::unknown, error);
   if (!decision || !decision->committed) {
     release_all();
-    return end_commit(Fate::aborted, decision ? Reply() : reply.bytes);
+    return end_commit(Fate::aborted, decision ? Reply() : error);
   }
   advance(Phase::deciding, Phase::applying);
   // Nobody can tell when a group that has only been read is unlocked.

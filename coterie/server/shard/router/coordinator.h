@@ -34,13 +34,12 @@ class Coordinator {
   // `run` and `linger`: as in RouterOptions. `groups` outlives it.
   Coordinator(Groups& groups, uint64_t run, Duration linger = {})
       : groups_(groups), run_(run), settlements_(groups, linger), earlier_writes_(groups) {}
+  void set_run(uint64_t run) { run_ = run; }  // before the first transaction
 
   // An attempt is running between these two, and while its settlement is open.
   state::TransactionId begin();
   void end(const state::TransactionId& id) { running_.erase(id.number); }
   bool is_running(const state::TransactionId& id) const;
-  // This node's replica of the control group, as in Groups::local_state.
-  const state::State* control_state() const { return groups_.local_state(state::control_group); }
   // The version of the catalog that this node knows, which requests carry.
   uint64_t catalog() const;
   uint64_t time_resets() const;  // how many that catalog asks for
@@ -74,7 +73,7 @@ class Coordinator {
   friend class Attempt;
 
   Groups& groups_;
-  const uint64_t run_;
+  uint64_t run_;
   uint64_t last_number_ = 0;
   bool closed_ = false;
   std::set<uint64_t> running_;

@@ -23,11 +23,11 @@ void EarlierWrites::ask(Question question) {
   const GroupId group = question.group;
   groups_.read(
       group, {.command = state::command_by_number(state::number::rehearse), .args = {&argument, 1}},
-      [this, asked = std::move(question)](const Reply& reply) { on_answer(asked, reply); });
+      [this, asked = std::move(question)](const Response& reply) { on_answer(asked, reply); });
 }
 
 // A group that has no catalog yet, or has been removed, refuses the question, and has no locks either.
-void EarlierWrites::on_answer(Question question, const Reply& reply) {
+void EarlierWrites::on_answer(Question question, const Response& reply) {
   Wait& wait = *question.wait;
   if (!wait.done) return;
   const auto end = [&](Reply outcome) { std::exchange(wait.done, nullptr)(std::move(outcome)); };

@@ -39,7 +39,7 @@ class EarlierWrites {
   };
 
   void ask(Question question);
-  void on_answer(Question question, const Reply& reply);
+  void on_answer(Question question, const Response& reply);
 
   Groups& groups_;
   std::multimap<Instant, Question> paused_;

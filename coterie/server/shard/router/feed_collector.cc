@@ -18,7 +18,7 @@ constexpr Duration busy_feed_interval = milliseconds(10), idle_feed_interval = m
 void FeedCollector::collect(Done done) {
   const Instant deadline = routing_.groups.now().monotonic + routing_.options.request_timeout;
   routing_.coordinator.await_earlier_writes(routing_.founded_groups(), deadline,
-                                            [this, then = std::move(done)](const Reply& reply) {
+                                            [this, then = std::move(done)](const Response& reply) {
                                               if (is_error(reply)) return then(reply);
                                               next_.push_back(then);
                                               if (asked_.empty()) ask_groups();
@@ -26,7 +26,7 @@ void FeedCollector::collect(Done done) {
 }
 
 bool FeedCollector::is_on_duty() const {
-  const state::State* control = routing_.coordinator.control_state();
+  const node::Catalog* control = routing_.groups.catalog();
   return control != nullptr && control->data().feeds != nullptr &&
          routing_.groups.leader(state::control_group) == routing_.groups.self();
 }
@@ -54,12 +54,12 @@ void FeedCollector::ask_groups() {
     routing_.groups.read(
         group,
         {.command = state::command_by_number(state::number::rehearse), .args = {&argument, 1}},
-        [this](const Reply& reply) { on_answer(reply); });
+        [this](const Response& reply) { on_answer(reply); });
   }
 }
 
 // A group that has no catalog yet refuses the question, and has no entries either.
-void FeedCollector::on_answer(const Reply& reply) {
+void FeedCollector::on_answer(const Response& reply) {
   const GroupReply<state::Rehearsed> got(reply);
   if (got.failure != Failure::none) error_ = not_executed_because_of(got.failure, reply);
   if (const auto& answer = got.answer) {

@@ -25,7 +25,7 @@ class FeedCollector {
  private:
   bool is_on_duty() const;
   void ask_groups();
-  void on_answer(const Reply& reply);
+  void on_answer(const Response& reply);
   void begin_collections();
   void end_round();
 

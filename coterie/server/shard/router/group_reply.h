@@ -1,6 +1,4 @@
-// What a group's reply to an internal request means. Outcomes travel as replies, because sessions
-// store them and frames carry them in that form (docs/formats/shards.md). They are decoded here as
-// they arrive, and the router and the mover decide by the types.
+// A group's response to an internal request, with the answer that it encodes (docs/formats/shards.md).
 #pragma once
 
 #include <charconv>
@@ -11,15 +9,13 @@
 #include <utility>
 
 #include "coterie/base/reply.h"
+#include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::shard {
-
-using state::Failure;
-using state::failure_of;
 
 inline bool is_timeout(Failure failure) {
   return failure == Failure::unreachable || failure == Failure::unknown;
@@ -29,7 +25,7 @@ inline bool is_timeout(Failure failure) {
 // or uint64_t.
 template <class Answer>
 struct GroupReply {
-  explicit GroupReply(Reply reply) : bytes(std::move(reply)), failure(failure_of(bytes)) {
+  explicit GroupReply(Response reply) : bytes(std::move(reply)), failure(bytes.failure()) {
     if constexpr (std::is_same_v<Answer, state::Vote>) {
       answer = state::decode_vote(bytes);
     } else if constexpr (std::is_same_v<Answer, state::PartAnswer>) {
@@ -42,7 +38,7 @@ struct GroupReply {
   }
   bool is_ok() const { return bytes == reply_ok(); }
 
-  Reply bytes;  // to pass on to a client or an operator
+  Response bytes;  // to pass on to a client or an operator
   Failure failure;
   std::optional<Answer> answer;  // none: a failure, or an ordinary reply
 };

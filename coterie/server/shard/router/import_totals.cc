@@ -24,7 +24,7 @@ ImportTotals::Answers ImportTotals::pass(Answers answers) {
   return std::exchange(complete_, {});
 }
 
-void ImportTotals::answer(node::Ticket ticket, Reply reply) {
+void ImportTotals::answer(node::Ticket ticket, Response reply) {
   complete_.emplace_back(ticket, std::move(reply));
   waiting_.erase(ticket);
 }
@@ -64,7 +64,8 @@ void ImportTotals::on_probes(node::Ticket ticket, const Probes::Answers& probes)
 }
 
 Reply ImportTotals::with_totals(const Probes::Answers& probes) const {
-  const state::StateData& control = routing_.control();
+  const node::StateSnapshot snapshot = routing_.groups.snapshot(state::control_group);
+  const state::StateData& control = snapshot->data();
   state::ImportTarget target{.limit_bytes = capacity_bytes(probes)};
   for (const auto& [group, one] : probes) {
     target.keys += one.keys;

@@ -14,7 +14,7 @@ namespace coterie::shard {
 
 class ImportTotals {
  public:
-  using Answers = std::vector<std::pair<node::Ticket, Reply>>;
+  using Answers = std::vector<std::pair<node::Ticket, Response>>;
 
   explicit ImportTotals(Routing& routing) : routing_(routing) {}
 
@@ -34,7 +34,7 @@ class ImportTotals {
 
   void probe(node::Ticket ticket);
   void on_probes(node::Ticket ticket, const Probes::Answers& probes);
-  void answer(node::Ticket ticket, Reply reply);
+  void answer(node::Ticket ticket, Response reply);
   Reply with_totals(const Probes::Answers& probes) const;
   uint64_t capacity_bytes(const Probes::Answers& probes) const;
 

@@ -28,6 +28,7 @@ Reply end_of_scan() {
 }  // namespace
 
 void Lane::begin(uint64_t key) {
+  COTERIE_ASSERT(empty());
   key_ = key;
   has_moved_ = abandoned_ = false;
   busy_before_ = routing_.groups.busy_time();
@@ -36,15 +37,26 @@ void Lane::begin(uint64_t key) {
   obstacle_ = {};
 }
 
+// Batches point into the queue, so during a round it can only grow at its end. That happens only to the
+// node's own requests, which are always streamed.
+void Lane::take_back(Request&& request) {
+  const auto place = open_ > 0
+                         ? queue_.end()
+                         : std::ranges::upper_bound(queue_, request.ticket, {}, &Request::ticket);
+  queue_.insert(place, std::move(request));
+  reach_ = std::max(reach_, queue_.size());
+}
+
 void Lane::end_round() {
+  COTERIE_ASSERT(open_ == 0);
   batches_.clear();
   look_at_ = refusals_ > 1 ? routing_.groups.now().monotonic + Routing::backoff(refusals_ - 1)
                            : Instant{0};
   owner_.schedule(*this);
 }
 
-void Lane::answer(Request& request, Reply reply) {
-  const bool given_up = is_timeout(failure_of(reply));
+void Lane::answer(Request& request, Response reply) {
+  const bool given_up = is_timeout(reply.failure());
   has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
   abandoned_ |= !request.wanted && !request.only_reads && given_up;
   refusals_ = 0;
@@ -75,12 +87,12 @@ bool Lane::is_waiting() const {
 
 Instant Lane::next_deadline() const {
   if (run_ != nullptr) return run_->next_deadline();
-  return empty() ? Instant::never() : look_at_;
+  return open_ > 0 || (has_queue() && !is_streaming()) ? look_at_ : Instant::never();
 }
 
 void Lane::cancel(node::Ticket ticket) {
   auto found = std::ranges::lower_bound(queue_, ticket, {}, &Request::ticket);
-  if (found == queue_.end() || found->ticket != ticket)  // adopted requests may be out of order
+  if (found == queue_.end() || found->ticket != ticket)  // see take_back()
     found = std::ranges::find(queue_, ticket, &Request::ticket);
   found->wanted = false;
   if (!found->blocking || found != queue_.begin() || open_ == 0) return;
@@ -130,7 +142,7 @@ void Lane::turn(Instant now) {
   }
   if (now < look_at_) return;
   if (open_ > 0) return look_at_overdue(now);
-  while (open_ == 0) {
+  while (open_ == 0 && !is_streaming()) {
     note_progress(now);
     drop_finished(now);
     if (queue_.empty()) return;
@@ -192,6 +204,7 @@ void Lane::drop_finished(Instant now) {
 
 // Without a call, it has answered or prepared the first request.
 void Lane::begin_round(Instant now) {
+  COTERIE_ASSERT(batches_.empty() && open_ == 0);
   Request& first = queue_.front();
   const Instant deadline = deadline_of(first) + routing_.groups.slow_sync() * syncs_of_a_request;
   look_at_ = first.blocking
@@ -219,12 +232,11 @@ void Lane::begin_round(Instant now) {
 // A script that one group has run must be known to EVALSHA in all. So the control group learns of it first.
 // False: the round is taken up by that.
 bool Lane::prepare_scripts(Request& request) {
-  ScriptSources sources =
-      script_sources(request, routing_.groups.local_state(state::control_group));
+  ScriptSources sources = script_sources(request, routing_.groups.catalog());
   request.scripts_known = true;
   if (sources.new_ones.empty() && !sources.some_unknown) return true;
   if (routing_.outages.is_down(state::control_group)) return true;  // others will say NOSCRIPT
-  Done done = routing_.unless_control_is_down(of_round([this, &request](const Reply& reply) {
+  Done done = routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
     if (is_error(reply)) answer(request, not_executed_because_of(reply));
   }));
   if (sources.new_ones.empty()) {
@@ -240,14 +252,14 @@ bool Lane::prepare_scripts(Request& request) {
 
 void Lane::await_feeds(Request& request) {
   request.awaits_feeds = false;
-  owner_.collect_feeds(of_round([this, &request](const Reply& reply) {
+  owner_.collect_feeds(of_round([this, &request](const Response& reply) {
     if (is_error(reply)) answer(request, reply);
   }));
 }
 
 void Lane::read_view(Request& request) {
   if (!knows_view(routing_.groups, request) && !std::exchange(request.view_sought, true)) {
-    return routing_.catch_up(of_round([this, &request](const Reply& reply) {
+    return routing_.catch_up(of_round([this, &request](const Response& reply) {
       if (is_error(reply)) answer(request, reply);
     }));
   }
@@ -258,7 +270,7 @@ void Lane::read_view(Request& request) {
   routing_.groups.read(
       route.group,
       {request.command, view.db(), args, view.caller(), false, catalog_, request.ticket},
-      of_round([this, &request, route](Reply bytes) {
+      of_round([this, &request, route](Response bytes) {
         RoutedReply reply(std::move(bytes));
         reply.answer ? on_refusal(request, route.group, *reply.answer)
                      : answer(request, route.reply_for(std::move(reply.bytes)));
@@ -270,7 +282,7 @@ void Lane::await_writes(Request& request) {
   const GroupId group = request.awaited = request.group(routing_);
   if (!group) return;
   routing_.coordinator.await_earlier_writes({&group, 1}, deadline_of(request),
-                                            of_round([this, &request](const Reply& reply) {
+                                            of_round([this, &request](const Response& reply) {
                                               if (is_error(reply)) answer(request, reply);
                                             }));
 }
@@ -319,7 +331,7 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
   obstacle_ = run_->obstacle();
   const bool with_control = run_->includes_control_group();
   run_.reset();
-  std::vector<std::pair<Request*, Reply>> replies;
+  std::vector<std::pair<Request*, Response>> replies;
   for (size_t i = 0; i < count; ++i) {
     if (outcome.needs_rehearsal) {
       queue_[i].needs_rehearsal = true;
@@ -328,8 +340,7 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
     } else if (outcome.too_much && count > 1) {
       queue_[i].stays_apart = true;  // they were together only to save time
     } else if (outcome.replies.empty() || i < outcome.replies.size()) {
-      replies.emplace_back(&queue_[i],
-                           outcome.replies.empty() ? outcome.error : outcome.replies[i]);
+      replies.emplace_back(&queue_[i], outcome.response(i));
     }
   }
   answer_after_catalog(with_control ? catalog_ : UINT64_MAX, std::move(replies));

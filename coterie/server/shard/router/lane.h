@@ -1,5 +1,9 @@
-// A Lane carries the commands of one connection to their groups, in their order (lanes.h). It works in
-// rounds: it sends what can go together, waits for all of it, and keeps what was refused for the next round.
+// A Lane carries the commands of one connection to their groups, in their order (lanes.h).
+//
+// A group that shares the slots with others may refuse one command and execute the next. So the lane
+// works in rounds: it sends what can go together, waits for all of it, and keeps what was refused for the
+// next round. A group that is alone refuses nothing until the cluster is sharded, and then hands back all
+// that follows. To such a group the lane streams its commands, without waiting and without keeping them.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "coterie/base/assert.h"
 #include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/shard/router/request.h"
 #include "coterie/server/shard/router/run.h"
@@ -20,7 +25,7 @@ class Lane {
  public:
   class Owner {
    public:
-    virtual void answer(node::Ticket ticket, Reply reply) = 0;
+    virtual void answer(node::Ticket ticket, Response reply) = 0;
     virtual void release(const Request& request) = 0;  // it has left the lane
     virtual void schedule(Lane& lane) = 0;      // its turn() is due, or its deadline has changed
     virtual void collect_feeds(Done done) = 0;  // as FeedCollector::collect
@@ -37,6 +42,17 @@ class Lane {
   // An empty lane can serve another connection.
   void begin(uint64_t key);
   void add(Request&& request) { queue_.push_back(std::move(request)); }
+  // No round begins until each streamed request has ended, and those that were refused are back.
+  void stream(const node::GroupRequest& request) {
+    ++streamed_;
+    routing_.options.port->submit(request);
+  }
+  void end_streamed() {
+    COTERIE_ASSERT(streamed_ > 0);
+    --streamed_;
+  }
+  void take_back(Request&& request);
+  void abandon() { abandoned_ = true; }  // its client has left, and a streamed request may be lost
   void cancel(node::Ticket ticket);
   std::optional<node::Recalled> recall(node::Ticket ticket);
   bool unblock(node::Ticket ticket);
@@ -44,7 +60,9 @@ class Lane {
   void turn(Instant now);
   Instant next_deadline() const;
   uint64_t key() const { return key_; }
-  bool empty() const { return queue_.empty() && open_ == 0; }
+  bool is_streaming() const { return streamed_ > 0; }
+  bool has_queue() const { return !queue_.empty() || open_ > 0; }
+  bool empty() const { return !has_queue() && !is_streaming(); }
   bool is_waiting() const;  // with a blocking command, for other clients
 
   // The owner's.
@@ -78,7 +96,7 @@ class Lane {
   void send_through_log(size_t batch);
   void send_reads(size_t batch);
   void on_routed(Batch& batch, RoutedReply reply);
-  void on_read(Batch& batch, size_t position, Reply reply);
+  void on_read(Batch& batch, size_t position, Response reply);
   void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
   void on_interruption(Request& request, const state::RoutedOutcome& outcome);
   void on_lock(Request& request, uint64_t holder);
@@ -88,13 +106,13 @@ class Lane {
   void begin_run(size_t count);
   void on_run(size_t count, Run::Outcome outcome);
   void answer_after_catalog(uint64_t catalog_before,
-                            std::vector<std::pair<Request*, Reply>> replies);
-  void answer(Request& request, Reply reply);
+                            std::vector<std::pair<Request*, Response>> replies);
+  void answer(Request& request, Response reply);
   // A callback of this round, which ends when all of them have been called.
   template <class Callback>
   Done of_round(Callback done) {
     ++open_;
-    return [this, alive = alive_, done = std::move(done)](Reply reply) {
+    return [this, alive = alive_, done = std::move(done)](Response reply) {
       if (!*alive) return;
       done(std::move(reply));
       end_call();
@@ -111,7 +129,8 @@ class Lane {
   std::deque<Request> queue_;
   std::vector<Batch> batches_;
   std::unique_ptr<Run> run_;
-  size_t reach_ = 1;    // so many requests from the front have taken part in the last round
+  size_t reach_ = 1;  // so many requests from the front have taken part in the last round
+  size_t streamed_ = 0;
   size_t open_ = 0;     // calls of this round
   Instant look_at_{0};  // during a round for requests that wait for a lock, else for the next round
   Instant progress_{0};     // when a group has last executed something for it

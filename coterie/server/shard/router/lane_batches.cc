@@ -49,7 +49,7 @@ void Lane::send_through_log(size_t number) {
   header.surveyed = first.surveyed;
   header.told = routing_.coordinator.told_time();
   if (first.sends_scripts) {
-    header.scripts = script_sources(first, routing_.groups.local_state(state::control_group)).found;
+    header.scripts = script_sources(first, routing_.groups.catalog()).found;
     header.scripts_complete = true;
   }
   PayloadBuilder commands;
@@ -66,7 +66,7 @@ void Lane::send_through_log(size_t number) {
   const std::string_view args[] = {encoded.view(), alone ? first.bytes.view() : commands.view()};
   batch.call = routing_.groups.write(
       batch.group, *state::command_by_number(state::number::routed), args,
-      of_round([this, number](Reply reply) {
+      of_round([this, number](Response reply) {
         on_routed(batches_[number], RoutedReply(std::move(reply)));
       }),
       alone ? std::span(&first.ticket, 1) : std::span<const uint64_t>(tickets));
@@ -91,7 +91,7 @@ void Lane::on_routed(Batch& batch, RoutedReply reply) {
   routing_.coordinator.learn_told_time(outcome->told);
   const size_t executed = std::min(outcome->replies.size(), batch.requests.size());
   routing_.counters.routed += executed;
-  std::vector<std::pair<Request*, Reply>> replies;
+  std::vector<std::pair<Request*, Response>> replies;
   replies.reserve(executed);
   for (size_t i = 0; i < executed; ++i)
     replies.emplace_back(batch.requests[i], std::move(outcome->replies[i]));
@@ -103,7 +103,7 @@ void Lane::on_routed(Batch& batch, RoutedReply reply) {
 
 // A change of users, functions or settings is acknowledged when every group that can be reached has it.
 void Lane::answer_after_catalog(uint64_t catalog_before,
-                                std::vector<std::pair<Request*, Reply>> replies) {
+                                std::vector<std::pair<Request*, Response>> replies) {
   if (catalog_before == UINT64_MAX || routing_.coordinator.catalog() <= catalog_before ||
       COTERIE_MUTANT("shard-catalog-not-spread")) {
     for (auto& [request, reply] : replies) answer(*request, std::move(reply));
@@ -137,13 +137,13 @@ void Lane::send_reads(size_t number) {
                                               request.bounds.get(),
                                               {},
                                               batch.requests[0]->ticket},
-                                             of_round([this, number, i](Reply reply) {
+                                             of_round([this, number, i](Response reply) {
                                                on_read(batches_[number], i, std::move(reply));
                                              }));
   }
 }
 
-void Lane::on_read(Batch& batch, size_t position, Reply reply) {
+void Lane::on_read(Batch& batch, size_t position, Response reply) {
   batch.requests[position]->read_call = 0;
   if (batch.stopped) return;
   batch.requests[position]->early_reply = std::move(reply);
@@ -223,8 +223,9 @@ void Lane::give_up_waiting(Batch& batch) {
   routing_.groups.cancel(std::exchange(batch.call, 0));
   --open_;
   for (Request* request : batch.requests) {
-    answer(*request, request->only_reads ? not_executed(routing_.trouble_with(batch.group))
-                                         : outcome_unknown(batch.group));
+    answer(*request, request->only_reads
+                         ? Response(not_executed(routing_.trouble_with(batch.group)))
+                         : outcome_unknown(batch.group));
   }
 }
 

@@ -14,17 +14,16 @@ namespace coterie::shard {
 
 namespace {
 
-// Requests that were under way when the cluster was sharded have lost their connections' names. They share
-// one lane, which keeps every order among them. A blocking one gets a lane of its own.
-constexpr uint64_t adopted_lane = UINT64_MAX;
-constexpr uint64_t adopted_blocking_lanes = uint64_t{1} << 63;
 constexpr size_t spare_lanes_max = 1'024;
 
-Request request_of(node::Ticket ticket, const state::CommandDefinition& command, uint8_t db,
-                   std::span<const std::string_view> args, state::Caller caller) {
+Request request_of(const node::GroupRequest& asked, const node::Asker& asker) {
   PayloadBuilder bytes;
-  state::encode_command(bytes, command.number, db, args, caller);
-  return {.ticket = ticket, .command = &command, .bytes = bytes.take()};
+  state::encode_command(bytes, asked.command->number, asked.db, asked.args, asked.caller);
+  Request request{.ticket = asked.ticket, .command = asked.command, .bytes = bytes.take()};
+  request.past_log = asked.way != node::GroupRequest::Way::log;
+  request.stale = asked.way == node::GroupRequest::Way::stale_read;
+  if (request.stale && asker.bounds != nullptr) request.bounds = *asker.bounds;
+  return request;
 }
 
 }  // namespace
@@ -35,23 +34,30 @@ bool Lanes::names_a_feed(const Request& request) const {
       COTERIE_MUTANT("shard-feed-read-without-collecting"))
     return false;
   if (request.command->has(state::trait_of_feeds)) return true;
-  const state::State* control = routing_.groups.local_state(state::control_group);
+  const node::Catalog* control = routing_.groups.catalog();
   return control != nullptr && control->data().feeds != nullptr &&
          std::ranges::any_of(scope_.keys, [&](std::string_view key) {
            return state::find_feed(control->data(), request.view().db(), key) != nullptr;
          });
 }
 
-void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::string_view> args) {
+// Finds out where it goes. False: it has been answered with an error.
+bool Lanes::admit(Request& request, const node::Asker& asker,
+                  std::span<const std::string_view> args) {
+  const auto refuse = [&](std::string_view error) {
+    answer(request.ticket, reply_error(error));
+    return false;
+  };
+  if (routing_.options.port != nullptr) {
+    if (const std::string error = routing_.options.port->refusal(); !error.empty())
+      return refuse(error);
+  }
   scope_.assign(state::command_table(), *request.command, args);
-  if (scope_.unsupported != nullptr)
-    return answer(request.ticket, reply_error(state::unsupported_error(*scope_.unsupported)));
+  if (scope_.unsupported != nullptr) return refuse(state::unsupported_error(*scope_.unsupported));
   if (request.command->number == state::import_number && !args.empty()) {
     if (!routing_.has(Feature::sharded_imports)) {
-      return answer(
-          request.ticket,
-          reply_error(routing_.groups.level_error(
-              "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes")));
+      return refuse(routing_.groups.level_error(
+          "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes"));
     }
     if (!state::same_word(args[0], "step")) imports_.expect(request.ticket);
   }
@@ -68,52 +74,82 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
   request.arrived = *turn_began_;
   request.counted_bytes = request.blocking ? 0 : sizeof(Request) + request.bytes.size();
   pending_bytes_ += request.counted_bytes;
-  std::unique_ptr<Lane>& lane = lanes_[asker.connection];
+  return true;
+}
+
+Lane& Lanes::lane_of(uint64_t connection) {
+  if (last_used_ != nullptr && last_used_->key() == connection) return *last_used_;
+  std::unique_ptr<Lane>& lane = lanes_[connection];
   if (lane == nullptr) {
     if (spare_.empty())
       spare_.push_back(std::make_unique<Lane>(routing_, static_cast<Lane::Owner&>(*this)));
     lane = std::move(spare_.back());
     spare_.pop_back();
-    lane->begin(asker.connection);
+    lane->begin(connection);
   }
-  by_ticket_.emplace(request.ticket, lane.get());
-  lane->add(std::move(request));
-  schedule(*lane);
+  last_used_ = lane.get();
+  return *lane;
 }
 
-void Lanes::adopt(node::Ticket ticket, const state::RoutedOutcome& refusal) {
+// The node's own requests concern the control group, whether or not that is alone.
+void Lanes::submit(const node::GroupRequest& asked, const node::Asker& asker) {
+  Lane& lane = lane_of(asker.connection);
+  if (routing_.groups.map() == nullptr || asker.connection == 0) {
+    by_ticket_.insert(asked.ticket, {&lane, true});
+    return lane.stream(asked);
+  }
+  schedule(lane);
+  Request request = request_of(asked, asker);
+  if (!admit(request, asker, asked.args)) return;
+  by_ticket_.insert(asked.ticket, {&lane});
+  lane.add(std::move(request));
+}
+
+void Lanes::on_replies(std::vector<std::pair<node::Ticket, Response>>& replies) {
+  const bool may_be_refused = routing_.groups.map() != nullptr;
+  std::erase_if(replies, [&](const auto& one) {
+    const Place* place = by_ticket_.find(one.first);
+    if (place == nullptr) return false;
+    COTERIE_ASSERT(place->is_streamed);
+    Lane& lane = *place->lane;
+    by_ticket_.erase(one.first);
+    const bool is_back = may_be_refused && take_back(lane, one.first, one.second);
+    end_streamed(lane);
+    return is_back;
+  });
+}
+
+void Lanes::end_streamed(Lane& lane) {
+  lane.end_streamed();
+  if (!lane.is_streaming()) lane.has_queue() ? schedule(lane) : retire_if_empty(lane);
+}
+
+// False: the reply is no refusal.
+bool Lanes::take_back(Lane& lane, node::Ticket ticket, const Response& reply) {
+  const auto outcome = state::decode_answer<state::RoutedOutcome>(reply);
+  if (!outcome) return false;
+  const state::RoutedOutcome& refusal = *outcome;
   const auto view = state::CommandView::check(refusal.command.view());
-  if (!view) return answer(ticket, not_executed("the cluster has just been sharded"));
+  if (!view) {
+    answer(ticket, not_executed("the cluster has just been sharded"));
+    return true;
+  }
   Request request{.ticket = ticket,
                   .command = state::command_by_number(view->command()),
                   .bytes = refusal.command};
   request.deadline_ms = refusal.deadline_ms;
   if (refusal.refusal == state::Refusal::interrupted && !refusal.deadline_ms)
-    request.shorten_block(routing_.groups.local_state(state::control_group)->now_ms());
+    request.shorten_block(routing_.groups.summary(state::control_group).now_ms);
   std::vector<std::string_view> args;
   view->args(args);
-  const bool blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
-  submit(std::move(request),
-         {.connection = blocking ? adopted_blocking_lanes | ticket : adopted_lane}, args);
-}
-
-Lane* Lanes::lane_of(node::Ticket ticket) {
-  const auto found = by_ticket_.find(ticket);
-  return found == by_ticket_.end() ? nullptr : found->second;
-}
-
-// Whether lanes must wait, because earlier commands of their connections may still come back.
-bool Lanes::is_holding() const { return drained_ != Drained::yes || lanes_.contains(adopted_lane); }
-
-// This node's writes to the control group are applied in order, so one more marks the end of the others.
-void Lanes::drain() {
-  drained_ = Drained::asked;
-  send_operation(routing_.groups, state::control_group, state::Forget{},
-                 [this](const Reply& /*reply*/) { drained_ = Drained::yes; });
+  if (admit(request, {lane.key()}, args)) {
+    by_ticket_.insert(ticket, {&lane});
+    lane.take_back(std::move(request));
+  }
+  return true;
 }
 
 void Lanes::give_turn(Lane& lane, Instant now) {
-  if (lane.key() != adopted_lane && is_holding()) return held_.push_back(&lane);
   lane.scheduled = false;
   lane.turn(now);
   // A timer that is too early stays, so that a request which is answered in time sets none.
@@ -122,7 +158,12 @@ void Lanes::give_turn(Lane& lane, Instant now) {
     if (lane.timer) timers_.erase(*lane.timer);
     lane.timer = timers_.emplace_hint(timers_.end(), next, &lane);
   }
+  retire_if_empty(lane);
+}
+
+void Lanes::retire_if_empty(Lane& lane) {
   if (!lane.empty() || lane.scheduled) return;
+  last_used_ = nullptr;
   const auto ended = lanes_.find(lane.key());
   if (spare_.size() < spare_lanes_max) {
     spare_.push_back(std::move(ended->second));
@@ -137,20 +178,15 @@ void Lanes::turn() {
   const Instant now = routing_.groups.now().monotonic;
   turn_began_.reset();
   routing_.observe_outages(now);
-  if (drained_ == Drained::no) drain();
   routing_.surveyor.turn(now);
   for (; !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {
     Lane& lane = *timers_.begin()->second;
     lane.timer.reset();
     if (!lane.empty()) schedule(lane);
   }
-  do {
-    if (may_release()) {
-      due_.insert(due_.end(), held_.begin(), held_.end());
-      held_.clear();
-    }
+  while (!due_.empty()) {
     for (Lane* lane : std::exchange(due_, {})) give_turn(*lane, now);
-  } while (!due_.empty() || may_release());
+  }
   routing_.surveyor.begin_if_due(now);
   collector_.turn(now);
   routing_.coordinator.turn(now);
@@ -158,35 +194,39 @@ void Lanes::turn() {
   routing_.counters.resolved = resolver_.resolved();
 }
 
-void Lanes::write(node::Ticket ticket, node::Asker asker, const state::CommandDefinition& command,
-                  uint8_t db, std::span<const std::string_view> args, state::Caller caller) {
-  submit(request_of(ticket, command, db, args, caller), asker, args);
-}
-
-void Lanes::read(node::Ticket ticket, node::Asker asker, const state::CommandDefinition& command,
-                 uint8_t db, std::span<const std::string_view> args, bool stale,
-                 state::Caller caller) {
-  Request request = request_of(ticket, command, db, args, caller);
-  request.past_log = true;
-  request.stale = stale;
-  if (stale && asker.bounds != nullptr) request.bounds = *asker.bounds;
-  submit(std::move(request), asker, args);
-}
-
 bool Lanes::cancel(node::Ticket ticket) {
-  Lane* lane = lane_of(ticket);
-  if (lane != nullptr) lane->cancel(ticket);
-  return imports_.cancel(ticket) || lane != nullptr;
+  const bool is_import = imports_.cancel(ticket);
+  const Place* place = by_ticket_.find(ticket);
+  if (place == nullptr) return is_import;
+  Lane& lane = *place->lane;
+  if (place->is_streamed) {
+    routing_.options.port->cancel(ticket);
+    by_ticket_.erase(ticket);
+    lane.abandon();
+    end_streamed(lane);
+  } else {
+    lane.cancel(ticket);
+  }
+  return true;
 }
 
 std::optional<node::Recalled> Lanes::recall(node::Ticket ticket) {
-  Lane* lane = lane_of(ticket);
-  return lane == nullptr ? std::nullopt : lane->recall(ticket);
+  const Place* place = by_ticket_.find(ticket);
+  if (place == nullptr) return std::nullopt;
+  Lane& lane = *place->lane;
+  if (!place->is_streamed) return lane.recall(ticket);
+  std::optional<node::Recalled> recalled = routing_.options.port->recall(ticket);
+  if (recalled) {
+    by_ticket_.erase(ticket);
+    end_streamed(lane);
+  }
+  return recalled;
 }
 
 bool Lanes::unblock(node::Ticket ticket) {
-  Lane* lane = lane_of(ticket);
-  return lane != nullptr && lane->unblock(ticket);
+  const Place* place = by_ticket_.find(ticket);
+  if (place == nullptr) return false;
+  return place->is_streamed ? routing_.options.port->unblock(ticket) : place->lane->unblock(ticket);
 }
 
 // A link tells its interests ahead of any read, and at the beginning of each stream.
@@ -206,7 +246,8 @@ void Lanes::await_reports(node::Ticket ticket) {
 }
 
 std::optional<node::GroupIndexes> Lanes::group_indexes() const {
-  if (!routing_.has(Feature::reads_without_locks)) return std::nullopt;
+  if (routing_.groups.map() == nullptr || !routing_.has(Feature::reads_without_locks))
+    return std::nullopt;
   return routing_.groups.group_indexes();
 }
 
@@ -215,6 +256,11 @@ Instant Lanes::next_deadline() const {
   const Instant next = std::min({routing_.coordinator.next_deadline(), resolver_.next_deadline(),
                                  routing_.surveyor.next_deadline(), collector_.next_deadline()});
   return timers_.empty() ? next : std::min(next, timers_.begin()->first);
+}
+
+bool Lanes::idle() const {
+  return std::ranges::all_of(
+      lanes_, [](const auto& one) { return !one.second->has_queue() || one.second->is_waiting(); });
 }
 
 uint64_t Lanes::waiting() const {

@@ -74,7 +74,8 @@ std::optional<WriteStep> LockedWork::take_offers(const Attempt::LockResult& resu
     const auto offer = state::decode_answer<state::RoomOffer>(locked.room);
     if (!offer) continue;
     if (offer->outcome == state::RoomOffer::Outcome::refused) {
-      const Reply error = reply_error(state::out_of_memory_error(routing_.control()));
+      const Reply error = reply_error(
+          state::out_of_memory_error(routing_.groups.snapshot(state::control_group)->data()));
       return WriteStep{Run::Outcome::one_by_one(Failure::out_of_memory, error), group};
     }
     if (offer->outcome != state::RoomOffer::Outcome::granted)
@@ -143,7 +144,11 @@ WriteStep LockedWork::rehearse(OwnerQueries& queries) {
     if (const auto trouble = queries.trouble()) return after_trouble(*trouble);
     if (!rehearsal_->is_suspended()) ++routing_.counters.rehearsals;
     if (long_script_ != nullptr && long_script_->killed) rehearsal_->kill_long_scripts();
-    Rehearsed rehearsed = rehearsal_->advance(routing_.control());
+    // With its lock, a rehearsal may use the control group's records of ONCE and FENCE.
+    const node::StateSnapshot control =
+        known_.has_control ? routing_.groups.snapshot(state::control_group) : nullptr;
+    Rehearsed rehearsed =
+        rehearsal_->advance(control != nullptr ? control->data() : routing_.control());
     if (long_script_ != nullptr) long_script_->can_be_killed = rehearsal_->is_suspended();
     if (rehearsal_->is_computing()) {
       announce_long_script();

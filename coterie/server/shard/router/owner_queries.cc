@@ -64,21 +64,19 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
   return queries;
 }
 
-const state::State* OwnerQueries::replica_with_locks(GroupId group) const {
-  const state::State* replica = routing_.groups.local_state(group);
-  const bool has_them =
-      replica != nullptr && !replica->keys_dropped() &&
-      state::holds_locks(replica->data(), attempt_.id(), attempt_.locks_in(group));
-  return has_them ? replica : nullptr;
+bool OwnerQueries::replica_has_locks(GroupId group) const {
+  return routing_.groups.summary(group).has_keys &&
+         state::holds_locks(routing_.groups.snapshot(group)->data(), attempt_.id(),
+                            attempt_.locks_in(group));
 }
 
 bool OwnerQueries::answer_here(const Rehearsed& missing) {
   const std::map<GroupId, Query> queries = queries_for(missing);
   for (const auto& [group, query] : queries) {
-    if (replica_with_locks(group) == nullptr) return false;
+    if (!replica_has_locks(group)) return false;
   }
   for (const auto& [group, query] : queries)
-    take(group, query, replica_with_locks(group)->rehearse(query.request));
+    take(group, query, routing_.groups.dry_run(group, query.request));
   return true;
 }
 
@@ -109,7 +107,7 @@ void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& do
     const std::string_view argument = bytes.view();
     calls_[group] = routing_.groups.read(
         group, {.command = command, .args = {&argument, 1}},
-        [this, done, asked = group, sent = std::move(query)](const Reply& reply) {
+        [this, done, asked = group, sent = std::move(query)](const Response& reply) {
           calls_.erase(asked);
           take(asked, sent, reply);
           if (calls_.empty() || trouble_) done();
@@ -117,14 +115,15 @@ void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& do
   }
 }
 
-void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
+void OwnerQueries::take(GroupId group, const Query& query, const Response& reply) {
   using Kind = Trouble::Kind;
   constexpr uint64_t bytes_of_any_reply = 192;
   const GroupReply<state::Rehearsed> got(reply);
   if (!got.answer) {
     const bool is_refused =
         got.failure == Failure::rejected || got.failure == Failure::out_of_memory;
-    trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group, reply, got.failure};
+    trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group,
+                static_cast<const Reply&>(reply), got.failure};
     return;
   }
   const state::Rehearsed& answer = *got.answer;

@@ -55,8 +55,8 @@ class OwnerQueries {
   GroupId owner_of(const std::string& key) const;
   uint64_t bytes_left() const;
   void fetch_busy_values(std::map<GroupId, Query>& queries);
-  const state::State* replica_with_locks(GroupId group) const;
-  void take(GroupId group, const Query& query, const Reply& reply);
+  bool replica_has_locks(GroupId group) const;
+  void take(GroupId group, const Query& query, const Response& reply);
 
   Routing& routing_;
   const Attempt& attempt_;

@@ -15,14 +15,15 @@ void Probes::ask(const std::set<GroupId>& asked, bool with_slots,
                        .args = std::span(argument).first(with_slots ? 1 : 0)};
   round_ = std::make_shared<Round>(Round{asked, std::move(done)});
   for (const GroupId group : asked) {
-    const auto take = [this, group, with_slots, weak = std::weak_ptr(round_)](const Reply& reply) {
+    const auto take = [this, group, with_slots,
+                       weak = std::weak_ptr(round_)](const Response& reply) {
       const std::shared_ptr<Round> round = weak.lock();
       if (round == nullptr || !round->done) return;
       std::optional<state::GroupProbe> probe = state::decode_group_probe(reply);
       if (probe) {
         // This node's own replica may have served the read in the middle of an entry.
         if (group == state::control_group)
-          probe = state::probe_group(groups_.local_state(group)->data(), with_slots);
+          probe = state::probe_group(groups_.snapshot(group)->data(), with_slots);
         round->answers.emplace(group, *std::move(probe));
         round->missing.erase(group);
         if (!round->missing.empty()) return;

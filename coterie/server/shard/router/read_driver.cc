@@ -110,7 +110,8 @@ void ReadDriver::perform(const read_step::AskSnapshots& step) {
     GroupRead call = rounds_.parts().at(group).way;
     call.command = step.command;
     call.args = args;
-    const auto take = [this, replies, asked = group, count = step.args.size()](const Reply& reply) {
+    const auto take = [this, replies, asked = group,
+                       count = step.args.size()](const Response& reply) {
       replies->emplace(asked, RoutedReply(reply));
       if (replies->size() == count) follow(method_->resume(*replies));
     };
@@ -120,10 +121,10 @@ void ReadDriver::perform(const read_step::AskSnapshots& step) {
 
 void ReadDriver::perform(read_step::AwaitWrites /*step*/) {
   enter(Phase::awaiting_writes);
-  const auto go_on = [this](const Reply& reply) {
-    const Failure failure = RoutedReply(reply).failure;
+  const auto go_on = [this](const Response& reply) {
+    const Failure failure = reply.failure();
     failure == Failure::none ? follow(method_->resume({}))
-                             : perform(Outcome::failed(failure, reply));
+                             : perform(Outcome::failed(failure, static_cast<const Reply&>(reply)));
   };
   routing_.coordinator.await_earlier_writes(method_->all_groups(), plan_.deadline,
                                             calls_.guard(go_on));
@@ -198,7 +199,7 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
   call.args = {&argument, 1};
   if (!request.positions.empty()) call.further_tickets = std::span(plan_.tickets).subspan(1);
   routing_.coordinator.flush(group);
-  calls_.add(group, routing_.groups.read(group, call, [this, group](Reply reply) {
+  calls_.add(group, routing_.groups.read(group, call, [this, group](Response reply) {
     on_reply(group, GroupReply<state::PartAnswer>(std::move(reply)));
   }));
 }

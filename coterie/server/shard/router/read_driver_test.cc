@@ -149,7 +149,8 @@ TEST_F(UnlockedReads, FinishWithOneMomentWhileAllTheirKeysKeepChanging) {
 TEST_F(UnlockedReads, AStaleOneSeesNoPartOfATransaction) {
   constexpr node::Ticket ticket = 1'000;
   const std::string_view keys[] = {"a", "b"};
-  cluster_.node(2).lanes->read(ticket, {1}, *state::find_command("mget"), 0, keys, true, {});
+  cluster_.node(2).lanes->submit(
+      {ticket, node::GroupRequest::Way::stale_read, state::find_command("mget"), 0, keys}, {1});
   cluster_.step();
   write_meanwhile({"mset", "a", "1", "b", "1"});
   EXPECT_EQ(cluster_.await(ticket), pair_of("1", "1"));
@@ -318,8 +319,9 @@ TEST_F(LaneOrder, OrderPerGroupTakesOneEntryInEachGroup) {
   node::Ticket ticket = 1'000;
   for (int i = 0; i < 4; ++i) {
     for (const std::string_view key : {"a", "b", "c", "d"})
-      cluster_.node().lanes->write(++ticket, {.connection = 1, .order_per_group = true},
-                                   *state::find_command("incr"), 0, {&key, 1}, {});
+      cluster_.node().lanes->submit(
+          {.ticket = ++ticket, .command = state::find_command("incr"), .args = {&key, 1}},
+          {.connection = 1, .order_per_group = true});
   }
   EXPECT_EQ(cluster_.await(ticket), ":4\r\n");
   cluster_.expect_clean();

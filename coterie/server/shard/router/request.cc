@@ -131,8 +131,7 @@ bool Request::reads_without_locks(const Routing& routing) const {
 
 bool Request::knows_scripts(const Routing& routing) {
   if (!has_scripts || scripts_known) return true;
-  const ScriptSources sources =
-      script_sources(*this, routing.groups.local_state(state::control_group));
+  const ScriptSources sources = script_sources(*this, routing.groups.catalog());
   return scripts_known = sources.new_ones.empty() && !sources.some_unknown;
 }
 
@@ -151,7 +150,7 @@ bool Request::continue_scan(const Reply& page, Routing& routing) {
   if (scan == nullptr) {
     std::vector<std::string_view> args;
     view().args(args);
-    const state::State* known = routing.groups.local_state(state::control_group);
+    const node::Catalog* known = routing.groups.catalog();
     scan = std::make_shared<JoinedScan>(
         args, known != nullptr ? state::working_bytes(known->data()) : reply_bytes_max);
   }
@@ -188,7 +187,7 @@ void Request::shorten_block(int64_t ms) {
   bytes = shortened.take();
 }
 
-ScriptSources script_sources(const Request& request, const state::State* control) {
+ScriptSources script_sources(const Request& request, const node::Catalog* control) {
   std::vector<std::string_view> args;
   request.view().args(args);
   state::Scope scope;

@@ -92,6 +92,6 @@ struct ScriptSources {
   std::vector<std::string> found;
   bool some_unknown = false;  // a digest names no script there
 };
-ScriptSources script_sources(const Request& request, const state::State* control);
+ScriptSources script_sources(const Request& request, const node::Catalog* control);
 
 }  // namespace coterie::shard

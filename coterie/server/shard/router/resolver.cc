@@ -59,8 +59,8 @@ void Resolver::look(Instant now, bool asks) {
   const std::map<Key, Watched> before = std::exchange(watched_, {});
   std::map<NodeId, TransactionNews> questions;
   for (const GroupId group : groups_.led_here()) {
-    const state::State* state = groups_.local_state(group);
-    if (state == nullptr || state->data().shard == nullptr) continue;
+    if (!groups_.summary(group).has_transactions) continue;
+    const node::StateSnapshot state = groups_.snapshot(group);
     for (const auto& [id, transaction] : state->data().shard->locks.all()) {
       const Key key(group, id);
       const auto known = before.find(key);
@@ -113,7 +113,7 @@ void Resolver::ask_home(const Key& key, const state::GroupTransaction& transacti
   if (has_left(home) || COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, home, state::Decision());
   send_operation(groups_, home, state::Abort{key.second, transaction.home_epoch},
-                 [this, key, home](const Reply& reply) {
+                 [this, key, home](const Response& reply) {
                    const auto decision = GroupReply<state::Decision>(reply).answer;
                    decision ? carry_out(key, home, *decision) : try_again(key);
                  });
@@ -151,7 +151,7 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
   if (ballot->groups.size() < staged.participants.size() ||
       COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, ballot->groups, {key.second});
-  const auto count = [this, key, ballot](const Reply& reply) {
+  const auto count = [this, key, ballot](const Response& reply) {
     using Outcome = state::Vote::Outcome;
     if (ballot->is_decided) return;
     COTERIE_ASSERT(ballot->answers < ballot->groups.size());
@@ -188,7 +188,7 @@ void Resolver::forget(const Key& key, const std::vector<GroupId>& keepers) {
 Done Resolver::after_all(const Key& key, size_t count, std::function<void()> next) {
   if (count == 0) next();
   return [this, key, missing = std::make_shared<size_t>(count),
-          then = std::move(next)](const Reply& reply) {
+          then = std::move(next)](const Response& reply) {
     COTERIE_ASSERT(*missing > 0);
     if (is_error(reply)) return try_again(key);
     if (--*missing == 0) then();

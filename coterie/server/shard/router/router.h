@@ -1,58 +1,62 @@
-// The Router takes every request of a node's connections to the group that owns its keys. While the
-// control group owns them all, its session keeps their order, and they go straight there. Once the
-// cluster is sharded, lanes (lanes.h) keep that order across the groups.
+// The Router is the node's gateway for its connections. It gives each request a ticket, and puts it into
+// the lane of its connection (lanes.h), whether the cluster has one group or many.
 #pragma once
 
-#include "coterie/server/node/control/control_group.h"
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
 
 class ClusterCopies;
-class Lanes;
 class SubscriberRelay;
 
 class Router final : public node::Gateway {
  public:
   using Words = std::span<const std::string_view>;
 
-  // All references stay valid for as long as requests arrive.
-  explicit Router(node::ControlGroup& control) : control_(control) {}
-  void use(Lanes& lanes, ClusterCopies& copies) {
-    lanes_ = &lanes;
-    copies_ = &copies;
-  }
+  // All references stay valid for as long as requests arrive. REQUIRES: options.port
+  Router(Groups& groups, node::Tickets& tickets, ClusterCopies& copies,
+         const RouterOptions& options)
+      : groups_(groups),
+        tickets_(tickets),
+        copies_(copies),
+        port_(*options.port),
+        lanes_(groups, options) {}
   void relay_subscribers_by(SubscriberRelay& relay) { subscribers_ = &relay; }
-  // The control group says why a node that was removed, or has diverged, serves nobody.
-  bool uses_lanes() const {
-    return lanes_ != nullptr && !control_.removed() && !control_.has_diverged();
-  }
-  // Takes out those of the control group's replies which say that the cluster was sharded while their
-  // requests were under way, and routes these requests again.
-  void take_back_refused(node::Group::Answers& replies);
+  Lanes& lanes() { return lanes_; }
+  const Lanes& lanes() const { return lanes_; }
 
   node::Ticket write(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                      Words args, state::Caller caller) override;
   node::Ticket read(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                     Words args, bool stale, state::Caller caller) override;
   void cancel(node::Ticket ticket) override;
-  std::optional<node::Recalled> recall(node::Ticket ticket) override;
-  bool logs_reads() const override {
-    return lanes_ == nullptr && (control_.replica() == nullptr || control_.replica()->logs_reads());
+  std::optional<node::Recalled> recall(node::Ticket ticket) override {
+    return lanes_.recall(ticket);
+  }
+  bool logs_reads() const override { return groups_.map() == nullptr && port_.logs_reads(); }
+  std::optional<uint64_t> estimate_reply(const state::CommandDefinition& read, uint8_t db,
+                                         Words args, uint64_t written_bytes) const override {
+    return port_.estimate_reply({.command = &read, .db = db, .args = args}, written_bytes);
   }
   bool unblock(node::Ticket ticket) override;
-  node::Ticket ticket_of(uint64_t number) const override {
-    return control_.replica()->session().ticket_of(number);
-  }
+  node::Ticket ticket_of(uint64_t number) const override { return port_.ticket_of(number); }
   node::Ticket await_reports() override;
-  std::optional<node::GroupIndexes> group_indexes() const override;
-  uint64_t pending_bytes() const override;
-  size_t arguments_max() const override;
+  std::optional<node::GroupIndexes> group_indexes() const override {
+    return lanes_.group_indexes();
+  }
+  uint64_t pending_bytes() const override { return port_.pending_bytes() + lanes_.pending_bytes(); }
+  size_t arguments_max() const override { return port_.arguments_max(); }
 
  private:
-  node::ControlGroup& control_;
-  Lanes* lanes_ = nullptr;
+  bool relays_subscribers() const;
+
+  Groups& groups_;
+  node::Tickets& tickets_;
+  ClusterCopies& copies_;
+  node::GroupPort& port_;
+  Lanes lanes_;
   SubscriberRelay* subscribers_ = nullptr;
-  ClusterCopies* copies_ = nullptr;
 };
 
 }  // namespace coterie::shard

@@ -365,8 +365,9 @@ TEST_F(Routed, CountingTheKeysOfASlotWaitsForItsLock) {
   cluster_.settle();
   constexpr node::Ticket ticket = 1'000;
   const std::string_view args[] = {"a"};
-  router.read(ticket, {1}, *state::command_by_number(state::number::keys_in_slot), 0, args, false,
-              {});
+  router.submit({ticket, node::GroupRequest::Way::read,
+                 state::command_by_number(state::number::keys_in_slot), 0, args},
+                {1});
   cluster_.settle();
   EXPECT_EQ(cluster_.reply(ticket), "");
   attempt.reset();

@@ -15,11 +15,11 @@
 namespace coterie::shard {
 
 bool Routing::has(Feature feature) const {
-  const state::State* control = coordinator.control_state();
+  const node::Catalog* control = groups.catalog();
   return control != nullptr && level_has(control->feature_level(), feature);
 }
 
-const state::StateData& Routing::control() const { return coordinator.control_state()->data(); }
+const state::StateData& Routing::control() const { return groups.catalog()->data(); }
 
 const std::vector<GroupId>& Routing::owners() {
   const state::ShardMap& map = *groups.map();
@@ -29,7 +29,7 @@ const std::vector<GroupId>& Routing::owners() {
 }
 
 const state::PrefixRules* Routing::prefix_rules() const {
-  const state::State* control = coordinator.control_state();
+  const node::Catalog* control = groups.catalog();
   return control != nullptr ? control->data().keyspace.prefix_rules().get() : nullptr;
 }
 
@@ -68,7 +68,7 @@ void Routing::spread_catalog(Done done) {
   if (targets.empty()) return catch_up(std::move(done));
   const auto missing = std::make_shared<size_t>(targets.size());
   for (const GroupId group : targets) {
-    coordinator.send_catalog(group, [missing, done](const Reply& reply) {
+    coordinator.send_catalog(group, [missing, done](const Response& reply) {
       if (--*missing == 0) done(reply);
     });
   }
@@ -117,9 +117,10 @@ void Routing::catch_up(Done done) {
 }
 
 Done Routing::unless_control_is_down(Done done) {
-  return [once = dispensable_.emplace_back(std::make_shared<Done>(std::move(done)))](Reply reply) {
-    if (*once) std::exchange(*once, nullptr)(std::move(reply));
-  };
+  return
+      [once = dispensable_.emplace_back(std::make_shared<Done>(std::move(done)))](Response reply) {
+        if (*once) std::exchange(*once, nullptr)(std::move(reply));
+      };
 }
 
 void Routing::observe_outages(Instant now) {
@@ -133,7 +134,7 @@ void Routing::observe_outages(Instant now) {
 
 void Routing::begin_catching_up() {
   catching_up_ = std::exchange(catch_up_next_, {});
-  catch_up_with(groups, state::control_group, [this](const Reply& reply) {
+  catch_up_with(groups, state::control_group, [this](const Response& reply) {
     const std::vector<Done> waiting = std::exchange(catching_up_, {});
     if (!catch_up_next_.empty()) begin_catching_up();
     for (const Done& done : waiting) done(reply);
@@ -167,9 +168,8 @@ Duration Routing::backoff(unsigned tries) {
   return tries == 0 ? Duration() : milliseconds(int64_t{1} << std::min(tries - 1, 4u));
 }
 
-Reply outcome_unknown(GroupId group) {
-  return reply_error(
-      fmt::format("UNKNOWN the outcome of this command is not known (group {})", group));
+Response outcome_unknown(GroupId group) {
+  return Response::unknown(fmt::format(" (group {})", group));
 }
 
 Reply not_executed(std::string_view reason) {
@@ -177,9 +177,9 @@ Reply not_executed(std::string_view reason) {
 }
 
 // A lock that may have been taken is no effect: the transaction is aborted.
-Reply not_executed_because_of(Failure failure, const Reply& error_of_group) {
+Reply not_executed_because_of(Failure failure, const Response& error_of_group) {
   const std::string_view text = error_of_group.view().substr(1, error_of_group.size() - 3);
-  if (failure != Failure::unknown) return error_of_group;
+  if (failure != Failure::unknown) return static_cast<const Reply&>(error_of_group);
   const size_t group = text.find("group ");
   if (group == text.npos) return not_executed("a group does not answer");
   const std::string_view name =

@@ -11,6 +11,7 @@
 
 #include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/group_port.h"
 #include "coterie/server/node/messages/router_counters.h"
 #include "coterie/server/shard/budget/surveyor.h"
 #include "coterie/server/shard/groups/outages.h"
@@ -29,8 +30,8 @@ struct RouterOptions {
   // For how long the end of a transaction may wait for the node's next request to a group.
   Duration linger = {};
   node::ClientSink* clients = nullptr;  // is told what transactions execute; outlives the router
-  // Requests of this node's clients have gone straight to the control group, and are not answered yet.
-  bool follows_direct_requests = false;
+  // The control group's, for the requests that lanes stream (lane.h); outlives the router.
+  node::GroupPort* port = nullptr;
 };
 
 using node::RouterCounters;
@@ -46,7 +47,7 @@ class Routing {
   // Whether the control group has the feature, and so every node knows it. A data group raises its own
   // level a moment later.
   bool has(Feature feature) const;
-  // Valid within the turn. REQUIRES: coordinator.control_state()
+  // The data of the catalog. REQUIRES: groups.catalog()
   const state::StateData& control() const;
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
@@ -80,7 +81,7 @@ class Routing {
   static Duration backoff(unsigned tries);
 
   Groups& groups;
-  const RouterOptions options;
+  RouterOptions options;
   Coordinator coordinator;
   Surveyor surveyor{groups, options.patience};
   RouterCounters counters;
@@ -105,12 +106,12 @@ class Routing {
   std::vector<std::shared_ptr<Done>> dispensable_;  // empty ones have been called
 };
 
-Reply outcome_unknown(GroupId group);
+Response outcome_unknown(GroupId group);
 // Errors for requests that have had no effect.
 Reply not_executed(std::string_view reason);
-Reply not_executed_because_of(Failure failure, const Reply& error_of_group);
-inline Reply not_executed_because_of(const Reply& error_of_group) {
-  return not_executed_because_of(RoutedReply(error_of_group).failure, error_of_group);
+Reply not_executed_because_of(Failure failure, const Response& error_of_group);
+inline Reply not_executed_because_of(const Response& error_of_group) {
+  return not_executed_because_of(error_of_group.failure(), error_of_group);
 }
 Reply too_stale_error(GroupId group, const node::ReadBounds& bounds);
 

@@ -37,6 +37,10 @@ class Run {
     Instant too_stale_at = Instant::never();
   };
   struct Outcome {
+    Response response(size_t request) const {
+      const Reply& reply = replies.empty() ? error : replies[request];
+      return failure != Failure::none ? Response(failure, reply) : Response(reply);
+    }
     static Outcome failed(Failure failure, Reply error) { return {{}, std::move(error), failure}; }
     static Outcome one_by_one(Failure failure = Failure::none, Reply error = {}) {
       return {{}, std::move(error), failure, true};

@@ -15,7 +15,7 @@ namespace {
 
 // A stored reply settles the matter. Otherwise one group that cannot tell, or cannot seal, outweighs
 // those that have sealed the number.
-int weight_of_sealed(const Reply& reply) {
+int weight_of_sealed(const Response& reply) {
   if (state::is_reply_of_seal(reply)) return 0;
   return reply.view().starts_with("-ONCE") || reply.view().starts_with("-OOM ") ? 1 : 2;
 }
@@ -37,7 +37,7 @@ SealTally::SealTally(std::span<const Payload> requests) {
 
 void SealTally::take_sealed(const GroupReply<state::Sealed>& reply) {
   if (reply.failure == Failure::disks_full)
-    failure_ = Run::Outcome::failed(reply.failure, reply.bytes);
+    failure_ = Run::Outcome::failed(reply.failure, static_cast<const Reply&>(reply.bytes));
   const std::optional<state::Sealed>& sealed = reply.answer;
   if (!sealed || sealed->replies.size() != replies_.size()) return;
   sealed_ |= state::slot_set_of(sealed->slots);

@@ -73,7 +73,7 @@ ReadStep SearchRead::ask_snapshots() {
 ReadStep SearchRead::resume(const Replies& replies) {
   for (const auto& [group, reply] : replies) {
     if (has_missed_snapshot(reply)) return begin();
-    findings_.at(group) = reply.bytes;
+    findings_.at(group) = static_cast<const Reply&>(reply.bytes);
   }
   return replies.empty() ? write_reply() : gather();
 }

@@ -75,7 +75,7 @@ void Settlements::send(GroupId group) {
   const auto entry = pending_.extract(found);
   for (state::Finish& part : entry.mapped().finishes) {
     // The home keeps nothing for a group that has only been read.
-    Done done = [this, id = part.id, writes = !part.part.steps.empty()](const Reply& reply) {
+    Done done = [this, id = part.id, writes = !part.part.steps.empty()](const Response& reply) {
       if (writes) on_applied(id, reply, groups_.now().monotonic);
     };
     const auto open = open_.find(part.id.number);
@@ -84,7 +84,7 @@ void Settlements::send(GroupId group) {
   }
   state::Settle& batch = entry.mapped().settle;
   if (!batch.verdicts.empty()) {
-    Done done = [this, verdicts = batch.verdicts](const Reply& reply) {
+    Done done = [this, verdicts = batch.verdicts](const Response& reply) {
       const Instant now = groups_.now().monotonic;
       for (const state::Verdict& verdict : verdicts) {
         if (verdict.commits) on_applied(verdict.id, reply, now);
@@ -97,7 +97,7 @@ void Settlements::send(GroupId group) {
   }
 }
 
-void Settlements::on_applied(const state::TransactionId& id, const Reply& reply, Instant now) {
+void Settlements::on_applied(const state::TransactionId& id, const Response& reply, Instant now) {
   const auto found = open_.find(id.number);
   COTERIE_ASSERT(found != open_.end() && found->second.missing > 0);
   if (is_error(reply)) found->second.keepers.clear();

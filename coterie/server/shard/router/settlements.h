@@ -53,7 +53,7 @@ class Settlements {
   };
 
   Pending& pending_for(GroupId group, Instant due);
-  void on_applied(const state::TransactionId& id, const Reply& reply, Instant now);
+  void on_applied(const state::TransactionId& id, const Response& reply, Instant now);
 
   Groups& groups_;
   const Duration linger_;

@@ -12,7 +12,7 @@
 namespace coterie::shard {
 
 bool knows_view(const Groups& groups, const Request& request) {
-  const state::State* control = groups.local_state(state::control_group);
+  const node::Catalog* control = groups.catalog();
   return control != nullptr && state::find_view(control->data(), request.view().arg(0)) != nullptr;
 }
 
@@ -21,8 +21,7 @@ ViewRoute route_to_view(const Groups& groups, const Request& request) {
   request.view().args(args);
   ViewRoute route{.args = {args.begin(), args.end()}};
   if (!knows_view(groups, request)) return route;
-  const auto* shares =
-      state::shares_of_view(groups.local_state(state::control_group)->data(), args[0]);
+  const auto* shares = state::shares_of_view(groups.catalog()->data(), args[0]);
   if (shares == nullptr) return route;
   const bool is_scan = request.command->keys.empty();
   const size_t cursor_at = is_scan ? 1 : 2;
@@ -51,8 +50,8 @@ ViewRoute route_to_view(const Groups& groups, const Request& request) {
   return route;
 }
 
-Reply ViewRoute::reply_for(Reply reply) const {
-  if (groups == 0 || is_error(reply)) return reply;
+Reply ViewRoute::reply_for(Response reply) const {
+  if (groups == 0 || is_error(reply)) return static_cast<const Reply&>(reply);
   // An array of two, the length of the cursor, and the cursor: a line each.
   const std::string_view text = reply.view();
   const size_t first = text.find('\n', text.find('\n') + 1) + 1, end = text.find('\r', first);

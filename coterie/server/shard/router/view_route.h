@@ -18,7 +18,7 @@ struct ViewRoute {
   size_t position = 0, groups = 0;  // of a scan; no groups: the reply needs no change
 
   // The client's reply for that of the group.
-  Reply reply_for(Reply reply) const;
+  Reply reply_for(Response reply) const;
 };
 
 // Whether this node's replica of the control group has the view that the request names.

@@ -74,7 +74,7 @@ bool VoteTally::note_doubt(const GroupReply<state::Vote>& reply) {
       reply.failure == Failure::rejected || COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
     return false;
   has_doubt_ = true;
-  unknown_ = reply.failure == Failure::unknown ? reply.bytes : Reply();
+  unknown_ = reply.failure == Failure::unknown ? static_cast<const Reply&>(reply.bytes) : Reply();
   return true;
 }
 
@@ -88,7 +88,8 @@ WriteStep VoteTally::conclusion() const {
 }
 
 Run::Outcome VoteTally::in_doubt() const {
-  const Reply reply = unknown_.empty() ? outcome_unknown(suspect_) : unknown_;
+  const Response reply =
+      unknown_.empty() ? outcome_unknown(suspect_) : Response(Failure::unknown, unknown_);
   return {.replies = std::vector<Reply>(stages_.requests(), reply), .failure = Failure::unknown};
 }
 

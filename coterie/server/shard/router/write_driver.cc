@@ -172,7 +172,7 @@ void WriteDriver::seal(Instant now) {
 
 void WriteDriver::send_seals(GroupId group, bool voids) {
   if (calls_.has(group)) return;
-  const auto take = [this, group, voids](const Reply& reply) {
+  const auto take = [this, group, voids](const Response& reply) {
     calls_.answered(group);
     voids ? seals_->take_voided(GroupReply<uint64_t>(reply), timed_out())
           : seals_->take_sealed(GroupReply<state::Sealed>(reply));
@@ -215,7 +215,7 @@ void WriteDriver::send_stage(size_t index, state::Stage& operation) {
   const CallId call = routing_.groups.write(
       share.group, *state::command_by_number(state::number::staging), args,
       [this, wanted = calls_.token(), group = share.group, index,
-       coordinator = &routing_.coordinator](Reply reply) {
+       coordinator = &routing_.coordinator](Response reply) {
         GroupReply<state::Vote> vote(std::move(reply));
         if (*wanted) return on_vote(index, std::move(vote));
         // A resolver may have raised the epochs of many groups, and each would cost an attempt.
@@ -259,7 +259,7 @@ void WriteDriver::watch_votes(Instant now) {
 void WriteDriver::perform(write_step::Withdraw /*step*/) {
   enter(Phase::withdrawing);  // each withdrawal ends with a timeout of its own
   votes_->begin_withdrawal();
-  const Done take = calls_.guard([this](const Reply& reply) {
+  const Done take = calls_.guard([this](const Response& reply) {
     follow(votes_->take_withdrawal(GroupReply<state::Vote>(reply), is_late()));
   });
   for (const StagePlan::Share& share : stages_->shares())
@@ -364,7 +364,7 @@ void WriteDriver::perform(write_step::AwaitGroup step) {
   if (routing_.groups.map()->find(step.group) == nullptr) return;
   enter(Phase::probing);
   // A node that was removed is refused at once, and must not flood the other groups with attempts.
-  const auto go_on = [this, step, soon = time() + milliseconds(1)](const Reply& reply) {
+  const auto go_on = [this, step, soon = time() + milliseconds(1)](const Response& reply) {
     calls_.answered(step.group);
     restart(is_error(reply) && time() < soon ? Routing::backoff(++tries_) : Duration());
   };
@@ -456,7 +456,7 @@ void WriteDriver::await_push() {
   listener_.changed();
   tries_ = suspicions_ = 0;
   for (const auto& [group, await] : wait.awaits) {
-    const auto wake = [this, waker = group](const Reply& reply) {
+    const auto wake = [this, waker = group](const Response& reply) {
       calls_.answered(waker);
       plan_.deadline = time() + routing_.options.request_timeout;
       busy_before_ = routing_.groups.busy_time();

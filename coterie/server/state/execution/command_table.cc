@@ -44,14 +44,6 @@ uint32_t category_of(Family family) {
   return acl::category_bit(name_of(family));
 }
 
-// The commands of connections name only their group.
-Family family_of(const CommandDefinition& command) {
-  for (const Family family : {Family::connection, Family::transactions, Family::search}) {
-    if (command.group == name_of(family)) return family;
-  }
-  return command.family;
-}
-
 }  // namespace
 
 CommandTable::CommandTable(std::span<const Part> parts, const CommandTable* beneath) {
@@ -72,7 +64,7 @@ CommandTable::CommandTable(std::span<const Part> parts, const CommandTable* bene
 uint32_t CommandTable::derive_categories(const CommandDefinition& command) const {
   const CommandDefinition& outer = command.name_words == 1 ? command : outer_of(command);
   uint32_t all = command.categories != 0 ? command.categories : outer.categories;
-  if (all == 0 && command.subcommands.empty()) all = category_of(family_of(outer));
+  if (all == 0 && command.subcommands.empty()) all = category_of(outer.family);
   if (command.has(flag_readonly) && (all & acl_scripting) == 0) all |= acl_read;
   if (command.has(flag_write)) all |= acl_write;
   if (command.has(flag_pubsub)) all |= acl_pubsub;

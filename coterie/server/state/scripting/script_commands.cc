@@ -399,11 +399,10 @@ constexpr CommandDefinition script_definitions[] = {
 
 std::span<const CommandDefinition> script_commands() { return script_definitions; }
 
-bool is_read_only_script(const State& state, const CommandDefinition& command,
+bool is_read_only_script(const StateData& data, const CommandDefinition& command,
                          std::span<const std::string_view> args) {
   if (command.run != eval && command.run != evalsha && command.run != fcall) return false;
   if ((command.flags & flag_readonly) != 0) return true;
-  const StateData& data = state.data();
   std::optional<uint8_t> flags;
   if (command.run == eval) {
     flags = script::script_flags(args[0]).value_or(std::nullopt);
@@ -415,10 +414,9 @@ bool is_read_only_script(const State& state, const CommandDefinition& command,
   return (flags.value_or(0) & script::flag_no_writes) != 0;
 }
 
-bool is_script_served_as_read(const State& state, const CommandDefinition& command,
+bool is_script_served_as_read(const StateData& data, const CommandDefinition& command,
                               std::span<const std::string_view> args) {
-  const StateData& data = state.data();
-  if (!data.has(Feature::read_only_requests) || !is_read_only_script(state, command, args))
+  if (!data.has(Feature::read_only_requests) || !is_read_only_script(data, command, args))
     return false;
   if (command.run == fcall) return true;
   const Script* kept = command.run == eval

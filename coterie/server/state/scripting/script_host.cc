@@ -133,8 +133,7 @@ class StateHost final : public script::Host {
       if (steps <= steps_left) steps += execute(*command, words, reply);
       if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
-      if (failure_of(reply.view()) == Failure::out_of_memory)
-        return stop_with(error_text(reply.view()));
+      if (is_out_of_memory_error(reply.view())) return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
     if (reply.too_large() || memory_.exceeded())

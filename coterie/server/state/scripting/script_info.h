@@ -11,11 +11,11 @@ namespace coterie::state {
 
 // Whether the command runs a script or function that cannot write: by its variant, or by the flag
 // no-writes. REQUIRES: its arity fits.
-bool is_read_only_script(const State& state, const CommandDefinition& command,
+bool is_read_only_script(const StateData& data, const CommandDefinition& command,
                          std::span<const std::string_view> args);
 
 // Whether it also leaves nothing to do for an entry: the cache has the script, and is not about to evict it.
-bool is_script_served_as_read(const State& state, const CommandDefinition& command,
+bool is_script_served_as_read(const StateData& data, const CommandDefinition& command,
                               std::span<const std::string_view> args);
 
 struct ScriptCounts {

@@ -1,6 +1,4 @@
-// What a reply says of its request. Outcomes travel as canonical replies (base/reply.h), because
-// sessions store them and frames carry them in that form. They are decoded here, and code decides by
-// the types.
+// Questions about canonical replies (base/reply.h), for code that executes commands on behalf of others.
 #pragma once
 
 #include <cstdint>
@@ -12,35 +10,13 @@
 
 namespace coterie::state {
 
-enum class Failure : uint8_t {
-  none,
-  withdrawn,    // not executed: its wait was ended, or the group was removed
-  unreachable,  // not executed: the group did not answer in time
-  unknown,      // it may have been executed
-  disks_full,
-  out_of_memory,
-  rejected,  // the request itself is at fault
-  other,
-};
-
 // Begins the error for a request that would pass too much data from one group to another.
 inline constexpr std::string_view too_large_across_groups =
     "ERR not executed: the keys are in different groups";
 
 inline bool has_failed(std::string_view reply) { return reply.starts_with('-'); }
 
-inline Failure failure_of(std::string_view reply) {
-  if (!has_failed(reply)) return Failure::none;
-  if (reply.starts_with("-UNBLOCKED")) return Failure::withdrawn;
-  if (reply.starts_with("-CLUSTERDOWN")) return Failure::unreachable;
-  // A script may fail with any text, such as "UNKNOWN job".
-  if (reply.starts_with("-UNKNOWN the outcome of this command is not known"))
-    return Failure::unknown;
-  if (reply.starts_with("-DISKFULL")) return Failure::disks_full;
-  if (reply.starts_with("-OOM ")) return Failure::out_of_memory;
-  return reply.starts_with("-ERR") ? Failure::rejected : Failure::other;
-}
-inline Failure failure_of(const Reply& reply) { return failure_of(reply.view()); }
+inline bool is_out_of_memory_error(std::string_view reply) { return reply.starts_with("-OOM "); }
 
 // It was rejected because the feature level of its entry does not have the command.
 inline bool needs_higher_level(const Reply& reply) {

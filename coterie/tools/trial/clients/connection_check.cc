@@ -109,7 +109,7 @@ void ConnectionCheck::sent(const Words& words) {
       request.command = model_command(*command, db_, args);
       request.any_reply = publishes;
       if (reads || runs_script) request.read = oracle_.begin_read({db_, words, request.command});
-      if (runs_script && state::is_read_only_script(oracle_.state(), *command, args))
+      if (runs_script && state::is_read_only_script(oracle_.state().data(), *command, args))
         request.may_write = false;
       if (reads) {
         request.any_reply = has_free_reply(words);

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
@@ -27,7 +28,7 @@ std::optional<std::string> miscounted_subscribers(sim::Simulation& simulation,
       for (const auto& [name, clients] : served->hub().subscriptions().of(kind))
         names[{kind, name}].real = clients.size();
     }
-    const state::State& state = *served->node()->local_state();
+    const state::State& state = *node::live_state(served->node());
     for (const auto& [session, counts] : state.subscriber_counts().by_session()) {
       const auto open = state.session(session);
       if (!open) return fmt::format("node {} counts subscribers of a session that has ended", node);

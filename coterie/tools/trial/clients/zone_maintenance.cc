@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/clients/zone_clients.h"
@@ -88,14 +89,14 @@ class Maintenance {
 
   bool undo_all() {
     if (!order({"CONFIG", "SET", "prefer-zone", ""})) return false;
-    const auto drained = node_of(simulation_, nodes_[0])->replica()->state().settings().drains;
+    const auto drained = node::inspect(node_of(simulation_, nodes_[0]))->state().settings().drains;
     for (const auto& [target, grace] : drained.grace_seconds) {
       if (!order({"COTERIE", "UNDRAIN", target})) return false;
     }
     const auto at_rest = [&] {
       const auto is_busy = [&](NodeId id) {
         const node::ControlGroup* node = node_of(simulation_, id);
-        return node->drain_grace() || node->replica()->raft().hands_over();
+        return node->drain_grace() || node::inspect(node)->raft().hands_over();
       };
       return leader() && std::ranges::none_of(nodes_, is_busy);
     };
@@ -143,7 +144,7 @@ class Maintenance {
   // Its removal was begun and given up, so the control group does not give it a vote.
   bool is_vacated(NodeId node) {
     const state::ShardMap* map =
-        state::shard_map(node_of(simulation_, node)->replica()->state().data());
+        state::shard_map(node::inspect(node_of(simulation_, node))->state().data());
     return map != nullptr && std::ranges::count(map->vacated, node) > 0;
   }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/tools/trial/cluster/stall.h"
@@ -12,9 +13,9 @@ namespace coterie::trial {
 
 std::optional<std::string> differing_states(sim::Simulation& simulation,
                                             const std::vector<NodeId>& nodes) {
-  const state::State& first = *node_of(simulation, nodes[0])->local_state();
+  const state::State& first = *node::live_state(node_of(simulation, nodes[0]));
   for (const NodeId node : nodes) {
-    if (node_of(simulation, node)->local_state()->digest() == first.digest()) continue;
+    if (node::live_state(node_of(simulation, node))->digest() == first.digest()) continue;
     return fmt::format("nodes {} and {} hold different states at index {}", nodes[0], node,
                        first.applied());
   }
@@ -24,7 +25,7 @@ std::optional<std::string> differing_states(sim::Simulation& simulation,
 std::optional<std::string> outdated_witness(sim::Simulation& simulation, NodeId witness,
                                             NodeId other) {
   const auto rules_at = [&](NodeId node) {
-    const state::State& state = *node_of(simulation, node)->local_state();
+    const state::State& state = *node::live_state(node_of(simulation, node));
     return std::pair(state.users() != nullptr ? state.users()->encode() : "",
                      state.settings().maxmemory);
   };

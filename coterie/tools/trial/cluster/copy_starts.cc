@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/containers/reclaim.h"
 
 namespace coterie::trial {
@@ -82,15 +83,15 @@ bool CopyStarts::damage_a_snapshot(sim::SimDisk& disk) {
 
 auto CopyStarts::compare(GroupId group, const node::Group& copy, const node::Group& running,
                          bool was_damaged) const -> Reason {
-  const raft::Raft &found = copy.replica()->raft(), &known = running.replica()->raft();
+  const raft::Raft &found = node::inspect(copy)->raft(), &known = node::inspect(running)->raft();
   const WatchedGroups::Checks* checks = watched_.find(group, running.cluster());
   if (found.replica() != known.replica() || checks == nullptr) return {};
-  const state::State& state = copy.replica()->state();
+  const state::State& state = node::inspect(copy)->state();
   if (!found.is_witness() && state.applied() && !checks->oracle.leads_to(state))
     return fmt::format("load a wrong state at index {}", state.applied());
   if (was_damaged) return {};
   if (found.hard_state().damaged) return "take its log for damaged";
-  if (copy.replica()->tiering_status().damaged_values > 0) return "lack stored values";
+  if (node::inspect(copy)->tiering_status().damaged_values > 0) return "lack stored values";
   const Index last = std::min(known.durable_index(), known.commit());
   if (last > found.snapshot().index &&
       found.term_at(last) != checks->invariants.committed_term(last))

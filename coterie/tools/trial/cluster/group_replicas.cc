@@ -8,6 +8,7 @@
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/state_format.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -44,12 +45,16 @@ std::optional<std::string> wrong_control_voters(const raft::Membership& all) {
   return fmt::format("has {} voters among {} full members", all.voters(), full);
 }
 
+size_t planned_voters(const state::GroupRecord& group) {
+  return group.nodes.size() + (group.witness ? 1 : 0);
+}
+
 }  // namespace
 
 const node::Replica* GroupReplicas::replica(NodeId node, GroupId group) const {
   ServedNode* process = served(node);
   const node::Group* held = process ? process->sharded()->groups().find(group) : nullptr;
-  return held == nullptr ? nullptr : held->replica();
+  return held == nullptr ? nullptr : node::inspect(held);
 }
 
 std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
@@ -141,12 +146,17 @@ std::optional<std::string> GroupReplicas::unsettled(const state::GroupRecord& gr
   const std::optional<NodeId> leader = leader_of(group.id);
   if (!leader) return "has no leader";
   const node::Replica& leading = *replica(*leader, group.id);
+  if (leading.raft().is_witness()) return "is led by the witness";
+  const node::Replica* control = replica(*leader, state::control_group);
+  if (group.id != state::control_group && control != nullptr &&
+      control->raft().membership().witness() && leading.raft().membership().voters() % 2 == 0)
+    return "has an even number of voters, although the cluster has a witness";
   for (NodeId node : members_of(group)) {
     const node::Replica* held = replica(node, group.id);
     const bool all_vote = group.id != state::control_group;  // which may have read replicas
     if (held == nullptr ||
-        (all_vote && (!held->raft().may_vote() ||
-                      held->raft().membership().voters() != members_of(group).size())))
+        (all_vote &&
+         (!held->raft().may_vote() || held->raft().membership().voters() != planned_voters(group))))
       return fmt::format("waits for node {} to be one of {} voters", node,
                          members_of(group).size());
     if (held->state().applied() != leading.raft().last_index())
@@ -174,7 +184,7 @@ std::optional<std::string> GroupReplicas::left_behind(const state::ShardMap& map
     const auto parsed = shard::parse_file_of_group(file);
     if (!parsed) continue;
     const state::GroupRecord* group = map.find(parsed->first);
-    if (group == nullptr || std::ranges::count(group->nodes, node) == 0)
+    if (group == nullptr || (std::ranges::count(group->nodes, node) == 0 && group->witness != node))
       return fmt::format("node {} keeps the file {} of a group that has left it", node, file);
   }
   return {};
@@ -215,7 +225,8 @@ std::optional<std::string> GroupReplicas::wrong_at_rest() const {
     const std::vector<NodeId>& members = members_of(group);
     const state::State& first = replica(members[0], group.id)->state();
     for (NodeId node : members) {
-      if (replica(node, group.id)->state().digest() != first.digest())
+      if (!replica(node, group.id)->raft().is_witness() &&
+          replica(node, group.id)->state().digest() != first.digest())
         return fmt::format("nodes {} and {} hold different states of group {}", members[0], node,
                            group.id);
     }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 
 namespace coterie::trial {
@@ -69,7 +70,7 @@ void ServedNode::disconnect(ConnectionNumber number) {
 const node::Group* ServedNode::group(GroupId id) const {
   if (!node_) return nullptr;
   const auto held = node_->held_groups().find(id);
-  const bool runs = held != node_->held_groups().end() && held->second->replica() != nullptr;
+  const bool runs = held != node_->held_groups().end() && held->second->is_enrolled();
   return runs ? held->second.get() : nullptr;
 }
 
@@ -136,7 +137,7 @@ const node::Replica* replica_at(sim::Simulation& simulation, NodeId node, const 
   const ServedNode* served = served_at(simulation, node);
   const auto* held = served == nullptr ? nullptr : served->group(group.id);
   if (held == nullptr) return nullptr;
-  return group.id == state::control_group || held->cluster() == group.identity ? held->replica()
+  return group.id == state::control_group || held->cluster() == group.identity ? node::inspect(held)
                                                                                : nullptr;
 }
 

@@ -9,6 +9,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/node/testing/inspect.h"
 
 namespace coterie::trial {
 
@@ -92,7 +93,7 @@ void SimClient::connected(uint64_t connection) {
   const auto receive = [this, connection, node = at_](std::string bytes, bool closed) {
     const node::ControlGroup* answering =
         static_cast<ServedNode*>(simulation_.process(node))->node();
-    const node::Replica* replica = answering == nullptr ? nullptr : answering->replica();
+    const node::Replica* replica = answering == nullptr ? nullptr : node::inspect(answering);
     const Index applied = replica == nullptr ? Index() : replica->state().applied();
     simulation_.after(hop, [this, connection, bytes = std::move(bytes), closed, applied] {
       received(connection, bytes, closed, applied);

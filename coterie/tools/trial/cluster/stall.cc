@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
@@ -16,7 +17,8 @@ const node::ControlGroup* node_of(sim::Simulation& simulation, NodeId node) {
 
 const raft::Raft* raft_of(sim::Simulation& simulation, NodeId node) {
   const node::ControlGroup* served = node_of(simulation, node);
-  return served == nullptr || served->replica() == nullptr ? nullptr : &served->replica()->raft();
+  return served == nullptr || node::inspect(served) == nullptr ? nullptr
+                                                               : &node::inspect(served)->raft();
 }
 
 namespace {
@@ -83,7 +85,7 @@ std::string diagnose(sim::Simulation& simulation, const std::vector<NodeId>& nod
            who_holds_up(*leader);
   for (NodeId node : nodes) {
     const raft::Raft* raft = raft_of(simulation, node);
-    const Index applied = node_of(simulation, node)->replica()->state().applied();
+    const Index applied = node::inspect(node_of(simulation, node))->state().applied();
     if (raft->leader() != leader_node)
       return fmt::format("{}, and node {} follows {}", leads, node,
                          raft->leader() ? fmt::format("node {}", raft->leader()) : "nobody");
@@ -114,7 +116,7 @@ std::string standing(sim::Simulation& simulation, const std::vector<NodeId>& nod
     text += fmt::format(
         "; node {}: {}, term {}, leader {}, last {}, commit {}, applied {}, {} voters{}", node,
         raft::role_name(raft->role()), raft->term(), raft->leader(), raft->last_index(),
-        raft->commit(), node_of(simulation, node)->replica()->state().applied(),
+        raft->commit(), node::inspect(node_of(simulation, node))->state().applied(),
         raft->membership().voters(), raft->may_vote() ? "" : ", may not vote");
   }
   return text;

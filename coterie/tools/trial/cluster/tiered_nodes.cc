@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
@@ -18,7 +19,8 @@ std::vector<const node::Replica*> replicas_on(sim::Simulation& simulation, NodeI
   std::vector<const node::Replica*> replicas;
   const ServedNode* served = served_at(simulation, node);
   if (served == nullptr) return replicas;
-  for (const GroupId group : served->groups()) replicas.push_back(served->group(group)->replica());
+  for (const GroupId group : served->groups())
+    replicas.push_back(node::inspect(served->group(group)));
   return replicas;
 }
 

@@ -7,6 +7,7 @@
 
 #include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/cluster/sent_frames.h"
@@ -50,7 +51,9 @@ WatchedGroups::WatchedGroups(sim::Simulation& simulation, const store::Keyring* 
 }
 
 void WatchedGroups::took_effect(NodeId node, const sim::DiskEffect& effect) {
-  stored_.took_effect(node, simulation_.disk(node), GroupReplicas::prefix_of(effect.name), effect);
+  journals_[node].translate(effect, [&](const sim::DiskEffect& plain) {
+    stored_.took_effect(node, simulation_.disk(node), GroupReplicas::prefix_of(plain.name), plain);
+  });
   if (on_step_ && effect.operation != sim::DiskOperation::read)
     on_step_(step_of_disk(node, effect));
 }
@@ -97,7 +100,7 @@ const std::vector<WatchedGroups::Checks*>& WatchedGroups::find_touched() {
       const auto& held = *served->group(id);
       Checks& group = id == state::control_group ? control_ : of({id, held.cluster()});
       if (group.touched.empty() && &group != &control_) touched_.push_back(&group);
-      const raft::Raft& raft = held.replica()->raft();
+      const raft::Raft& raft = node::inspect(held)->raft();
       group.touched.push_back(&raft);
       if (raft.role() != raft::Role::leader || raft.term() <= group.newest_led) continue;
       group.newest_led = raft.term();

@@ -13,6 +13,7 @@
 #include "coterie/tools/trial/checks/copy_rules.h"
 #include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/checks/rest_rules.h"
+#include "coterie/tools/trial/cluster/journal_effects.h"
 #include "coterie/tools/trial/cluster/promises.h"
 #include "coterie/tools/trial/cluster/protocol_step.h"
 
@@ -69,6 +70,7 @@ class WatchedGroups {
 
   sim::Simulation& simulation_;
   StoredReplicas stored_;
+  std::map<NodeId, JournalEffects> journals_;
   Oracle::Shared shared_;
   std::map<GroupName, Checks> all_;
   Checks& control_ = of({});

@@ -7,7 +7,9 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/journal/redo.h"
 #include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
@@ -18,6 +20,13 @@ namespace coterie::trial {
 namespace {
 
 constexpr Duration drill_patience = seconds(40);
+
+// Only then can the files of one group be taken or replaced.
+void empty_journal(sim::SimDisk& disk) {
+  if (const auto redo = journal::read_journal(disk).value())
+    journal::carry_out(disk, *redo, [](const Result<void>& done) { COTERIE_ASSERT(done); });
+  disk.run_completions();
+}
 
 // As `coterie recover --accept-loss` does, on the disk of a stopped node. The entry `skipped` stays if it is 0,
 // or if a snapshot has it already.
@@ -177,7 +186,7 @@ class Drills {
     const ServedNode* served = served_at(simulation_, node);
     if (served == nullptr) return 0;
     return static_cast<size_t>(std::ranges::count_if(served->groups(), [&](GroupId group) {
-      return !served->group(group)->replica()->raft().hard_state().damaged;
+      return !node::inspect(served->group(group))->raft().hard_state().damaged;
     }));
   }
 
@@ -256,6 +265,7 @@ class Drills {
     insist(survivor, {"SET", "drill-skipped", "x"});
     sim::SimDisk copy(1);
     copy.copy_files(simulation_.disk(survivor));
+    empty_journal(copy);
     expect_service();  // the survivor will not know these tokens
     if (plan_.shards > 0) move_a_key_from(group);
     if (broken_) return;
@@ -268,7 +278,11 @@ class Drills {
       simulation_.crash(node, {.kind = sim::CrashKind::process});
       sim::SimDisk& disk = simulation_.disk(node);
       if (node == survivor) {
-        disk.copy_files(copy, is_of_group);
+        sim::SimDisk own(1);
+        own.copy_files(disk);
+        empty_journal(own);
+        own.copy_files(copy, is_of_group);
+        disk.copy_files(own);
       } else if (plan_.shards == 0) {
         disk.wipe();
       } else {  // as `coterie recover --give-up` does

@@ -44,6 +44,7 @@ Plan draw_with_witness(PlanOptions options) {
   // Their checks expect every node to apply entries.
   plan.knobs.long_work_ms = plan.knobs.catch_up_log_kib = 0;
   plan.witness = plan.reuse = true;
+  if (plan.shards > 0) plan.freeze = false;  // that check counts only the nodes with data
   if (options.faults && options.only.empty()) draw_outages_in_turn(plan);
   return plan;
 }

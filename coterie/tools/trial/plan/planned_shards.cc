@@ -202,6 +202,9 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
     plan.shard_changes.back().at = at;
   }
   draw_prefix_rules(plan);
+  Random delays(mix_seed(plan.seed, 91));
+  if ((delays.chance(0.5) && options.everything && options.hostile) || options.local_delays)
+    plan.knobs.local_delay_us = static_cast<uint64_t>(delays.between(100, 2'000));
 }
 
 }  // namespace coterie::trial

@@ -20,7 +20,7 @@ void ShardOperator::start() {
 void ShardOperator::shard_if_needed() {
   if (groups_.map() != nullptr || !idle()) return;
   send({"ADD", std::to_string(setting_.plan.shards), "COPIES",
-        std::to_string(std::min(3u, setting_.plan.nodes))});
+        std::to_string(setting_.plan.witness ? 2 : std::min(3u, setting_.plan.nodes))});
 }
 
 void ShardOperator::move_to(const std::vector<NodeId>& nodes) {

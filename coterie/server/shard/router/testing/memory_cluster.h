@@ -12,6 +12,7 @@
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/shard/router/testing/groups_of_states.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/testing/log_driver.h"
@@ -22,7 +23,7 @@ class MemoryCluster {
  public:
   using Words = std::vector<std::string>;
 
-  class Node final : public Groups {
+  class Node final : public GroupsOfStates {
    public:
     Node(MemoryCluster& cluster, NodeId id) : cluster_(cluster), id_(id) {}
 
@@ -51,10 +52,7 @@ class MemoryCluster {
     }
     bool has_lost(NodeId node) const override { return cluster_.closed_links.contains(node); }
     uint64_t links_lost() const override { return cluster_.closed_links.size(); }
-    const state::ShardMap* map() const override {
-      return state::shard_map(cluster_.state(state::control_group).data());
-    }
-    const state::State* local_state(GroupId group) const override {
+    const state::State* state_of(GroupId group) const override {
       return has_replicas || group == state::control_group ? &cluster_.state(group) : nullptr;
     }
     Duration busy_time(NodeId /*peer*/) const override { return cluster_.busy_for; }
@@ -97,7 +95,7 @@ class MemoryCluster {
     void end_wait(CallId call) {
       queues_[groups_of_.at(call)].push_back({.command = {}, .cancels = call});
     }
-    void answer(CallId call, Reply reply) {
+    void answer(CallId call, Response reply) {
       if (const auto entry = calls_.extract(call)) entry.mapped().second(std::move(reply));
     }
 
@@ -171,13 +169,12 @@ class MemoryCluster {
     const state::CommandDefinition& command = *state::command_by_number(view.command());
     std::vector<std::string_view> args;
     view.args(args);
-    Lanes& lanes = *node(at_node).lanes;
-    if (!through_log && (class_of_request(command, args) == state::CommandClass::read ||
-                         command.number == state::number::revisions)) {
-      lanes.read(++last_ticket_, {connection}, command, view.db(), args, false, {});
-    } else {
-      lanes.write(++last_ticket_, {connection}, command, view.db(), args, {});
-    }
+    using Way = node::GroupRequest::Way;
+    const bool reads =
+        !through_log && (class_of_request(command, args) == state::CommandClass::read ||
+                         command.number == state::number::revisions);
+    node(at_node).lanes->submit(
+        {++last_ticket_, reads ? Way::read : Way::log, &command, view.db(), args}, {connection});
     return last_ticket_;
   }
   // Empty: it is not answered yet.
@@ -290,8 +287,7 @@ class MemoryCluster {
     } else {
       log.run_encoded(session, command);
     }
-    if (++entries_ == unanswered_entry)
-      node.answer(call.id, reply_error("UNKNOWN the outcome of this command is not known"));
+    if (++entries_ == unanswered_entry) node.answer(call.id, Response::unknown());
     take_effects(group);
   }
 

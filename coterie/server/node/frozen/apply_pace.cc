@@ -1,5 +1,5 @@
 // See apply_pace.h.
-#include "coterie/server/node/replica/apply_pace.h"
+#include "coterie/server/node/frozen/apply_pace.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,19 +1,19 @@
 // Tickets are found however many have come after them.
-#include "coterie/server/connection/clients/ticket_table.h"
+#include "coterie/server/node/messages/ticket_table.h"
 
 #include <gtest/gtest.h>
 
-namespace coterie::server {
+namespace coterie::node {
 namespace {
 
 TEST(TicketTable, KeepsThoseWhosePlaceIsNeededAgain) {
-  constexpr node::Ticket last = 3 * TicketTable<uint64_t>::places;
+  constexpr Ticket last = 3 * TicketTable<uint64_t>::places;
   TicketTable<uint64_t> table;
-  for (node::Ticket ticket = 1; ticket <= last; ++ticket) {
+  for (Ticket ticket = 1; ticket <= last; ++ticket) {
     ASSERT_EQ(table.find(ticket), nullptr);
     table.insert(ticket, ticket * 7);
   }
-  for (node::Ticket ticket = last; ticket > 0; --ticket) {
+  for (Ticket ticket = last; ticket > 0; --ticket) {
     ASSERT_NE(table.find(ticket), nullptr);
     ASSERT_EQ(*table.find(ticket), ticket * 7);
     table.erase(ticket);
@@ -23,4 +23,4 @@ TEST(TicketTable, KeepsThoseWhosePlaceIsNeededAgain) {
 }
 
 }  // namespace
-}  // namespace coterie::server
+}  // namespace coterie::node

@@ -1,4 +1,4 @@
-// The copies of its replicas that a node has frozen for backups of a sharded cluster, and the messages by
+// The copies of its replicas that a node has frozen for backups, and the messages by
 // which the node that serves a backup (cluster_backups.h) asks for them. Any message may be lost, so
 // each request can be repeated.
 #pragma once
@@ -11,7 +11,7 @@
 #include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/node/tiering/lost_keys.h"
-#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/rdb_export.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -41,16 +41,18 @@ struct CopyMessage {
   uint32_t rdb_target = 0;  // rdb::Target::number()
 };
 
-void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message);
+void send_copy_message(NodeGroups& groups, NodeId to, const CopyMessage& message);
 
-class FrozenCopies {
+class BackupCopies {
  public:
   // A copy that nobody has asked about for so long is dropped.
   static constexpr Duration idle_limit = seconds(30);
 
-  FrozenCopies(Groups& groups, size_t piece_bytes) : groups_(groups), piece_bytes_(piece_bytes) {}
+  BackupCopies(NodeGroups& groups, size_t piece_bytes_max)
+      : groups_(groups), piece_bytes_max_(piece_bytes_max) {}
 
-  // Whether this node's replica is at a place in its log where the transaction holds its locks.
+  // Whether this node's replica is at a place in its log where the transaction holds its locks. A group
+  // that is alone needs none.
   bool can_freeze(GroupId group, const state::TransactionId& cut) const;
   void serve(NodeId from, const CopyMessage& request);
   void turn(Instant now);
@@ -65,7 +67,8 @@ class FrozenCopies {
     std::shared_ptr<state::StoredValues> values;
     Payload unsent;  // of `rdb`, which writes a string at once, however large
     node::LogPosition position;
-    node::ApplyPace::Handle pace;  // until it is read or dropped
+    node::FrozenCopies::Handle registration;  // until it is read or dropped
+    uint64_t applied_bytes = 0;               // by its replica, at the last piece
     uint64_t keys = 0;
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;
@@ -73,10 +76,12 @@ class FrozenCopies {
     node::LostKeys lost_keys;
   };
 
-  void make_piece(Copy& copy) const;
+  void freeze_replica(const CopyMessage& request);
+  size_t next_piece_bytes(Copy& copy, NodeId reader) const;
+  void make_piece(Copy& copy, size_t piece_bytes) const;
 
-  Groups& groups_;
-  const size_t piece_bytes_;
+  NodeGroups& groups_;
+  const size_t piece_bytes_max_;
   std::map<std::pair<state::TransactionId, GroupId>, Copy> copies_;
 };
 

@@ -10,7 +10,7 @@
 
 #include "coterie/server/node/messages/gateway.h"
 
-namespace coterie::server {
+namespace coterie::node {
 
 template <class Value>
 class TicketTable {
@@ -18,7 +18,7 @@ class TicketTable {
   static constexpr size_t places = 4'096;
 
   // REQUIRES: `ticket` is not 0, and not in the table
-  void insert(node::Ticket ticket, Value value) {
+  void insert(Ticket ticket, Value value) {
     if (place_of(ticket) >= recent_.size()) recent_.resize(place_of(ticket) + 1);
     Slot& slot = recent_[place_of(ticket)];
     if (slot.ticket != 0) [[unlikely]]
@@ -26,13 +26,13 @@ class TicketTable {
     slot = {ticket, value};
   }
   // Valid until the next change. nullptr: it is not there.
-  const Value* find(node::Ticket ticket) const {
+  const Value* find(Ticket ticket) const {
     if (is_recent(ticket)) [[likely]]
       return &recent_[place_of(ticket)].value;
     const auto found = older_.find(ticket);
     return found == older_.end() ? nullptr : &found->second;
   }
-  void erase(node::Ticket ticket) {
+  void erase(Ticket ticket) {
     if (is_recent(ticket)) [[likely]] {
       recent_[place_of(ticket)].ticket = 0;
     } else {
@@ -42,18 +42,18 @@ class TicketTable {
 
  private:
   struct Slot {
-    node::Ticket ticket = 0;  // 0: free
+    Ticket ticket = 0;  // 0: free
     Value value = {};
   };
 
-  static size_t place_of(node::Ticket ticket) { return static_cast<size_t>(ticket % places); }
-  bool is_recent(node::Ticket ticket) const {
+  static size_t place_of(Ticket ticket) { return static_cast<size_t>(ticket % places); }
+  bool is_recent(Ticket ticket) const {
     return ticket != 0 && place_of(ticket) < recent_.size() &&
            recent_[place_of(ticket)].ticket == ticket;
   }
 
   std::vector<Slot> recent_;
-  boost::unordered_flat_map<node::Ticket, Value> older_;  // looked up only, never walked
+  boost::unordered_flat_map<Ticket, Value> older_;  // looked up only, never walked
 };
 
-}  // namespace coterie::server
+}  // namespace coterie::node
