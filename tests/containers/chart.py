@@ -20,6 +20,7 @@ CHART = SOURCE / "dist/helm/coterie"
 TOOLS = pathlib.Path(os.environ.get("COTERIE_KUBERNETES", "missing"))
 RELEASE, NAMESPACE = "db", "shop"
 DOMAIN = f"{NAMESPACE}.svc.cluster.local"
+WITNESS = "witness-0"  # in place of an ordinal: the end of its pod's name
 
 
 def require_tools():
@@ -46,12 +47,21 @@ def only(objects, kind):
     return found
 
 
+def stateful_set_of(objects, ordinal):
+    return only([one for one in objects if one["metadata"]["name"].endswith("-witness") == (ordinal == WITNESS)], "StatefulSet")
+
+
+def selects(selector, template):
+    labels = template["metadata"]["labels"]
+    return selector["matchLabels"].items() <= labels.items() and all(labels[one["key"]] in one["values"] for one in selector.get("matchExpressions", []))
+
+
 def hooks(objects, event):
     return [one for one in objects if event in one["metadata"].get("annotations", {}).get("helm.sh/hook", "").split(",")]
 
 
 class Release:
-    """`secrets`: the user's own, each a dictionary of bytes. Pod N runs in zone `zones[N % len(zones)]`."""
+    """`secrets`: the user's own, each a dictionary of bytes. Pod N runs in zone `zones[N % len(zones)]`, and the witness in the last."""
 
     def __init__(self, site, values, secrets=None, zones=()):
         self.site, self.values, self.secrets, self.zones = site, values, dict(secrets or {}), zones
@@ -63,11 +73,11 @@ class Release:
         self.name = self.stateful_set()["metadata"]["name"]
         self.password = self.secrets[values.get("passwordSecret", self.name)]["password"].decode()
 
-    def stateful_set(self):
-        return only(self.objects, "StatefulSet")
+    def stateful_set(self, ordinal=0):
+        return stateful_set_of(self.objects, ordinal)
 
     def replicas(self):
-        return range(self.stateful_set()["spec"]["replicas"])
+        return [*range(self.stateful_set()["spec"]["replicas"]), *([WITNESS] if self.values.get("witness", {}).get("enabled") else [])]
 
     def install(self):
         for ordinal in self.replicas():
@@ -80,22 +90,22 @@ class Release:
         """Only for changes that restart no pod."""
         values = {**self.values, **changes}
         objects = render(self.site.folder, values)
-        assert only(objects, "StatefulSet")["spec"]["template"] == self.stateful_set()["spec"]["template"], "all pods would be restarted"
+        assert stateful_set_of(objects, 0)["spec"]["template"] == self.stateful_set()["spec"]["template"], "all pods would be restarted"
         for job in hooks(objects, "pre-upgrade"):
             self.run_job(job["spec"])
         self.values, self.objects = values, objects
-        for ordinal in sorted(set(self.pods) - set(self.replicas())):
+        for ordinal in [one for one in self.pods if one not in self.replicas()]:
             self.delete_pod(ordinal, self.stateful_set()["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Delete")
-        for ordinal in sorted(set(self.replicas()) - set(self.pods)):
+        for ordinal in [one for one in self.replicas() if one not in self.pods]:
             self.start_pod(ordinal)
         self.wait_ready()
 
     def start_pod(self, ordinal):
         """At a new address, as every new pod."""
-        spec = self.stateful_set()["spec"]
+        spec = self.stateful_set(ordinal)["spec"]
         name = f"{self.name}-{ordinal}"
         claims = {claim["metadata"]["name"]: self._claim(f"{claim['metadata']['name']}-{name}") for claim in spec["volumeClaimTemplates"]}
-        labels = {"topology.kubernetes.io/zone": self.zones[ordinal % len(self.zones)]} if self.zones else {}
+        labels = {"topology.kubernetes.io/zone": self.zones[-1 if ordinal == WITNESS else ordinal % len(self.zones)]} if self.zones else {}
         pod = spec["template"]["spec"]
         self.pods[ordinal] = self._start(Host(name), pod, pod["containers"][0], claims, labels)
         self._publish()
@@ -109,8 +119,12 @@ class Release:
         return code
 
     def probe(self, ordinal, kind):
-        """The status of the answer; 0: there was none. Like the kubelet, it logs in as nobody and verifies no certificate."""
-        get = self.stateful_set()["spec"]["template"]["spec"]["containers"][0][kind]["httpGet"]
+        """The status of the answer; 0: there was none. Like the kubelet, it logs in as nobody and verifies no certificate.
+        A command counts as 200 or 503."""
+        probe = self.stateful_set(ordinal)["spec"]["template"]["spec"]["containers"][0][kind]
+        if "exec" in probe:
+            return 200 if self.execute(ordinal, *probe["exec"]["command"]).wait() == 0 else 503
+        get = probe["httpGet"]
         return self.get(ordinal, get["scheme"].lower(), self.port(get["port"]), get["path"])[0]
 
     def port(self, name):
@@ -141,14 +155,15 @@ class Release:
         """It must succeed at the first attempt."""
         pod = spec["template"]["spec"]
         self._publish(ready=[ordinal for ordinal in self.pods if self.probe(ordinal, "readinessProbe") == 200])
-        [container] = pod["containers"]
-        started = self._start(host or Host("job"), pod, container, {}, {})
-        if started.wait() != 0:
-            raise subprocess.SubprocessError(f"{container['name']} ended with {started.wait()}: {started.output()}")
+        host = host or Host("job")
+        for container in pod.get("initContainers", []) + pod["containers"]:
+            started = self._start(host, pod, container, {}, {})
+            if started.wait() != 0:
+                raise subprocess.SubprocessError(f"{container['name']} ended with {started.wait()}: {started.output()}")
 
     def execute(self, ordinal, *command):
         """kubectl exec; returns the container."""
-        pod = self.stateful_set()["spec"]["template"]["spec"]
+        pod = self.stateful_set(ordinal)["spec"]["template"]["spec"]
         self._publish(ready=list(self.pods))
         return self._start(self.pods[ordinal].host, pod, {**pod["containers"][0], "command": list(command), "args": []},
                            {"data": self._claim(f"data-{self.name}-{ordinal}")}, {})
@@ -157,11 +172,13 @@ class Release:
         names = {}
         for service in (one for one in self.objects if one["kind"] == "Service"):
             name, spec = service["metadata"]["name"], service["spec"]
-            published = self.pods if spec.get("publishNotReadyAddresses") else ready
-            if spec.get("clusterIP") == "None" and name == self.stateful_set()["spec"]["serviceName"]:
+            published = [ordinal for ordinal in self.replicas() if ordinal in (self.pods if spec.get("publishNotReadyAddresses") else ready)
+                         and selects({"matchLabels": spec["selector"]}, self.stateful_set(ordinal)["spec"]["template"])]
+            if spec.get("clusterIP") == "None":
+                published = [ordinal for ordinal in published if name == self.stateful_set(ordinal)["spec"]["serviceName"]]
                 names.update({f"{self.name}-{ordinal}.{name}.{DOMAIN}": self.pods[ordinal].host.address for ordinal in published})
             elif published:
-                names[f"{name}.{DOMAIN}"] = self.pods[max(published)].host.address
+                names[f"{name}.{DOMAIN}"] = self.pods[published[-1]].host.address
         self.site.publish(names)
 
     def _claim(self, name):

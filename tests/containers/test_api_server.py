@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from runtime import SOURCE, run
-from chart import CHART, NAMESPACE, RELEASE, TOOLS, helm, hooks, only, render, require_tools, tool_environment
+from chart import CHART, NAMESPACE, RELEASE, TOOLS, WITNESS, helm, hooks, only, render, require_tools, selects, stateful_set_of, tool_environment
 from harness import BINARY, free_ports, wait_until
 
 EVERYTHING = {
@@ -28,6 +28,7 @@ EVERYTHING = {
     "backup": {"enabled": True, "keySecret": "key", "s3": {"url": "s3://bucket/db", "secret": "s3", "caSecret": "s3-ca"},
                "serviceAccount": {"create": True, "annotations": {"eks.amazonaws.com/role-arn": "role"}}},
 }
+WITNESSED = {"replicas": 2, "witness": {"enabled": True}}
 
 
 class WithFolder(unittest.TestCase):
@@ -38,13 +39,14 @@ class WithFolder(unittest.TestCase):
 
 class Rendering(WithFolder):
     def test_lint(self):
-        for values in ({}, {**EVERYTHING, "metrics": {"enabled": True, "loginSecret": "watcher"}}):
+        for values in ({}, WITNESSED, {**EVERYTHING, "metrics": {"enabled": True, "loginSecret": "watcher"}}):
             self.assertIn("0 chart(s) failed", helm(self.folder, "lint", "--strict", CHART, values=values))
 
     def test_wrong_values_are_refused_by_name(self):
         for values, name in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"), ({"replicas": 10}, "replicas"),
                              ({"shards": -1}, "shards"), ({"settings": {"cluster": "1=a:1"}}, "cluster"),
                              ({"tls": {"enabled": True}}, "tls.serverSecret"), ({"updateStrategy": "Recreate"}, "updateStrategy"),
+                             ({**WITNESSED, "replicas": 1}, "witness.enabled needs 2"), ({"witness": {"enable": True}}, "enable"),
                              ({"backup": {"enabled": True, "serviceAccount": {"annotations": {"a": "b"}}}}, "serviceAccount.create")):
             with self.subTest(name), self.assertRaisesRegex(AssertionError, f"(?s)Error.*{name}"):
                 render(self.folder, values)
@@ -72,6 +74,32 @@ class Rendering(WithFolder):
         self.assertEqual(hook["spec"]["template"]["spec"]["containers"][0]["args"][:5], ["shard", "add", "8", "--total", "--copies=3"])
         self.assertEqual(only(sharded, "StatefulSet")["spec"]["template"], only(plain, "StatefulSet")["spec"]["template"])
         self.assertEqual(only(sharded, "PodDisruptionBudget")["spec"]["maxUnavailable"], 1)
+
+    def test_the_witness_has_its_own_size_and_place_and_restarts_no_pod(self):
+        own = {"enabled": True, "nodeSelector": {"site": "third"}, "storage": {"size": "3Gi"}}
+        objects = render(self.folder, {**EVERYTHING, "replicas": 2, "witness": own})
+        nodes, witness = (stateful_set_of(objects, ordinal)["spec"] for ordinal in (0, WITNESS))
+        self.assertEqual(nodes["template"], only(render(self.folder, EVERYTHING), "StatefulSet")["spec"]["template"])
+        pod, claim = witness["template"]["spec"], witness["volumeClaimTemplates"][0]["spec"]
+        self.assertEqual((pod["nodeSelector"], pod.get("tolerations")), ({"site": "third"}, None))
+        self.assertEqual(pod["containers"][0]["resources"]["limits"], {"memory": "256Mi"})
+        self.assertEqual((claim["resources"]["requests"]["storage"], claim.get("storageClassName")), ("3Gi", None))
+        [apart] = pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual((apart["topologyKey"], selects(apart["labelSelector"], nodes["template"])), ("topology.kubernetes.io/zone", True))
+
+    def test_the_witness_is_guarded_and_watched_like_a_node_but_gets_no_clients(self):
+        objects = render(self.folder, {**WITNESSED, "metrics": {"enabled": True, "loginSecret": "watcher"}})
+        node, witness, job = (one["spec"]["template"] for one in (stateful_set_of(objects, 0), stateful_set_of(objects, WITNESS), only(objects, "Job")))
+        policy = only(objects, "NetworkPolicy")["spec"]
+        for selector in (policy["podSelector"], policy["ingress"][0]["from"][0]["podSelector"],
+                         *(only(objects, kind)["spec"]["selector"] for kind in ("PodDisruptionBudget", "PodMonitor"))):
+            self.assertEqual([selects(selector, pod) for pod in (node, witness, job)], [True, True, False])
+        self.assertEqual([one["metadata"]["name"] for one in objects if one["kind"] == "Service" and selects({"matchLabels": one["spec"]["selector"]}, witness)],
+                         [f"{RELEASE}-coterie-witness"])
+
+    def test_the_values_of_a_release_without_those_of_the_witness_will_do(self):
+        for witness, count in (None, 1), ({"enabled": True, **dict.fromkeys(["storage", "resources", "nodeSelector", "tolerations"])}, 2):
+            self.assertEqual([one["kind"] for one in render(self.folder, {"witness": witness})].count("StatefulSet"), count)
 
     def test_clients_can_reach_the_cluster_port(self):
         objects = render(self.folder, {"clusterPort": True})
@@ -145,16 +173,16 @@ class AtAnApiServer(WithFolder):
 
     def install_with_controllers(self):
         self.start(TOOLS / "kube-controller-manager", f"--kubeconfig={self.folder}/kubeconfig", "--secure-port=0", "--leader-elect=false",
-                   "--controllers=statefulset,garbagecollector,pvc-protection")
+                   "--controllers=statefulset,garbagecollector,pvc-protection,disruption")
         helm(self.folder, "install", RELEASE, CHART)
         self.wait_for_pods(3)
 
     def wait_for_pods(self, count):
         wait_until(lambda: len(self.uids("pods")) == count, f"{count} pods", 120, 0.5)
 
-    def set_ready(self, *states):
+    def set_ready(self, *states, ordinals=range(3)):
         """The kubelet's part. The pods have been in these states for longer than minReadySeconds."""
-        for ordinal, ready in enumerate(states):
+        for ordinal, ready in zip(ordinals, states):
             status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": "2020-01-01T00:00:00Z"}]}
             self.kubectl("patch", f"pod/{RELEASE}-coterie-{ordinal}", "--subresource=status", "--type=merge", "-p", json.dumps({"status": status}))
 
@@ -222,6 +250,48 @@ class AtAnApiServer(WithFolder):
         before = self.uids("pods")
         upgrade(6000)
         wait_until(lambda: replaced() == [2], "the pod that is not ready to be replaced", 60, 0.5)
+
+    def test_the_witness_never_stops_together_with_a_node(self):
+        name, witness = f"{RELEASE}-coterie", f"{RELEASE}-coterie-{WITNESS}"
+        restart = {"podAnnotations": {"restarted": "1"}}
+
+        def upgrade(**values):
+            return helm(self.folder, "upgrade", RELEASE, CHART, "--no-hooks", values={**WITNESSED, **values})
+
+        def wait_for_budget(healthy, allowed):
+            expected = {"expectedPods": 3, "currentHealthy": healthy, "disruptionsAllowed": allowed}
+            wait_until(lambda: expected.items() <= self.get(f"pdb/{name}")["status"].items(), f"the budget {expected}", 60, 0.5)
+
+        def wait_replaced(pod):
+            wait_until(lambda: self.uids("pods").get(pod) not in (None, before[pod]), f"{pod} to be replaced", 60, 0.5)
+
+        self.install_with_controllers()
+        self.set_ready(True, True, True)
+        self.assertRaisesRegex(AssertionError, "an upgrade of its own", upgrade, **restart)
+        self.assertNotIn("OUTDATED", upgrade())
+        wait_until(lambda: set(self.uids("pods")) == {f"{name}-0", f"{name}-1", witness}, "the witness in the place of a node", 60, 0.5)
+        before = self.uids("pods")
+        wait_for_budget(healthy=2, allowed=0)
+        self.assertRaisesRegex(AssertionError, f"{witness} is not ready", upgrade, **restart)
+        self.set_ready(True, ordinals=[WITNESS])
+        wait_for_budget(healthy=3, allowed=1)
+        self.assertRaisesRegex(AssertionError, f"patch pvc data-{witness} -p", upgrade, witness={"enabled": True, "storage": {"size": "20Gi"}})
+
+        notes = upgrade(**restart)
+        for ordinal in 1, 0:
+            wait_replaced(f"{name}-{ordinal}")
+            self.set_ready(True, ordinals=[ordinal])
+        self.assertEqual(self.uids("pods")[witness], before[witness])
+        for command in re.findall(r"kubectl ([^&\n]*)", notes.partition("OUTDATED")[2]):
+            self.kubectl(*shlex.split(command))
+        wait_replaced(witness)
+        self.assertNotIn("OUTDATED", upgrade(**restart))
+
+        hook = only(render(self.folder, WITNESSED), "Job")["spec"]["template"]
+        self.create({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "hook"}, "spec": hook["spec"]})
+        upgrade(witness={"enabled": False}, **restart)
+        wait_until(lambda: witness not in self.uids("pods"), "the witness to go", 60, 0.5)
+        self.assertIn(f"data-{witness}", self.uids("pvc"))
 
     def test_install_scale_and_change_everything(self):
         name, values = f"{RELEASE}-coterie", {"storage": EVERYTHING["storage"], "backup": {"enabled": True}}

@@ -14,7 +14,7 @@ import unittest
 import redis
 
 from runtime import SOURCE, Host, ImageTest, enter_own_namespaces, run
-from chart import DOMAIN, RELEASE, TOOLS, Release, hooks, only, require_tools, tool_environment
+from chart import DOMAIN, RELEASE, TOOLS, WITNESS, Release, hooks, only, require_tools, tool_environment
 from certificates import Authority
 from harness import BINARY, Background, wait_until
 
@@ -28,7 +28,11 @@ PATIENT = {"settings": {"election-timeout": "1s", "memory-limit": "1gb"}}
 
 
 def pod_name(ordinal):
-    return f"{NAME}-{ordinal}.{NAME}-nodes.{DOMAIN}"
+    return f"{NAME}-{ordinal}.{NAME}-{'witness' if ordinal == WITNESS else 'nodes'}.{DOMAIN}"
+
+
+def node_id(ordinal):
+    return 1000 if ordinal == WITNESS else ordinal + 1
 
 
 class Compose(ImageTest):
@@ -80,22 +84,23 @@ class Chart(ImageTest):
     def status(self, release, ordinal):
         return json.loads(self.client(release, ordinal).execute_command("COTERIE", "STATUS"))
 
-    def wait_for_voters(self, release, count):
+    def wait_for_voters(self, release, count, witness=False):
         def members(ordinal):
             return [(member["id"], member["voter"]) for member in self.status(release, ordinal)["members"]]
 
-        wait_until(lambda: all(members(ordinal) == [(node + 1, True) for node in range(count)] for ordinal in release.pods), f"{count} voters and no other", 60)
+        expected = [(node_id(ordinal), True) for ordinal in [*range(count), *[WITNESS] * witness]]
+        wait_until(lambda: all(members(ordinal) == expected for ordinal in release.pods), f"{count} voters and no other", 60)
 
     def back_up(self, release, **options):
         release.run_job(only(release.objects, "CronJob")["spec"]["jobTemplate"]["spec"], **options)
         wait_until(lambda: self.client(release, 0).info().get("backup_last_verified_time"), "the verified backup to be recorded")
 
-    def certificates_for_each_pod(self, count):
+    def certificates_for_each_pod(self, pods):
         """As docs/operate/kubernetes.md makes them."""
         certs = self.folder / "certs"
-        run(BINARY, "certs", "create", "--dir", certs, "--host", SERVICE, "--cluster", ",".join(f"{pod + 1}={pod_name(pod)}:7579" for pod in range(count)))
+        run(BINARY, "certs", "create", "--dir", certs, "--host", SERVICE, "--cluster", ",".join(f"{node_id(pod)}={pod_name(pod)}:7579" for pod in pods))
         return {kind: {"ca.crt": (certs / authority).read_bytes(),
-                       **{f"{NAME}-{pod}.{end}": (certs / f"node-{pod + 1}/{kind}.{end}").read_bytes() for pod in range(count) for end in ("crt", "key")}}
+                       **{f"{NAME}-{pod}.{end}": (certs / f"node-{node_id(pod)}/{kind}.{end}").read_bytes() for pod in pods for end in ("crt", "key")}}
                 for kind, authority in (("server", "ca.crt"), ("peer", "peer-ca.crt"))}
 
     def shared_certificates(self):
@@ -110,7 +115,7 @@ class Chart(ImageTest):
     def test_with_tls_from_three_to_five_to_three_and_up_again_while_a_client_writes(self):
         values = {**PATIENT, "tls": {"enabled": True, "serverSecret": "server", "peerSecret": "peer", "perPod": True}, "encryptionSecret": "key",
                   "backup": {"enabled": True, "keySecret": "key"}}
-        release = Release(self.site, values, {**self.certificates_for_each_pod(5), "key": {"key": os.urandom(32)}}, zones="abc").install()
+        release = Release(self.site, values, {**self.certificates_for_each_pod(range(5)), "key": {"key": os.urandom(32)}}, zones="abc").install()
         writer, counts = self.client(release, 1), []
 
         def write(stop):
@@ -197,6 +202,59 @@ class Chart(ImageTest):
                    "the pod to be missed")
         with self.assertRaisesRegex(subprocess.SubprocessError, "node 2 is down"):
             release.run_job(only(hooks(release.objects, "pre-rollback"), "Job")["spec"])
+
+    def restart_each_pod(self, release):
+        """The others take writes meanwhile."""
+        for ordinal in release.replicas():
+            self.assertEqual(release.delete_pod(ordinal), 0)
+            wait_until(lambda: self.client(release, int(ordinal == 0)).mset({"{a}": ordinal, "{b}": ordinal}), f"a write without pod {ordinal}")
+            release.start_pod(ordinal)
+            release.wait_ready()
+            self.assertEqual(self.client(release, 0).mget("{a}", "{b}"), [str(ordinal)] * 2)
+
+    def test_a_witness_with_shards_tls_and_backups(self):
+        values = {**PATIENT, "replicas": 2, "witness": {"enabled": True}, "shards": 2, "encryptionSecret": "key", "backup": {"enabled": True},
+                  "storage": {"tiering": True}, "tls": {"enabled": True, "serverSecret": "server", "peerSecret": "peer", "perPod": True}}
+        release = Release(self.site, values, {**self.certificates_for_each_pod([0, 1, WITNESS]), "key": {"key": os.urandom(32)}}, zones="abc").install()
+        release.run_job(only(hooks(release.objects, "post-install"), "Job")["spec"])
+
+        def votes_in_both_groups():
+            listed = json.loads(self.client(release, 0).execute_command("COTERIE", "SHARD", "LIST"))
+            return listed["settled"] and [group.get("witness") for group in listed["groups"]] == [node_id(WITNESS)] * 2
+
+        wait_until(votes_in_both_groups, "the witness to vote in both groups", 60, 0.2)
+        self.restart_each_pod(release)
+        self.back_up(release)
+        release.upgrade(witness={"enabled": False})
+        release.upgrade(witness={"enabled": True})
+        wait_until(votes_in_both_groups, "the witness to vote again", 60, 0.2)
+
+    def test_a_witness_takes_the_place_of_a_node_and_leaves_and_returns(self):
+        release = Release(self.site, PATIENT).install()
+        for replicas, witness in (2, True), (3, False), (2, True):
+            release.upgrade(replicas=replicas, witness={"enabled": witness})
+            self.wait_for_voters(release, replicas, witness)
+        self.assertEqual(self.status(release, WITNESS)["role"], "witness")
+        self.restart_each_pod(release)
+        for ordinal in 0, 1:
+            release.pods[ordinal].stop(signal.SIGKILL)
+        wait_until(lambda: release.probe(WITNESS, "readinessProbe") == 503, "the witness to miss its leader", step_s=0.5)
+        self.assertEqual([release.probe(WITNESS, kind) for kind in ("startupProbe", "livenessProbe")], [200, 200])
+
+    def test_the_hook_refuses_a_witness_beside_one_node(self):
+        release = Release(self.site, {**PATIENT, "replicas": 1}).install()
+        with self.assertRaisesRegex(subprocess.SubprocessError, "needs two voters with data"):
+            release.upgrade(replicas=2, witness={"enabled": True})
+
+    def test_the_hook_stops_a_rollback_while_the_witness_is_down(self):
+        release = Release(self.site, {**PATIENT, "replicas": 2, "witness": {"enabled": True}}).install()
+        hook = only(hooks(release.objects, "pre-rollback"), "Job")["spec"]
+        release.run_job(hook)
+        release.delete_pod(WITNESS)
+        wait_until(lambda: "down" in str(self.client(release, 0).execute_command("COTERIE MEMBER LIST")), "the witness to be missed")
+        self.assertRaisesRegex(subprocess.SubprocessError, "node 1000 is down", release.run_job, hook)
+        release.upgrade(witness={"enabled": False})
+        self.wait_for_voters(release, 2)
 
     def test_shared_certificates_metrics_and_a_backup_to_s3(self):
         minio = pathlib.Path(os.environ.get("COTERIE_MINIO", "missing"))

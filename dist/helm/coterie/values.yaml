@@ -8,11 +8,28 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Change it with `helm upgrade`, never with `kubectl scale`: a hook tells the cluster which members it has.
+# The nodes with data. Change it with `helm upgrade`, never with `kubectl scale`: a hook tells the cluster which members it has.
 replicas: 3
 membersHook:
   enabled: true
   deadlineSeconds: 280
+
+# One more pod, which votes and holds no data (docs/operate/witness.md). It is meant for `replicas: 2`.
+# It gets a change only when you delete it. The values below take the place of the nodes' own, and it shares the others.
+witness:
+  enabled: false
+  storage:
+    # Its log grows for as long as a node with data is away.
+    size: 10Gi
+    className: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 256Mi
+  nodeSelector: {}
+  tolerations: []
 
 # RollingUpdate: a change restarts the pods one by one, and is refused if that would stop a pod while another is not ready.
 # OnDelete: a pod gets a change only when you delete it.

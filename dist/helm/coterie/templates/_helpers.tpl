@@ -12,10 +12,21 @@ app.kubernetes.io/name: coterie
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
-{{/* The nodes, without the pods of jobs. */}}
+{{/* The nodes with data. */}}
 {{- define "coterie.nodeLabels" -}}
 {{ include "coterie.labels" . }}
 app.kubernetes.io/component: node
+{{- end -}}
+
+{{/* Selects the nodes with data and the witness. */}}
+{{- define "coterie.memberSelector" -}}
+{{- if include "coterie.hasWitness" . -}}
+matchLabels: {{- include "coterie.labels" . | nindent 2 }}
+matchExpressions:
+  - {key: app.kubernetes.io/component, operator: In, values: [node, witness]}
+{{- else -}}
+matchLabels: {{- include "coterie.nodeLabels" . | nindent 2 }}
+{{- end -}}
 {{- end -}}
 
 {{- define "coterie.domain" -}}
@@ -27,6 +38,9 @@ app.kubernetes.io/component: node
 {{- $name := include "coterie.name" . -}}
 {{- range $pod := until (int .Values.replicas) -}}
 {{ if $pod }},{{ end }}{{ add1 $pod }}={{ $name }}-{{ $pod }}.{{ $name }}-nodes.{{ include "coterie.domain" $ }}:7579
+{{- end -}}
+{{- if include "coterie.hasWitness" . -}}
+,{{ include "coterie.witnessId" . }}={{ include "coterie.witnessHost" . }}:7579
 {{- end -}}
 {{- end -}}
 

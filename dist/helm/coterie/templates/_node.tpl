@@ -1,9 +1,9 @@
-{{/* The template of the nodes' pods. Any change of it restarts them. */}}
+{{/* The template of the nodes' pods. Any change of it restarts them. With .isWitness, it is that of the witness. */}}
 {{- define "coterie.nodePod" -}}
 {{- $name := include "coterie.name" . -}}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" -}}
 metadata:
-  labels: {{- merge (include "coterie.nodeLabels" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
+  labels: {{- merge (include (empty .isWitness | ternary "coterie.nodeLabels" "coterie.witnessLabels") . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
   annotations: {{- merge (dict "checksum/settings" (toJson .Values.settings | sha256sum)) .Values.podAnnotations | toYaml | nindent 4 }}
 spec:
   {{- include "coterie.pod" . | nindent 2 }}
@@ -14,17 +14,21 @@ spec:
   affinity:
     podAntiAffinity:
       {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "coterie.nodeLabels" . | fromYaml)) }}
-      {{- if eq .Values.spread.machines "required" }}
+      {{- if .isWitness }}
+      {{- include "coterie.witnessAntiAffinity" . | nindent 6 }}
+      {{- else if eq .Values.spread.machines "required" }}
       requiredDuringSchedulingIgnoredDuringExecution: {{- list $apart | toYaml | nindent 8 }}
       {{- else }}
       preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $apart) | toYaml | nindent 8 }}
       {{- end }}
+  {{- if not .isWitness }}
   topologySpreadConstraints:
     - topologyKey: {{ .Values.spread.zoneLabel | quote }}
       maxSkew: 1
       whenUnsatisfiable: {{ eq .Values.spread.zones "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
       labelSelector:
         matchLabels: {{- include "coterie.nodeLabels" . | nindent 10 }}
+  {{- end }}
   containers:
     - name: coterie
       {{- include "coterie.container" . | nindent 6 }}
@@ -42,7 +46,9 @@ spec:
         - serve
         - --config=/etc/coterie/settings/coterie.toml
         - --node=auto
-        {{- if .Values.storage.tiering }}
+        {{- if .isWitness }}
+        - --witness
+        {{- else if .Values.storage.tiering }}
         - --tiering=yes
         {{- end }}
         - --zone
@@ -88,7 +94,18 @@ spec:
         timeoutSeconds: 5
         failureThreshold: {{ div .Values.probes.livenessSeconds 10 }}
       readinessProbe:
+        {{- if .isWitness }}
+        # Its /readyz always fails.
+        exec:
+          command:
+            - coterie
+            - status
+            - --ready
+            - --url={{ include "coterie.scheme" . }}://{{ include "coterie.witnessHost" . }}:7379
+            {{- include "coterie.loginArguments" . | nindent 12 }}
+        {{- else }}
         httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+        {{- end }}
         periodSeconds: 2
         timeoutSeconds: 5
         failureThreshold: 3
@@ -133,16 +150,16 @@ spec:
 
 {{/* Kubernetes refuses any change of a StatefulSet's claim template, and would not pass it on to the claims. */}}
 {{- define "coterie.checkSize" -}}
-{{- $size := .chart.Values.storage.size -}}
+{{- $size := .size -}}
 {{- $old := (first .running.spec.volumeClaimTemplates).spec.resources.requests.storage -}}
 {{- $growth := sub (include "coterie.bytes" $size) (include "coterie.bytes" $old) -}}
 {{- if lt $growth 0 -}}
-{{- fail (printf "volumes cannot shrink: set storage.size to %s or more" $old) -}}
+{{- fail (printf "volumes cannot shrink: set %s to %s or more" .value $old) -}}
 {{- else if gt $growth 0 -}}
-{{- $name := include "coterie.name" .chart -}}
-{{- $kubectl := printf "\n  kubectl -n %s" .chart.Release.Namespace -}}
+{{- $name := .running.metadata.name -}}
+{{- $kubectl := printf "\n  kubectl -n %s" .running.metadata.namespace -}}
 {{- $claims := "" -}}
-{{- range until (int (.running.spec.replicas | default .chart.Values.replicas)) -}}
+{{- range until (int (.running.spec.replicas | default .replicas)) -}}
 {{- $claims = printf "%s data-%s-%d" $claims $name . -}}
 {{- end -}}
 {{- $patch := printf `%s patch pvc%s -p '{"spec":{"resources":{"requests":{"storage":"%s"}}}}'` $kubectl $claims $size -}}
@@ -152,13 +169,23 @@ spec:
 
 {{/*
 Fails if a rolling restart would stop a pod while another is not ready. With parallel pods, Kubernetes goes down from the highest pod and waits
-for each, but does not look at lower ones. So the pods that are not ready must be the highest.
+for each, but does not look at lower ones. So the pods that are not ready must be the highest. It never looks at the witness.
 */}}
 {{- define "coterie.checkRestart" -}}
 {{- $name := include "coterie.name" .chart -}}
 {{- $down := "" -}}
-{{- range $ordinal := until (int (min .running .chart.Values.replicas)) -}}
-{{- $podName := printf "%s-%d" $name $ordinal -}}
+{{- $pods := list -}}
+{{- if include "coterie.hasWitness" .chart -}}
+{{- $witness := include "coterie.witnessName" .chart -}}
+{{- if not (lookup "apps/v1" "StatefulSet" .chart.Release.Namespace $witness) -}}
+{{- fail "this upgrade would restart the nodes before the witness votes: set witness.enabled in an upgrade of its own" -}}
+{{- end -}}
+{{- $pods = list (printf "%s-0" $witness) -}}
+{{- end -}}
+{{- range until (int (min .running .chart.Values.replicas)) -}}
+{{- $pods = append $pods (printf "%s-%d" $name .) -}}
+{{- end -}}
+{{- range $podName := $pods -}}
 {{- $pod := lookup "v1" "Pod" $.chart.Release.Namespace $podName -}}
 {{- $ready := false -}}
 {{- range dig "status" "conditions" list $pod -}}

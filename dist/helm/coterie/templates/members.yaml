@@ -1,5 +1,6 @@
 {{- if .Values.membersHook.enabled }}
 {{- $name := include "coterie.name" . }}
+{{- $url := printf "%s://%s-0.%s-nodes.%s:7379" (include "coterie.scheme" .) $name $name (include "coterie.domain" .) }}
 {{- /* An upgrade that keeps the nodes must also work while the cluster is down. Without access to Kubernetes, lookup finds nothing. */}}
 {{- $settings := dig "data" "coterie.toml" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
 {{- $same := contains (include "coterie.cluster" . | quote) $settings }}
@@ -23,6 +24,24 @@ spec:
     spec:
       {{- include "coterie.pod" . | nindent 6 }}
       restartPolicy: Never
+      {{- if include "coterie.hasWitness" . }}
+      # `member set` would add it as a node with data.
+      initContainers:
+        - name: witness
+          {{- include "coterie.container" . | nindent 10 }}
+          args:
+            - member
+            - add
+            - {{ include "coterie.witnessId" . | quote }}
+            - {{ include "coterie.witnessHost" . }}:7579
+            - --witness
+            - --url={{ $url }}
+            {{- include "coterie.loginArguments" . | nindent 12 }}
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+            limits: {memory: 128Mi}
+          volumeMounts: {{- include "coterie.clientMounts" . | nindent 12 }}
+      {{- end }}
       containers:
         - name: members
           {{- include "coterie.container" . | nindent 10 }}
@@ -34,7 +53,7 @@ spec:
             {{- if eq (include "coterie.updateStrategy" .) "RollingUpdate" }}
             - --before-restart
             {{- end }}
-            - --url={{ include "coterie.scheme" . }}://{{ $name }}-0.{{ $name }}-nodes.{{ include "coterie.domain" . }}:7379
+            - --url={{ $url }}
             {{- include "coterie.loginArguments" . | nindent 12 }}
           resources:
             requests: {cpu: 10m, memory: 64Mi}

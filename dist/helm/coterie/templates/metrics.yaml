@@ -6,8 +6,7 @@ metadata:
   name: {{ include "coterie.name" . }}
   labels: {{- merge (include "coterie.labels" . | fromYaml) .Values.metrics.labels | toYaml | nindent 4 }}
 spec:
-  selector:
-    matchLabels: {{- include "coterie.nodeLabels" . | nindent 6 }}
+  selector: {{- include "coterie.memberSelector" . | nindent 4 }}
   podMetricsEndpoints:
     - port: http
       path: /metrics

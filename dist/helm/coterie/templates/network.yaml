@@ -39,14 +39,12 @@ metadata:
   name: {{ $name }}
   labels: {{- include "coterie.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "coterie.nodeLabels" . | nindent 6 }}
+  podSelector: {{- include "coterie.memberSelector" . | nindent 4 }}
   policyTypes: [Ingress]
   ingress:
     - ports: [{port: 7579}]
       from:
-        - podSelector:
-            matchLabels: {{- include "coterie.nodeLabels" . | nindent 14 }}
+        - podSelector: {{- include "coterie.memberSelector" . | nindent 12 }}
     - ports: [{port: 7379}, {port: 7479}{{ if .Values.clusterPort }}, {port: 7429}{{ end }}]
       {{- with .Values.networkPolicy.from }}
       from:

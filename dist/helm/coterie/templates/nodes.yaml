@@ -7,7 +7,7 @@
 {{- include "coterie.checkRestart" (dict "chart" . "running" $running.spec.replicas) }}
 {{- end }}
 {{- if $running }}
-{{- include "coterie.checkSize" (dict "chart" . "running" $running) }}
+{{- include "coterie.checkSize" (dict "running" $running "replicas" .Values.replicas "value" "storage.size" "size" .Values.storage.size) }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -51,5 +51,4 @@ metadata:
 spec:
   # Any two pods may hold copies of one group. A pod is ready only when all its replicas have caught up.
   maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "coterie.nodeLabels" . | nindent 6 }}
+  selector: {{- include "coterie.memberSelector" . | nindent 4 }}
