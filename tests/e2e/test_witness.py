@@ -52,7 +52,6 @@ class Witness(ClusterTest):
             urllib.request.urlopen(f"http://127.0.0.1:{cluster[3].http_port}/readyz")
         self.assertNotIn(str(cluster[3].resp_port), str(leader.client().execute_command("CLUSTER", "SLOTS")))
         self.assertRaises(redis.ResponseError, leader.client().execute_command, "COTERIE", "TRANSFER", 3)
-        self.assertIn("cannot be sharded", cluster.shard("add").stderr)
         self.assertEqual(run("status", "--url", leader.url()).returncode, 0)
         leader.kill()
         self.assertEqual(cluster.leader().client().getset("key", "next"), "value")

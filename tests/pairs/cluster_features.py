@@ -34,7 +34,7 @@ class Upgrade(Feature):
             wait_until(lambda: node.status()["feature_level"] == level, f"node {node.number} to be at level {level}")
 
     def give_way(self):
-        least = 13 if {"backup", "shards"} <= {kind.name() for kind in self.test.features} else 0  # for a continuous backup of shards
+        least = 18 if {Witness, Shards} <= set(self.test.features) else 0
         self._hold_at(max(least, self.newest - 1, *(kind.level for kind in self.test.features)))  # so that the other feature still sees the level rise
 
     def node_flags(self, node):
@@ -91,20 +91,22 @@ class Witness(Feature):
 
     def __init__(self, stage):
         super().__init__(stage)
-        self.wanted = True
         self.number_in = collections.defaultdict(lambda: 3)  # by cluster; a restored one begins with its third node as the witness
 
     def set_up(self):
         """replaces a node with a witness"""
-        if self.wanted:
-            old, new = self.stage.nodes[-1], self.stage.cluster.new_node()
-            self.number_in[new.cluster] = new.number
-            self.stage.replace(old, new, "--witness")
+        stage = self.stage
+        for group in self._groups():
+            stage.coterie("shard", "set", group["id"], "--copies", 2, *stage.access())
+        old, new = stage.nodes[-1], stage.cluster.new_node()
+        self.number_in[new.cluster] = new.number
+        stage.replace(old, new, "--witness")
 
     def exercise(self):
         """kills the other two nodes in turn, so that the witness must pass the newest writes on"""
         stage = self.stage
         ahead, behind = stage.nodes[:2]
+        self._wait_for_votes()
         behind.kill()
         stage.order(stage.app(ahead), 10)
         ahead.kill()
@@ -113,20 +115,23 @@ class Witness(Feature):
         stage.cluster.wait_ready([stage.start(ahead)])
 
     def check(self):
-        """the witness follows the log, holds no keys, and refuses reads"""
-        if self.wanted:
-            node, commit = self._node(), self.stage.cluster.leader().status()["commit"]
-            wait_until(lambda: node.status()["commit"] >= commit, "the witness to have the newest entries")
+        """the witness follows the log, votes in every group, holds no keys, and refuses reads"""
+        self._wait_for_votes()
+        node, commit = self._node(), self.stage.cluster.leader().status()["commit"]
+        wait_until(lambda: node.status()["commit"] >= commit, "the witness to have the newest entries")
+        self.test.assertEqual(node.status("DIGEST").get("group_digests"), None)
+        if not self._groups():  # with shards, each node reports the keys of the whole cluster
             self.test.assertEqual(node.status()["keys"], 0)
-            self.test.assertRaisesRegex(redis.ResponseError, "is a witness", node.client().get, "shop:x")
-
-    def give_way(self):
-        self.wanted = False
-        if self._node() in self.stage.members:
-            self.stage.replace(self._node(), self.stage.cluster.new_node())
+        self.test.assertRaisesRegex(redis.ResponseError, "is a witness", node.client().get, "shop:x")
 
     def node_flags(self, node):
-        return ["--witness"] if self.wanted and node.number == self.number_in[node.cluster] else []
+        return ["--witness"] if node.number == self.number_in[node.cluster] else []
+
+    def _groups(self):
+        return self.stage.cluster.wait_settled()["groups"] if self.stage.admin().info("sharding") else []
+
+    def _wait_for_votes(self):
+        wait_until(lambda: all(group.get("witness") == self._node().number for group in self._groups()), "the witness to vote in every group", step_s=0.1)
 
     def _node(self):
         return self.stage.cluster[self.number_in[self.stage.cluster]]
@@ -146,7 +151,7 @@ class Shards(Feature):
         self._shard("remove", oldest)
 
     def check(self):
-        """both groups are on all nodes, and together hold each key once"""
+        """both groups are on all nodes with data, and together hold each key once"""
         numbers, client = [node.number for node in self.stage.nodes], self.stage.admin()
         self.test.assertEqual([(group["slot_count"], sorted(group["members"])) for group in self.stage.cluster.wait_settled()["groups"]], [(8192, numbers)] * 2)
         count, keys = client.pipeline().dbsize().keys().execute()

@@ -23,7 +23,6 @@ REFUSALS = [
     *(Gap(Upgrade, feature, "run this version|unknown command number",
           "The feature is refused while a node is too old. The test then upgrades to the last level but one, if that has the feature.")
       for feature in FEATURES if feature.level > RELEASE_LEVEL),
-    Gap(Witness, Shards, "witness.*sharded|sharded.*witness", "A sharded cluster cannot have a witness. The test goes on with an ordinary node in its place."),
 ]
 
 # The check of `feature` fails with this message. The test fails if that check passes.

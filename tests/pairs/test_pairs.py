@@ -69,8 +69,9 @@ class Scenario(ClusterTest):
     def add_tests(cls, features):
         for pair in itertools.combinations(features, 2):
             setattr(cls, f"test_{pair[0].name()}_with_{pair[1].name()}", lambda self, pair=pair: self.play(pair))
-        for one in Shards, Witness:  # they exclude each other
+        for one in Shards, Witness:  # each changes how the others work
             setattr(cls, f"test_all_but_{one.name()}", lambda self, one=one: self.play([kind for kind in features if kind is not one]))
+        cls.test_all = lambda self: self.play(features)
 
 
 class Pairs(Scenario):
@@ -101,7 +102,7 @@ def load_tests(loader, tests, _):
         return tests
     part, parts = map(int, os.environ["COTERIE_PART"].split("/"))
     names = loader.getTestCaseNames(Pairs)
-    first = [name for name in names if re.search("upgrade|all_but", name)]
+    first = [name for name in names if re.search("upgrade|test_all", name)]
     return unittest.TestSuite(map(Pairs, first if part == 1 else [name for name in names if name not in first][part - 2::parts - 1]))
 
 
