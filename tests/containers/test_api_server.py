@@ -94,7 +94,8 @@ class Rendering(WithFolder):
         for selector in (policy["podSelector"], policy["ingress"][0]["from"][0]["podSelector"],
                          *(only(objects, kind)["spec"]["selector"] for kind in ("PodDisruptionBudget", "PodMonitor"))):
             self.assertEqual([selects(selector, pod) for pod in (node, witness, job)], [True, True, False])
-        self.assertEqual([one["metadata"]["name"] for one in objects if one["kind"] == "Service" and selects({"matchLabels": one["spec"]["selector"]}, witness)],
+        services = [one for one in objects if one["kind"] == "Service"]
+        self.assertEqual([one["metadata"]["name"] for one in services if selects({"matchLabels": one["spec"]["selector"]}, witness)],
                          [f"{RELEASE}-coterie-witness"])
 
     def test_the_values_of_a_release_without_those_of_the_witness_will_do(self):

@@ -33,7 +33,7 @@ class JournalUpgrade(ClusterTest):
                 self.assertEqual(cluster[number].terminate(), 0)
                 writes.let_pass()
                 cluster.binary = program
-                cluster.wait_ready([cluster[number].start()]).wait_planned_leaders()  # so both versions lead some groups
+                cluster.wait_ready([cluster[number].start()]).wait_settled()
                 writes.let_pass()
             wait_until(lambda: all(node.status()["feature_level"] > RELEASE_LEVEL for node in nodes), "the level to rise")
             wait_until(lambda: all(b"numbers" in journal_of(node).read_bytes() for node in nodes), "writes in each journal", step_s=0.2)
