@@ -28,7 +28,7 @@ coterie_module(state DIR server/state UNITY NO_CATCH HEADERS state WITH_SUBFOLDE
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
 coterie_module(node DIR server/node UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_host coterie_sim)
 coterie_module(shard DIR server/shard UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS USES coterie_node coterie_state TEST_USES coterie_host coterie_sim)
-coterie_module(host DIR server/host UNITY NO_CATCH HEADERS node USES coterie_node coterie_shard coterie_journal TEST_USES coterie_sim)
+coterie_module(host DIR server/host UNITY NO_CATCH HEADERS node USES coterie_node coterie_shard coterie_journal)
 coterie_module(connection DIR server/connection UNITY NO_CATCH HEADERS node WITH_SUBFOLDERS RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
 coterie_module(turn DIR server/turn UNITY NO_CATCH HEADERS node USES coterie_connection coterie_host TEST_USES coterie_sim)
 coterie_module(http DIR server/http UNITY RARE_PATHS USES coterie_net)
