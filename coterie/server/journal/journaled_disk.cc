@@ -103,7 +103,7 @@ void JournaledDisk::sync(std::string_view name, Done done) {
   disk_.sync(name, std::move(done));
 }
 
-// The disk keeps the order on a file. So what is no longer held when a read completes was there to be read.
+// The disk keeps the order on a file, so a completed read has seen every append that is not held.
 world::Disk::ReadDone JournaledDisk::with_held(std::string_view name, uint64_t offset,
                                                ReadDone done) const {
   const std::shared_ptr<Segment> segment = find(name);
