@@ -243,7 +243,7 @@ void Node::answer_clients() {
 Instant Node::sync_logs() {
   journal::Journal& shared = storage_->disk().journal();
   if (held_.size() > 1 && !shared.is_allowed() && control_.has(Feature::shared_journal) &&
-      control_.poll_copies(control_.summary().applied, {.synced = true}).synced_here)
+      control_.count_copies(control_.last_applied(), true).synced_here)
     shared.allow(control_.options().log.segment_bytes);
   return storage_->disk().end_turn();
 }

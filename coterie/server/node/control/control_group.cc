@@ -112,16 +112,6 @@ Ticket ControlGroup::ask_others(const std::vector<std::string>& words, Duration 
   return questions_.ask(ticket, words, timeout) ? ticket : 0;
 }
 
-Reply ControlGroup::copies(bool synced) const {
-  return replica_ ? replica_->copies().count(replica_->last_applied(), synced) : no_copies(synced);
-}
-
-Ticket ControlGroup::await_copies(const CopiesWanted& wanted) {
-  const Ticket ticket = tickets_.take();
-  return replica_ && replica_->copies().await(ticket, replica_->last_applied(), wanted) ? ticket
-                                                                                        : 0;
-}
-
 // Peers -------------------------------------------------------------------------------------------
 
 Hello ControlGroup::own_hello() const {

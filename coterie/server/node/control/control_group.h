@@ -1,5 +1,5 @@
 // The control group has every node of the cluster as a member, and holds all data until the cluster is
-// sharded. So it also does what concerns the node as a whole: it keeps the links to the peers, follows
+// sharded. So it also does what concerns the node as a whole: it stores the addresses of the peers, follows
 // zones and drains, carries questions between the nodes, and delivers the writes of EVENTUAL.
 #pragma once
 
@@ -38,8 +38,6 @@ class ControlGroup final : public Group, public EventualGateway {
 
   // As in the interfaces of messages/interfaces.h.
   Ticket ask_others(const std::vector<std::string>& words, Duration timeout);
-  Reply copies(bool synced) const;
-  Ticket await_copies(const CopiesWanted& wanted);
   std::optional<Duration> drain_grace() const { return zones_.grace(); }
 
   void cancel(Ticket ticket) override;

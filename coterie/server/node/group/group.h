@@ -60,11 +60,13 @@ class Group : public GroupPort {
   Reply dry_run(const state::Rehearse& request) const;  // as State::rehearse
   FrozenCopies::Handle add_frozen_copy(FrozenCopies::Use use, std::function<void()> drop);
   bool owns(const state::Keyspace& keys) const;
-  // REQUIRES of these three: is_enrolled(). As in BackupLog and Copies.
+  // REQUIRES of these five: is_enrolled(). As in BackupLog and Copies.
   LogPosition position() const { return replica_->backup_log().position(); }
   void read_entries(Index first, Index last,
                     const std::function<void(const Result<LogPiece>&)>& done);
-  CopyCount poll_copies(Index entry, const CopiesWanted& wanted);
+  Copies::Committed last_applied() const { return replica_->last_applied(); }
+  CopyCount count_copies(const Copies::Committed& entry, bool synced) const;
+  CopyCount poll_copies(const Copies::Committed& entry, const CopiesWanted& wanted);
 
   void on_frame(NodeId from, const Payload& frame);
   virtual void on_link(NodeId peer, world::LinkChange change);

@@ -43,6 +43,7 @@ ConsensusReport Group::consensus() const {
           .leased_rounds = replica_->leased_rounds(),
           .read_activity = replica_->read_activity(),
           .applied_bytes = replica_->applied_bytes(),
+          .progress_changes = replica_->copies().changes(),
           .majority_room = replica_->majority_room()};
 }
 
@@ -100,8 +101,12 @@ void Group::read_entries(Index first, Index last,
   replica_->backup_log().read_entries(first, last, done);
 }
 
-CopyCount Group::poll_copies(Index entry, const CopiesWanted& wanted) {
-  return replica_->copies().poll({entry, majority()}, wanted);
+CopyCount Group::count_copies(const Copies::Committed& entry, bool synced) const {
+  return replica_->copies().count(entry, synced);
+}
+
+CopyCount Group::poll_copies(const Copies::Committed& entry, const CopiesWanted& wanted) {
+  return replica_->copies().poll(entry, wanted);
 }
 
 }  // namespace coterie::node

@@ -56,6 +56,7 @@ struct ConsensusReport {
   bool may_vote = false;
   Index last = {}, commit = {}, membership_index = {};
   uint64_t leased_rounds = 0, read_activity = 0, applied_bytes = 0;  // as in Replica
+  uint64_t progress_changes = 0;                                     // Copies::changes()
   DiskRoom majority_room = {};
 };
 

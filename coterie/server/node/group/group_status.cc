@@ -28,7 +28,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   const state::BackupTimes& backups = replica.state().settings().backups;
   if (backups.taken_ms > 0) status.backups.last = WallTime{backups.taken_ms};
   if (backups.verified_ms > 0) status.backups.last_verified = WallTime{backups.verified_ms};
-  status.waiting = replica.session().waiting() + replica.copies().waiting();
+  status.waiting = replica.session().waiting();
   status.log_bytes = raft.log_bytes();
   // A witness has nothing to apply, so it does not lag while it keeps entries for an absent node.
   status.applied = raft.is_witness() ? raft.commit() : replica.state().applied();

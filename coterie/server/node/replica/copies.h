@@ -36,15 +36,15 @@ class Copies {
     Index index;
     size_t majority = 1;  // so many nodes have written it, or it would not be committed
   };
-  // See Durability::copies and Durability::await_copies. False: there are enough already.
-  Reply count(const Committed& entry, bool synced) const;
-  bool await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted);
-  // For a caller that does the waiting itself: counts, and asks for what is missing.
+  CopyCount count(const Committed& entry, bool synced) const {
+    return {own_.synced >= entry.index, others_with(entry, synced)};
+  }
+  // Counts, and asks for what is missing. Frames get lost and nodes start again, so a caller that waits
+  // repeats it.
   CopyCount poll(const Committed& entry, const CopiesWanted& wanted);
-  bool cancel(Ticket ticket) { return waits_.erase(ticket) > 0; }
-  // Its time is over now. False: it does not wait here.
-  bool unblock(Ticket ticket);
-  size_t waiting() const { return waits_.size(); }
+  uint64_t changes() const {
+    return changes_;
+  }  // rises when a count that was polled may have risen
   // Whether a client of any node has begun to wait since the last call.
   bool take_asked() { return std::exchange(asked_, false); }
 
@@ -55,15 +55,8 @@ class Copies {
 
   // `written`: this node's log has all committed entries up to it.
   void end_turn(Index written);
-  Instant next_deadline() const { return waits_.empty() ? Instant::never() : look_at_; }
-  std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
 
  private:
-  struct Wait {
-    Committed entry;
-    CopiesWanted wanted;
-    Instant deadline;
-  };
   struct Peer {
     LogProgress has;
     std::optional<LogProgress> wants;  // of this node
@@ -75,14 +68,9 @@ class Copies {
   };
 
   int64_t others_with(const Committed& entry, bool synced) const;
-  CopyCount count_of(const Committed& entry, bool synced) const {
-    return {own_.synced >= entry.index, others_with(entry, synced)};
-  }
-  void ask_for(const LogProgress& missing);
-  bool enough(const Committed& entry, const CopiesWanted& wanted) const;
+  void ask_peers();
   void follow_syncs();
   void report();
-  void serve_waits();
 
   GroupIo& io_;
   store::Log& log_;
@@ -90,11 +78,10 @@ class Copies {
   Index sync_wanted_;
   std::optional<Sync> sync_;      // under way
   std::map<NodeId, Peer> peers_;  // those that run and know these messages
-  std::map<Ticket, Wait> waits_;
-  Instant look_at_{0};  // nothing changes for the waits before
-  Instant ask_at_{0};
+  LogProgress wanted_;            // of the peers
+  bool asks_peers_ = false;       // in this turn
   bool asked_ = false;
-  std::vector<std::pair<Ticket, Response>> answers_;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace coterie::node

@@ -112,13 +112,13 @@ void Replica::read(Ticket ticket, const state::CommandDefinition& definition, ui
 }
 
 void Replica::cancel(Ticket ticket) {
-  if (!snapshotter_.saves().cancel(ticket) && !reads_.cancel(ticket) && !copies_.cancel(ticket))
+  if (!snapshotter_.saves().cancel(ticket) && !reads_.cancel(ticket))
     session_.cancel(ticket, core_.io.now());
 }
 
 bool Replica::unblock(Ticket ticket) {
   core_.io.want_turn();
-  return copies_.unblock(ticket) || session_.unblock(ticket, core_.io.now());
+  return session_.unblock(ticket, core_.io.now());
 }
 
 void Replica::save(Ticket ticket) {
@@ -393,14 +393,13 @@ std::vector<std::pair<Ticket, Response>> Replica::take_answers() {
   if (answers.empty()) answers.swap(reads);
   answers.insert(answers.end(), std::make_move_iterator(reads.begin()),
                  std::make_move_iterator(reads.end()));
-  for (auto& answer : copies_.take_answers()) answers.push_back(std::move(answer));
   for (auto& saved : snapshotter_.saves().take_answers()) answers.push_back(std::move(saved));
   return answers;
 }
 
 Instant Replica::next_deadline() const {
   Instant next = std::min({core_.raft.next_deadline(), reads_.next_deadline(), next_probe(),
-                           copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
+                           session_.next_deadline(sends_own_writes())});
   next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline(),
                    core_.tiering->next_deadline()});
   if (core_.entries_wait) next = std::min(next, core_.io.now().monotonic + waiting_entries_look);

@@ -29,8 +29,9 @@ node::CopyCount lower_count(const node::CopyCount& one, const node::CopyCount& o
   return {one.synced_here && other.synced_here, std::min(one.others, other.others)};
 }
 
-bool holds_writes(const state::GroupRecord& group) {
-  return group.id == state::control_group || !group.slots.empty();
+// Other nodes may have a weaker --fsync than this one, so such a request counts the syncs.
+bool awaits_syncs(const node::CopiesWanted& wanted) {
+  return wanted.synced && (wanted.synced_here || wanted.others > 0);
 }
 
 }  // namespace
@@ -41,34 +42,47 @@ ClusterCopies::ClusterCopies(NodeGroups& groups, node::ControlGroup& control)
                  [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
 }
 
+std::span<const state::GroupRecord> ClusterCopies::data_groups() const {
+  if (groups_.map() == nullptr) return {};
+  return std::span(groups_.map()->groups).subspan(1);
+}
+
 // A majority has written what is acknowledged. It has synced that only under --fsync always.
-node::CopyCount ClusterCopies::guaranteed(const state::GroupRecord& group, bool synced) const {
-  if (!control_.is_enrolled() ||
-      (synced && control_.options().log.fsync != store::FsyncMode::always))
-    return {};
-  const size_t others =
-      group.id == state::control_group ? control_.majority() - 1 : group.members.size() / 2;
+node::CopyCount ClusterCopies::guaranteed(size_t others, bool synced) const {
+  if (synced && control_.options().log.fsync != store::FsyncMode::always) return {};
   return {true, static_cast<int64_t>(others)};
 }
 
+// Peers report syncs only when they are asked, which must not hide what the data groups guarantee.
+node::CopyCount ClusterCopies::count_in_control(const node::Copies::Committed& entry,
+                                                const node::CopiesWanted& wanted) const {
+  if (wanted.synced && !awaits_syncs(wanted) && !data_groups().empty())
+    return guaranteed(entry.majority - 1, true);
+  return control_.count_copies(entry, wanted.synced);
+}
+
 Reply ClusterCopies::count(bool synced) const {
-  if (groups_.map() == nullptr) return control_.copies(synced);
-  node::CopyCount lowest{true, INT64_MAX};
-  for (const state::GroupRecord& group : groups_.map()->groups) {
-    if (holds_writes(group)) lowest = lower_count(lowest, guaranteed(group, synced));
+  if (!control_.is_enrolled()) return node::no_copies(synced);
+  node::CopyCount lowest = count_in_control(control_.last_applied(), {.synced = synced});
+  for (const state::GroupRecord& group : data_groups()) {
+    if (!group.slots.empty())
+      lowest = lower_count(lowest, guaranteed(group.members.size() / 2, synced));
   }
   return lowest.reply(synced);
 }
 
 node::Ticket ClusterCopies::await(const node::CopiesWanted& wanted) {
-  if (groups_.map() == nullptr) return control_.await_copies(wanted);
-  const node::Catalog* control = control_.catalog();
-  if (control == nullptr || !control->has(Feature::few_control_voters))
+  if (!control_.is_enrolled()) return 0;
+  const bool asks_leaders = !data_groups().empty();
+  if (asks_leaders && !control_.has(Feature::few_control_voters))
     return 0;  // older nodes do not answer
-  const Instant now = look_at_ = groups_.now().monotonic;
+  const Instant now = groups_.now().monotonic;
   const node::Ticket ticket = groups_.tickets().take();
-  waits_.emplace(ticket,
-                 Wait{wanted, now, wanted.timeout ? now + *wanted.timeout : Instant::never(), now});
+  Wait wait{wanted, control_.last_applied(), now,
+            wanted.timeout ? now + *wanted.timeout : Instant::never(), now};
+  if (survey(ticket, wait, now).satisfies(wanted) && !asks_leaders) return 0;
+  waits_.emplace(ticket, std::move(wait));
+  look_at_ = now;
   return ticket;
 }
 
@@ -82,7 +96,8 @@ bool ClusterCopies::unblock(node::Ticket ticket) {
 void ClusterCopies::take_answers(node::Group::Answers& answers) {
   if (waits_.empty()) return;
   const Instant now = groups_.now().monotonic;
-  if (now < look_at_) return;
+  const uint64_t changes = control_.consensus().progress_changes;
+  if (std::exchange(progress_changes_, changes) == changes && now < look_at_) return;
   look_at_ = Instant::never();
   for (auto at = waits_.begin(); at != waits_.end();) {
     Wait& wait = at->second;
@@ -103,17 +118,15 @@ node::CopyCount ClusterCopies::survey(node::Ticket ticket, Wait& wait, Instant n
   const bool asks = now >= wait.ask_at;
   if (asks)
     wait.ask_at = now + std::clamp((now - wait.began_at) / 2, copies_pause_min, copies_pause_max);
-  node::CopyCount lowest{true, INT64_MAX};
-  for (const state::GroupRecord& group : groups_.map()->groups) {
-    if (!holds_writes(group)) continue;
-    const bool is_control = group.id == state::control_group;
-    if (!is_control && COTERIE_MUTANT("shard-wait-asks-only-control")) continue;
-    const NodeId asked = is_control ? groups_.self() : groups_.leader(group.id);
+  node::CopyCount lowest = count_in_control(wait.control_entry, wanted);
+  if (asks) control_.poll_copies(wait.control_entry, wanted);
+  for (const state::GroupRecord& group : data_groups()) {
+    if (group.slots.empty() || COTERIE_MUTANT("shard-wait-asks-only-control")) continue;
+    const NodeId asked = groups_.leader(group.id);
     const Heard& heard = wait.groups[group.id];
-    // Other nodes may have a weaker --fsync than this one, so syncs are counted where they can be.
-    const bool awaits_syncs = wanted.synced && (wanted.synced_here || wanted.others > 0);
-    const bool is_counted = heard.index || (awaits_syncs && asked);
-    const node::CopyCount known = is_counted ? heard.count : guaranteed(group, wanted.synced);
+    const bool is_counted = heard.index || (awaits_syncs(wanted) && asked);
+    const node::CopyCount known =
+        is_counted ? heard.count : guaranteed(group.members.size() / 2, wanted.synced);
     lowest = lower_count(lowest, known);
     if (!asks || !asked || known.satisfies(wanted)) continue;
     const CopiesMessage question{false,
@@ -139,12 +152,12 @@ void ClusterCopies::on_message(NodeId from, const Payload& bytes) {
     return;
   }
   node::Group* own = groups_.find(message->group);
-  if (own == nullptr || !own->is_enrolled()) return;
-  if (message->group != state::control_group && !own->consensus().proposing) return;
+  if (own == nullptr || !own->consensus().proposing) return;
   if (!message->index) message->index = own->summary().applied;
   message->is_answer = true;
-  message->count = own->poll_copies(
-      message->index, {message->count.others, message->synced, message->count.synced_here});
+  message->count =
+      own->poll_copies({message->index, own->majority()},
+                       {message->count.others, message->synced, message->count.synced_here});
   groups_.send(from, Topic::copies, to_wire(*message));
 }
 

@@ -1,10 +1,11 @@
 // WAIT and WAITAOF. A connection's writes may be in any group, so the reply is the
 // lowest count of all groups. The leader of a data group stands for "this node": it is asked again and
 // again which replicas have what it had applied at the first question (node/replica/copies.h).
-// The only group of an unsharded cluster need not be asked again: it answers when it has the copies.
+// For the control group, this node asks its own replica.
 #pragma once
 
 #include <map>
+#include <span>
 
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/node_groups.h"
@@ -16,7 +17,7 @@ class ClusterCopies {
  public:
   ClusterCopies(NodeGroups& groups, node::ControlGroup& control);  // both outlive it
 
-  // As in node::Durability. The first tells only what holds for every acknowledged write.
+  // As in node::Durability. Of data groups, the first tells only what holds for every acknowledged write.
   Reply count(bool synced) const;
   node::Ticket await(const node::CopiesWanted& wanted);
   // False: it does not wait here.
@@ -34,19 +35,24 @@ class ClusterCopies {
   };
   struct Wait {
     node::CopiesWanted wanted;
+    node::Copies::Committed control_entry;
     Instant began_at;
     Instant deadline;
     Instant ask_at;
     std::map<GroupId, Heard> groups = {};
   };
 
-  node::CopyCount guaranteed(const state::GroupRecord& group, bool synced) const;
+  std::span<const state::GroupRecord> data_groups() const;
+  node::CopyCount guaranteed(size_t others, bool synced) const;
+  node::CopyCount count_in_control(const node::Copies::Committed& entry,
+                                   const node::CopiesWanted& wanted) const;
   node::CopyCount survey(node::Ticket ticket, Wait& wait, Instant now);
   void on_message(NodeId from, const Payload& bytes);
 
   NodeGroups& groups_;
   node::ControlGroup& control_;
   std::map<node::Ticket, Wait> waits_;
+  uint64_t progress_changes_ = 0;  // of the control group
   Instant look_at_{INT64_MIN};
 };
 

@@ -1,6 +1,6 @@
 // This node's part in a data group, with the service through which the links of all nodes reach it. The
 // shard map says who its members are and who should lead it. It knows them only by their ids, since the
-// control group keeps the links.
+// control group stores their addresses.
 #pragma once
 
 #include <map>
