@@ -26,13 +26,15 @@ TEST(RdbTransfer, IsRefusedUnderCriticalPressure) {
               ::testing::StartsWith("-TRYAGAIN this node is short of memory"));
 }
 
-TEST(RdbTransfer, EndsUnderCriticalPressure) {
+TEST(RdbTransfer, EndsWhenTheNodeDropsItsCopy) {
   ExportingNode exporting;
   exporting.gateway.pressure = node::MemoryPressure::high;
   exporting.ask_for_file();
   ASSERT_TRUE(exporting.is_sending());
-  exporting.gateway.pressure = node::MemoryPressure::critical;
+  ASSERT_FALSE(exporting.gateway.drop_export.expired());
+  (*exporting.gateway.drop_export.lock())();
   exporting.hub.turn({});
+  EXPECT_TRUE(exporting.gateway.drop_export.expired());
   EXPECT_FALSE(exporting.is_sending());
   EXPECT_TRUE(exporting.reader.closed());
 }

@@ -105,6 +105,9 @@ class Node final : public world::Process,
   std::optional<Ticket> save() override;
   Ticket read_backup(uint64_t reader, const BackupRequest& request) override;
   void end_backup(uint64_t reader) override;
+  std::shared_ptr<const void> register_export(std::function<void()> drop) override {
+    return control_.add_frozen_copy(FrozenCopies::Use::rdb_file, std::move(drop));
+  }
 
  private:
   enum class Stop : uint8_t { none, draining, closing };

@@ -22,6 +22,8 @@ struct RdbTransfer {
   bool wants_keys = true;
   state::rdb::Target target;
 
+  std::shared_ptr<const void> registration;  // of the frozen copy, until the file has ended
+
   // Freezes the state. `seed`: any number that a client cannot foresee.
   void begin(const state::StateData& state, uint64_t seed);
   // In a sharded cluster the node brings each piece from the groups (Durability::read_backup).
@@ -30,7 +32,7 @@ struct RdbTransfer {
   bool is_relayed() const { return is_relayed_; }
   // Its pieces take time to come, so the connection must not close when its output is empty.
   bool has_pauses() const { return is_relayed_ || values_ != nullptr; }
-  void abandon() { file_.reset(), values_.reset(), is_relayed_ = false; }
+  void abandon() { file_.reset(), values_.reset(), registration.reset(), is_relayed_ = false; }
   bool has_piece() const {
     return file_ && (values_ == nullptr || (has_values_ && table_->storage() != nullptr));
   }

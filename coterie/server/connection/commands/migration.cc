@@ -51,10 +51,6 @@ void end_export_if_stalled(Services& services) {
     end_export(*client);
 }
 
-bool has_memory_for_export(const Services& services) {
-  return services.view().memory_pressure() != node::MemoryPressure::critical;
-}
-
 // Called when the node has applied all that was acknowledged before SYNC. Returns the refusal, if any.
 Reply begin_export(Services& services, Client& client) {
   RdbTransfer& transfer = *client.info().rdb_transfer;
@@ -65,7 +61,7 @@ Reply begin_export(Services& services, Client& client) {
         "NOPERM an RDB file holds all data: the user must be allowed to read every key with DUMP");
   }
   if (state->keys_dropped()) return reply_error(node::loading_snapshot_error);
-  if (transfer.wants_keys && !has_memory_for_export(services))
+  if (transfer.wants_keys && services.view().memory_pressure() == node::MemoryPressure::critical)
     return reply_error("TRYAGAIN this node is short of memory: wait, or ask another");
   end_export_if_stalled(services);
   if (transfer.wants_keys && receiver_of_keys(services) != nullptr)
@@ -73,15 +69,20 @@ Reply begin_export(Services& services, Client& client) {
   const uint64_t seed = services.process().random_bits().value_or(state->applied().value);
   transfer.wants_keys && state->data().shard != nullptr ? transfer.begin_relay(seed)
                                                         : transfer.begin(state->data(), seed);
-  if (transfer.has_pauses() && !transfer.is_relayed()) {
+  if (!transfer.wants_keys || transfer.is_relayed()) return {};
+  transfer.registration = services.durability().register_export([&client] { end_export(client); });
+  if (transfer.has_pauses()) {
     services.clients().reads_stored_values = client.info().id;
     services.want_turn();
   }
   return {};
 }
 
-void fetch_for_export(Services& services) {
+}  // namespace
+
+void tend_export(Services& services) {
   ClientId& id = services.clients().reads_stored_values;
+  if (id == 0) return;
   Client* client = services.clients().find(id);
   if (client == nullptr || !client->info().rdb_transfer->under_way()) {
     id = 0;
@@ -91,14 +92,6 @@ void fetch_for_export(Services& services) {
     client->info().last_active = services.now().monotonic;
   }
   if (client != nullptr) client->touch();
-}
-
-}  // namespace
-
-void tend_export(Services& services) {
-  if (services.clients().reads_stored_values != 0) fetch_for_export(services);
-  Client* client = has_memory_for_export(services) ? nullptr : receiver_of_keys(services);
-  if (client != nullptr) end_export(*client);
 }
 
 Outcome run_coterie_import(LocalCall& call) {

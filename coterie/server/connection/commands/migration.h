@@ -11,8 +11,8 @@ Outcome run_coterie_import(LocalCall& call);
 Outcome run_replconf(LocalCall& call);
 Outcome run_sync(LocalCall& call);
 Outcome refuse_replication(LocalCall& call);
-// In each turn. Under critical pressure it closes the client that is being sent the keys, since a file
-// has no place for an error. So it does if a stored value is lost.
+// In each turn. Fetches stored values for the client that is being sent the keys. If one is lost, it closes
+// the client, since a file has no place for an error.
 void tend_export(Services& services);
 
 }  // namespace coterie::server

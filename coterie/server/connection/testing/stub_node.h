@@ -58,6 +58,12 @@ class StubNode : public node::Gateway,
   std::optional<node::Ticket> save() override { return {}; }
   node::Ticket read_backup(uint64_t, const node::BackupRequest&) override { return 0; }
   void end_backup(uint64_t) override {}
+  std::shared_ptr<const void> register_export(std::function<void()> drop) override {
+    auto registration = std::make_shared<std::function<void()>>(std::move(drop));
+    drop_export = registration;
+    return registration;
+  }
+  std::weak_ptr<std::function<void()>> drop_export;
 
   node::Ticket write_eventually(const state::CommandDefinition&, uint8_t,
                                 std::span<const std::string_view>, state::Caller,

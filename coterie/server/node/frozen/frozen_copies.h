@@ -13,7 +13,18 @@ namespace coterie::node {
 
 class FrozenCopies {
  public:
-  enum class Use : uint8_t { snapshot, backup, digest, view, dry_run, script, search, follower };
+  enum class Use : uint8_t {
+    snapshot,
+    backup,
+    digest,
+    view,
+    dry_run,
+    script,
+    search,
+    follower,
+    rdb_file,
+    slot_move
+  };
   enum class Shortage : uint8_t {
     between_entries,
     within_entry,  // a request that has begun needs the memory

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -68,6 +70,9 @@ class Durability {
   virtual Ticket read_backup(uint64_t reader, const BackupRequest& request) = 0;
   // Releases what is held for the reader.
   virtual void end_backup(uint64_t reader) = 0;
+  // Registers the frozen copy of an RDB file while the result is held. `drop` is called when the node
+  // needs the memory (frozen/frozen_copies.h). REQUIRES: the node is in a cluster
+  virtual std::shared_ptr<const void> register_export(std::function<void()> drop) = 0;
 };
 
 }  // namespace coterie::node

@@ -98,6 +98,9 @@ class Groups {
   virtual node::StateSnapshot snapshot(GroupId group) const = 0;
   // At that replica. REQUIRES: summary(group).has_keys
   virtual Reply dry_run(GroupId group, const state::Rehearse& request) const = 0;
+  // Registers a frozen copy of moving slots with that replica, as node::Durability::register_export does.
+  virtual std::shared_ptr<const void> register_move(GroupId group,
+                                                    const std::function<void()>& drop) = 0;
   // False after a start, while this node may know only an older feature level of the control group.
   virtual bool has_caught_up() const { return true; }
   // For a request that needs a higher feature level than this node knows of.

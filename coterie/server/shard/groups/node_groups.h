@@ -54,6 +54,10 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Reply dry_run(GroupId group, const state::Rehearse& request) const override {
     return find(group)->dry_run(request);
   }
+  std::shared_ptr<const void> register_move(GroupId group,
+                                            const std::function<void()>& drop) override {
+    return find(group)->add_frozen_copy(node::FrozenCopies::Use::slot_move, drop);
+  }
   node::GroupIndexes group_indexes() const override;
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;

@@ -117,9 +117,8 @@ void Mover::drive(GroupId from, Sender& sender, bool leads) {
   const bool map_changed = std::exchange(sender.map_version, map.version) != map.version;
   sender.source.pace.set_rate(map.move_bytes_per_second);
   if (sender.batch != nullptr) {
-    const BatchPlan& plan = sender.batch->plan();
-    if (!leads || plan.bytes > spare_bytes_for_batch(groups_, options_.limits) ||
-        (map_changed && is_outdated(plan)))
+    if (!leads || sender.registration == nullptr ||
+        (map_changed && is_outdated(sender.batch->plan())))
       sender.batch->give_up();
     sender.batch->turn();
     if (sender.batch->ended()) end_batch(sender);
@@ -194,11 +193,15 @@ bool Mover::start(Sender& sender, const BatchPlan& plan, const BatchLimits& limi
   sender.batch =
       std::make_unique<SlotBatch>(groups_, coordinator_, sender.source, plan, limits,
                                   options_.patience * (1 << std::min(target.failures, 3u)));
+  sender.registration = groups_.register_move(plan.from, [this, &sender, bytes = plan.bytes] {
+    if (bytes > spare_bytes_for_batch(groups_, options_.limits)) sender.registration.reset();
+  });
   return true;
 }
 
 void Mover::end_batch(Sender& sender) {
   const std::unique_ptr<SlotBatch> batch = std::move(sender.batch);
+  sender.registration.reset();
   const BatchPlan& plan = batch->plan();
   Target& target = sender.targets[plan.to];
   node::MoveReport& report = target.report;

@@ -48,6 +48,7 @@ class Mover {
   struct Sender {
     SlotBatch::Source source;
     std::unique_ptr<SlotBatch> batch;
+    std::shared_ptr<const void> registration;  // of the batch. Null: its memory is needed
     std::map<GroupId, Target> targets;
     GroupId last_target;
     uint64_t map_version = 0;  // that the batch was compared with

@@ -387,7 +387,10 @@ TEST_F(MoverTest, MovesOnlySmallBatchesWhileMemoryIsShort) {
   plan_move(source_group, target_group);
   run_until([&] { return arriving_bytes() > 0; });
   groups.pressure = node::MemoryPressure::critical;
-  for (int i = 0; i < 2'000; ++i) step();
+  for (int i = 0; i < 2'000; ++i) {
+    groups.frozen_copies.relieve(node::FrozenCopies::Shortage::between_entries);
+    step();
+  }
   EXPECT_GT(groups.state_of(target_group)->keys(), 0u);
   EXPECT_GE(groups.state_of(source_group)->keys(), 50u);
   EXPECT_NE(report().error.find("short of memory"), std::string::npos);

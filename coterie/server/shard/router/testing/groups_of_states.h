@@ -1,6 +1,7 @@
 // For tests: Groups whose replicas are bare states.
 #pragma once
 
+#include "coterie/server/node/frozen/frozen_copies.h"
 #include "coterie/server/shard/groups/groups.h"
 
 namespace coterie::shard {
@@ -22,9 +23,14 @@ class GroupsOfStates : public Groups {
   node::StateSnapshot snapshot(GroupId group) const override {
     return state_of(group) != nullptr ? node::snapshot_of(*state_of(group)) : nullptr;
   }
+  std::shared_ptr<const void> register_move(GroupId, const std::function<void()>& drop) override {
+    return frozen_copies.add(node::FrozenCopies::Use::slot_move, drop);
+  }
   Reply dry_run(GroupId group, const state::Rehearse& request) const override {
     return state_of(group)->rehearse(request);
   }
+
+  node::FrozenCopies frozen_copies;
 
  private:
   mutable node::CatalogPublisher catalogs_;
