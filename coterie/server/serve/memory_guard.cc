@@ -130,6 +130,8 @@ void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Ins
   if (now >= next_look_at_limit_) {
     next_look_at_limit_ = now + limit_look_interval;
     follow_limit(world);
+  } else if (groups.all_rest() && looks_while_ready_ == looks_of_a_start) {
+    return;
   }
   // In a sharded cluster the fullest replica speaks for the node.
   const node::Group* fullest = &node;

@@ -21,9 +21,14 @@ constexpr const char* safeguards_attribute = "user.coterie.safeguards";
 }  // namespace
 
 ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& context,
-                                 const Logins& logins, ProtectionBoard& board,
-                                 const ServeOptions& options)
-    : world_(world), context_(context), logins_(logins), board_(board), options_(options) {
+                                 const node::Group& control, const Logins& logins,
+                                 ProtectionBoard& board, const ServeOptions& options)
+    : world_(world),
+      context_(context),
+      control_(control),
+      logins_(logins),
+      board_(board),
+      options_(options) {
   timer_ = world_.call_at(world_.now().monotonic, [this] { look(); });
 }
 
@@ -55,7 +60,7 @@ Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const
 void ProtectionWatch::look() {
   const Instant now = world_.now().monotonic;
   timer_ = world_.call_at(now + protection_look_interval, [this] { look(); });
-  const node::NodeStatus status = context_.view().status();
+  const node::NodeStatus status = control_.status();
   std::vector<NodeId> reachable;
   for (const node::MemberStatus& member : status.members) {
     if (member.connected && !member.silent) reachable.push_back(member.node);

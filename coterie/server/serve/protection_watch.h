@@ -9,6 +9,7 @@
 #include "coterie/server/connection/access/protection.h"
 #include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/net/net_world.h"
+#include "coterie/server/node/group/group.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::server {
@@ -16,8 +17,8 @@ namespace coterie::server {
 class ProtectionWatch {
  public:
   // All outlive it.
-  ProtectionWatch(world::NetWorld& world, const NodeContext& context, const Logins& logins,
-                  ProtectionBoard& board, const ServeOptions& options);
+  ProtectionWatch(world::NetWorld& world, const NodeContext& context, const node::Group& control,
+                  const Logins& logins, ProtectionBoard& board, const ServeOptions& options);
   ~ProtectionWatch() { world_.cancel(timer_); }
   ProtectionWatch(const ProtectionWatch&) = delete;
   ProtectionWatch& operator=(const ProtectionWatch&) = delete;
@@ -30,6 +31,7 @@ class ProtectionWatch {
 
   world::NetWorld& world_;
   const NodeContext& context_;
+  const node::Group& control_;
   const Logins& logins_;
   ProtectionBoard& board_;
   const ServeOptions& options_;

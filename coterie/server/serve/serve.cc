@@ -191,7 +191,8 @@ class Server {
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(hub_->tenants(), hub_->counters(), *listener_, http_.get());
     advertise();
-    protection_watch_.emplace(*world_, *hub_, hub_->logins(), protections_, options_);
+    protection_watch_.emplace(*world_, *hub_, node_->control(), hub_->logins(), protections_,
+                              options_);
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
     guard_.start(*world_, options_.data);
     return {};
@@ -330,8 +331,8 @@ class Server {
 
   // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.
   uint64_t read_activity() {
-    uint64_t sum = 0;
-    for (const auto& [id, group] : node_->held_groups()) sum += group->consensus().read_activity;
+    const uint64_t sum =
+        node_->control().consensus().read_activity + node_->groups().replicas().read_activity();
     return sum / node_->held_groups().size();
   }
 

@@ -12,7 +12,7 @@ namespace coterie::shard {
 
 namespace {
 
-constexpr Duration budget_watch_interval = milliseconds(5);
+constexpr Duration budget_watch_interval = milliseconds(5), resting_watch_interval = seconds(1);
 constexpr unsigned survey_readings_max = 8;
 constexpr uint64_t bytes_of_a_survey = 4u << 20;
 
@@ -48,9 +48,10 @@ void Surveyor::turn(Instant now) {
 
 void Surveyor::begin_if_due(Instant now) {
   if (stage_ != Stage::idle) return;
-  if (now >= std::min(watch_at_, due_at_)) {
+  const bool rests = !watch_is_owed_ && groups_.all_rest();
+  if (now >= std::min(rests ? watch_at_ + resting_watch_interval : watch_at_, due_at_)) {
     watch_led_groups(now);
-  } else if (!watch_is_owed_) {
+  } else if (!watch_is_owed_ && !rests) {
     watch_is_owed_ = std::ranges::any_of(led_, [&](const auto& one) {
       return groups_.summary(one.first).applied > one.second.applied;
     });

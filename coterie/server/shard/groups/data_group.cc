@@ -241,6 +241,7 @@ void DataGroup::end_turn(Instant now) {
   if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
   served_ = service_.serves();
   rested_ = rests();
+  read_activity_ = replica_ ? replica_->read_activity() : 0;
   due_at_ = std::min(wakes_at_, service_.next_deadline());
 }
 

@@ -42,6 +42,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   GroupService& service() { return service_; }
   bool serves() const { return touched_ ? service_.serves() : served_; }
   bool rests_untouched() const { return rested_ && !touched_; }
+  uint64_t read_activity() const { return read_activity_; }  // as in node::ConsensusReport
   bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
 
   bool can_read(uint64_t catalog) const;  // as in GroupRead
@@ -94,6 +95,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   // As of its last turn, so that a walk over all groups reads little of an idle one.
   bool served_ = false;
   bool rested_ = false;
+  uint64_t read_activity_ = 0;
   Instant due_at_{INT64_MIN};
 };
 

@@ -125,6 +125,8 @@ class Groups {
   virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
   // As in node::Gateway.
   virtual node::GroupIndexes group_indexes() const { return {}; }
+  // All groups with keys on this node rest, so walks over them find nothing new.
+  virtual bool all_rest() const { return false; }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

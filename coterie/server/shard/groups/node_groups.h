@@ -59,6 +59,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
     return find(group)->add_frozen_copy(node::FrozenCopies::Use::slot_move, drop);
   }
   node::GroupIndexes group_indexes() const override;
+  bool all_rest() const override {
+    return replicas_.all_rest() && map_ && map_->groups[0].slots.empty();
+  }
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;

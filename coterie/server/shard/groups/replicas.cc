@@ -134,10 +134,15 @@ const std::vector<GroupId>& Replicas::end_turn(Instant now) {
     for (auto& [group, files] : files_) files.turn(now);
   }
   worked_.clear();
+  all_rest_ = !all_.empty();
+  read_activity_ = 0;
   for (const auto& [group, replica] : all_) {
-    if (now < replica->next_deadline()) continue;
-    replica->end_turn(now);
-    worked_.push_back(group);
+    if (now >= replica->next_deadline()) {
+      replica->end_turn(now);
+      worked_.push_back(group);
+    }
+    all_rest_ = all_rest_ && replica->rests_untouched();
+    read_activity_ += replica->read_activity();
   }
   return worked_;
 }

@@ -18,7 +18,10 @@ bool has_slot_plan(const state::ShardMap& map) {
 }
 
 std::vector<state::SlotMove> moves_left(const state::ShardMap& map) {
-  return has_slot_plan(map) ? moves_towards(map, planned_owners(map)) : map.moves;
+  if (!has_slot_plan(map)) return map.moves;
+  const auto is_as_planned = [](const auto& group) { return group.slots == group.planned; };
+  if (std::ranges::all_of(map.groups, is_as_planned)) return {};
+  return moves_towards(map, planned_owners(map));
 }
 
 // So many nodes rarely die together. More likely the network is split, and copying their data would
