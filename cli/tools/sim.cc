@@ -306,7 +306,7 @@ const char* plan_flags_error(const SimFlags& given) {
   return nullptr;
 }
 
-// What to add to --seed for the same run.
+// What to add to --seed for the same run, apart from the flags that go with a focus.
 std::string flags_of_run(const SimFlags& given, const Flags& flags) {
   std::string text;
   if (given.everything) text += " --everything";
@@ -326,7 +326,6 @@ std::string flags_of_run(const SimFlags& given, const Flags& flags) {
   if (given.leases) text += " --leases";
   if (given.governor) text += " --governor";
   if (given.tiering) text += " --tiering";
-  if (given.local_delays) text += " --local-delays";
   if (given.witness) text += " --witness";
   if (given.progress) text += " --progress";
   return text;
@@ -413,6 +412,7 @@ int sim(Arguments arguments) {
   campaign.flags = flags_of_run(given, flags);
   plan.draws_focus =
       campaign.flags == " --everything" + (given.mutant.empty() ? "" : " --mutant " + given.mutant);
+  if (given.local_delays) campaign.flags += " --local-delays";
   if (!given.focus.empty()) {
     if (!plan.draws_focus)
       return refuse("--focus needs --everything, and goes with no other flag that shapes the run");

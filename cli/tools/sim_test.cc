@@ -65,6 +65,15 @@ TEST(SimCampaign, HasTheSameResultsInAnyNumberOfProcesses) {
               testing::AllOf(HasSubstr(": 5 runs"), HasSubstr("0 failed"), results("3")));
 }
 
+TEST(SimCampaign, LocalDelaysChangeAFocusedRun) {
+  const Typed plain = type({"sim", "--everything", "--focus", "transactions", "--seeds", "2..2"});
+  const Typed delayed =
+      type({"sim", "--everything", "--focus", "transactions", "--seeds", "2..2", "--local-delays"});
+  ASSERT_EQ(delayed.code, 0) << delayed.error;
+  EXPECT_NE(delayed.out.substr(delayed.out.find("digest"), 23),
+            plain.out.substr(plain.out.find("digest"), 23));
+}
+
 TEST(SimCampaign, RefusesAFocusThatCannotApply) {
   EXPECT_THAT(type({"sim", "--everything", "--focus", "cats"}).error, HasSubstr("no such focus"));
   EXPECT_THAT(type({"sim", "--focus", "log"}).error, HasSubstr("needs --everything"));

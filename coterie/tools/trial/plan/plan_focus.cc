@@ -439,6 +439,7 @@ std::optional<Plan> draw_focused(const PlanOptions& options) {
                            : std::ranges::find(focus_by_seed, options.focus, &Focus::name);
   if (focus == std::end(focus_by_seed) || focus->draw == nullptr) return {};
   Draft draft(options.seed);
+  draft.options.local_delays = options.local_delays;
   focus->draw(draft);
   Plan& plan = draft.plan;
   // A forgotten request ends by its timeout of 10 s. But SAVE may wait as long after a full disk.
