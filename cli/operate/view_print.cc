@@ -72,7 +72,7 @@ std::string view_table(const client::ClusterView& view, bool colour) {
       continue;
     }
     const std::string leader = node.leader ? std::to_string(*node.leader) : "-";
-    out += fmt::format("{}{:<11}{:<8}{:<6}{:<10}{:<10}{:<9}{:<9}{:<18}",
+    out += fmt::format("{}{:<11}{:<7} {:<5} {:<9} {:<9} {:<8} {:<8} {:<17} ",
                        node_and_zone(node.id, node.zone), node.role, leader, node.term, node.commit,
                        node.applied, node.keys, node.pid, node.resp);
     out += !node.ready     ? style.red("no: " + node.not_ready_reason)

@@ -36,6 +36,14 @@ TEST(ViewPrint, AsATable) {
   EXPECT_THAT(view_table(view, true), HasSubstr("\033[31m"));
 }
 
+TEST(ViewPrint, LongValuesStayApart) {
+  ClusterView view{{node_for_test(1, 1)}, 1};
+  view.nodes[0].resp = "coterie-0.coterie.default:7379";
+  view.nodes[0].commit = view.nodes[0].applied = 12'345'678'901;
+  EXPECT_THAT(view_table(view, false), HasSubstr(" 12345678901 12345678901 "));
+  EXPECT_THAT(view_table(view, false), HasSubstr(":7379 yes"));
+}
+
 TEST(ViewPrint, NodesThatDifferAreShownAndDegradeTheCluster) {
   ClusterView view{{node_for_test(1, 1), node_for_test(2, 1)}, 1};
   EXPECT_FALSE(view.degraded());
