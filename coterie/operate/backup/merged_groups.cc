@@ -148,7 +148,7 @@ Result<Replayed> MergedGroups::finish() {
   // A snapshot without a point is known by an index that the control group has reached a little later.
   all.applied = std::max(all.applied, snapshot_.position.index);
   state::install_voided_numbers(all, all.shard->voided_numbers);
-  all.room = nullptr;
+  all.budget = nullptr;
   whole.shards = std::exchange(all.shard, nullptr)->map;
   lacks_an_outbox(*whole.shards, snapshot_) ? overtake_feed_readers(all) : complete_feeds(all);
   whole.keys_of_shards = keys_;

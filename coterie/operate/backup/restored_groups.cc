@@ -11,7 +11,7 @@
 #include "coterie/operate/backup/merged_groups.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/server/state/data/feeds.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::backup {
@@ -126,7 +126,7 @@ Result<state::State> RestoredGroups::renewed(state::StateData data) const {
   shard.view_shares.clear();
   shard.reservations.clear();
   shard.messages_heard = shard.messages_followed = {};
-  if (data.room != nullptr) data.room = std::make_shared<state::GroupRoom>();
+  if (data.budget != nullptr) data.budget = std::make_shared<state::GroupBudget>();
   if (lacks_feed_entries_) {
     shard.outboxes.clear();
     overtake_feed_readers(data);

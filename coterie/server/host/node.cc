@@ -9,7 +9,7 @@
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/backups/cluster_backups.h"
-#include "coterie/server/shard/groups/cluster_copies.h"
+#include "coterie/server/shard/groups/replica_waits.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
 
@@ -43,8 +43,8 @@ Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
       tickets_(std::move(tickets)),
       control_(*control),
       groups_(std::make_unique<shard::NodeGroups>(world_, held_, control_, clients, *tickets_)),
-      copies_(std::make_unique<shard::ClusterCopies>(*groups_, control_)),
-      router_(std::make_unique<shard::Router>(*groups_, *tickets_, *copies_,
+      replica_waits_(std::make_unique<shard::ReplicaWaits>(*groups_, control_)),
+      router_(std::make_unique<shard::Router>(*groups_, *tickets_, *replica_waits_,
                                               router_options(control_, clients))),
       backups_(std::make_unique<shard::ClusterBackups>(
           *groups_, router_->lanes().coordinator(), router_->lanes().options(),
@@ -120,11 +120,11 @@ const DurationHistogram& Node::sync_times() const { return storage_->disk().sync
 
 // Copies of the data ------------------------------------------------------------------------------
 
-Reply Node::copies(bool synced) const { return copies_->count(synced); }
+Reply Node::count_replicas(bool synced) const { return replica_waits_->count(synced); }
 
-Ticket Node::await_copies(const CopiesWanted& wanted) {
+Ticket Node::await_replicas(const ReplicasWanted& wanted) {
   world_.want_turn();
-  return copies_->await(wanted);
+  return replica_waits_->await(wanted);
 }
 
 std::optional<Ticket> Node::save() {
@@ -231,7 +231,7 @@ void Node::answer_clients() {
   if (sharding_) sharding_->take_answers(answers_);
   if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
   append_answers(answers_, backups_->take_answers());
-  copies_->take_answers(answers_);
+  replica_waits_->take_answers(answers_);
   append_answers(answers_, placement_->take_answers());
   clients_.on_key_accesses();
   auto answers = std::exchange(answers_, {});
@@ -243,14 +243,14 @@ void Node::answer_clients() {
 Instant Node::sync_logs() {
   journal::Journal& shared = storage_->disk().journal();
   if (held_.size() > 1 && !shared.is_allowed() && control_.has(Feature::shared_journal) &&
-      control_.count_copies(control_.last_applied(), true).synced_here)
+      control_.count_replicas(control_.last_applied(), true).synced_here)
     shared.allow(control_.options().log.segment_bytes);
   return storage_->disk().end_turn();
 }
 
 void Node::send_and_sync() {
   Instant next = std::min({groups_->finish_turn(), sync_logs(), placement_->next_deadline(),
-                           router_->lanes().next_deadline(), copies_->next_deadline(),
+                           router_->lanes().next_deadline(), replica_waits_->next_deadline(),
                            backups_->next_deadline()});
   own_world_->network().end_turn(sharding_ && control_.has(Feature::bundled_frames));
   if (sharding_) next = std::min(next, sharding_->next_deadline());

@@ -19,7 +19,7 @@ class JournaledWorld;
 
 namespace coterie::shard {
 class ClusterBackups;
-class ClusterCopies;
+class ReplicaWaits;
 class NodeGroups;
 class Placement;
 struct Sharding;
@@ -100,8 +100,8 @@ class Node final : public world::Process,
   }
 
   // Durability
-  Reply copies(bool synced) const override;
-  Ticket await_copies(const CopiesWanted& wanted) override;
+  Reply count_replicas(bool synced) const override;
+  Ticket await_replicas(const ReplicasWanted& wanted) override;
   std::optional<Ticket> save() override;
   Ticket read_backup(uint64_t reader, const BackupRequest& request) override;
   void end_backup(uint64_t reader) override;
@@ -138,7 +138,7 @@ class Node final : public world::Process,
   GroupMap held_;
   ControlGroup& control_;
   std::unique_ptr<shard::NodeGroups> groups_;
-  std::unique_ptr<shard::ClusterCopies> copies_;
+  std::unique_ptr<shard::ReplicaWaits> replica_waits_;
   std::unique_ptr<shard::Router> router_;
   std::unique_ptr<shard::ClusterBackups> backups_;
   std::unique_ptr<shard::Placement> placement_;

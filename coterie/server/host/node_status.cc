@@ -8,7 +8,7 @@
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
-#include "coterie/server/shard/groups/cluster_copies.h"
+#include "coterie/server/shard/groups/replica_waits.h"
 #include "coterie/server/shard/sharding.h"
 #include "coterie/server/state/data/import_record.h"
 
@@ -122,8 +122,8 @@ std::string Node::full_disk_warning() const {
       own = own || (replica != nullptr && replica->disk_is_full());
     }
   }
-  const DiskRoom room = control_.consensus().majority_room;
-  if (majority) return "the disks of a majority are full: " + room.advice();
+  const FreeSpace space = control_.consensus().majority_space;
+  if (majority) return "the disks of a majority are full: " + space.advice();
   return own ? "the disk of this node is full: make room" : "";
 }
 
@@ -146,7 +146,7 @@ NodeStatus Node::status() const {
   if (governor_) governor_->add_to(status.memory);
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
-  status.waiting += router_->lanes().waiting() + copies_->waiting();
+  status.waiting += router_->lanes().waiting() + replica_waits_->waiting();
   status.sync_times = sync_times();
   // A detour must not hide a broken link from the operator.
   for (MemberStatus& member : status.members) {

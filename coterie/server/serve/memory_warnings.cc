@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/cluster_settings.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::server {
@@ -18,9 +18,9 @@ std::string MemoryWarnings::observe(const state::State& state) {
   const uint64_t credit =
       state.settings().ceiling_is_nominal ? 0 : state::credit_bytes(state.data());
   // A node of a sharded cluster has only a part of maxmemory.
-  const auto& room = state.data().room;
+  const auto& budget = state.data().budget;
   const bool concerns_node =
-      state.data().shard == nullptr || (room != nullptr && room->shares.node.limit > ceiling);
+      state.data().shard == nullptr || (budget != nullptr && budget->shares.node.limit > ceiling);
   if (concerns_node && ceiling > 0 && !state.settings().tiering && maxmemory + credit > ceiling &&
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(

@@ -109,9 +109,9 @@ TEST(ShardedWait, CountsTheCopiesOfTheWeakestGroupAndSyncsThem) {
                            [](auto& options) { options.log.fsync = store::FsyncMode::never; });
   cluster.change({.count = 1});
   ASSERT_TRUE(cluster.settles());
-  const auto after_a_write = [&](const node::CopiesWanted& wanted) {
+  const auto after_a_write = [&](const node::ReplicasWanted& wanted) {
     cluster.run({"incr", "counter"});
-    return cluster.await([&](node::Node& node) { return node.await_copies(wanted); });
+    return cluster.await([&](node::Node& node) { return node.await_replicas(wanted); });
   };
   EXPECT_EQ(after_a_write({.others = 2}), ":2\r\n");
   EXPECT_EQ(after_a_write({.others = 2, .synced = true, .synced_here = true}),

@@ -316,13 +316,13 @@ TEST_F(WholeNodes, SaveAllTheirReplicasBeforeTheyAnswer) {
 
 TEST_F(WholeNodes, ClaimSyncedCopiesOnlyIfEveryWriteIsSynced) {
   shard();
-  EXPECT_EQ(at(outsider_).node->copies(true).text(), "*2\r\n:1\r\n:1\r\n");
+  EXPECT_EQ(at(outsider_).node->count_replicas(true).text(), "*2\r\n:1\r\n:1\r\n");
   options_.log.fsync = store::FsyncMode::never;
   simulation_.crash(NodeId(outsider_));
   simulation_.start(NodeId(outsider_));
   ASSERT_EQ(ask(outsider_, write("incr", {"counter"})), ":1\r\n");
-  EXPECT_EQ(at(outsider_).node->copies(true).text(), "*2\r\n:0\r\n:0\r\n");
-  EXPECT_EQ(at(outsider_).node->copies(false).text(), ":1\r\n");
+  EXPECT_EQ(at(outsider_).node->count_replicas(true).text(), "*2\r\n:0\r\n:0\r\n");
+  EXPECT_EQ(at(outsider_).node->count_replicas(false).text(), ":1\r\n");
 }
 
 TEST_F(WholeNodes, HandTheirGroupsOverWhenTheyStop) {

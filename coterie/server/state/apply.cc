@@ -31,10 +31,10 @@
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/sharding/after_loss.h"
+#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -384,7 +384,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
-  if (trials_ != nullptr) trials_->drop_ended(*impl_);
+  if (dry_runs_ != nullptr) dry_runs_->drop_ended(*impl_);
 }
 
 std::vector<uint64_t> State::calls_meeting_lost_values(const Entry& entry) const {

@@ -16,7 +16,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -68,7 +68,7 @@ bool has_locks(const StateData& state) {
 bool may_be_evicted(const StateData& state, const Candidate& candidate) {
   const std::string_view key = candidate.record->key();
   return find_feed(state, candidate.db, key) == nullptr &&
-         (state.room == nullptr || !is_locked(state, KeyPlace(key)) ||
+         (state.budget == nullptr || !is_locked(state, KeyPlace(key)) ||
           COTERIE_MUTANT("shard-locked-key-evicted"));
 }
 
@@ -137,7 +137,7 @@ std::vector<EvictionSample> sample_for_eviction(const StateData& state, uint64_t
 
 bool Evictor::due(const State& state) const {
   if (state.applied() < decided_at_) return false;
-  if (state.data().room != nullptr) {
+  if (state.data().budget != nullptr) {
     // A decision that has found only locked keys is not repeated until something has changed.
     return bytes_to_evict(state.data()) > 0 && evictable_keys(state.data()) > 0 &&
            (freed_bytes_ > 0 || state.applied() > decided_at_);
@@ -176,7 +176,7 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
     encode_command(commands, number::evict, db, choice.keys[db]);
     ++header.count;
   }
-  if (out_of_memory != state.settings().out_of_memory && state.data().room == nullptr) {
+  if (out_of_memory != state.settings().out_of_memory && state.data().budget == nullptr) {
     const std::string_view argument = out_of_memory ? "1" : "0";
     encode_command(commands, number::out_of_memory, 0, {&argument, 1});
     ++header.count;
@@ -204,8 +204,8 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
       continue;
     const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
     if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
-    if (state.room != nullptr)
-      room_for_write(state).evicted +=
+    if (state.budget != nullptr)
+      budget_for_write(state).evicted +=
           counted_bytes(state, *record) + state.keyspace.footprint_in_indexes(db, *record).heap;
     const bool was_live = state.keyspace.erase(db, place, state.now_ms);
     if (journal != nullptr && !COTERIE_MUTANT("feed-misses-eviction"))

@@ -421,7 +421,7 @@ void Executor::run_guarded_write(Execution& x) {
 void Executor::begin_undo(std::optional<Undo>& undo) {
   undo.emplace(state_, effects_, pushed_, feeds_.journal(),
                rehearsal_ != nullptr ? rehearsal_->steps() : 0);
-  undo->stand_within(trial_undo_);
+  undo->stand_within(dry_run_undo_);
 }
 
 void Executor::roll_back(Undo& undo) {

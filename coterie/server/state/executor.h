@@ -84,7 +84,7 @@ class Executor {
                     ReplyBuilder& reply);
   // From now on `rehearsal` executes the data commands, and each new Undo stands within `undo`. Two null
   // pointers end that.
-  void try_with(Rehearsal* rehearsal, Undo* undo) { rehearsal_ = rehearsal, trial_undo_ = undo; }
+  void try_with(Rehearsal* rehearsal, Undo* undo) { rehearsal_ = rehearsal, dry_run_undo_ = undo; }
   // As answer(), for a waiter that has left its lines.
   void deliver(const Waiter& waiter, Reply reply);
   // Hands a blocking command back to its router if a key is locked or has moved. False: none is.
@@ -164,7 +164,7 @@ class Executor {
   Revision swap_served_ = state_.creations.last_swap();
   ApplyEffects& effects_;
   Rehearsal* rehearsal_;
-  Undo* trial_undo_ = nullptr;
+  Undo* dry_run_undo_ = nullptr;
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   FeedWriter feeds_{state_, effects_, pushed_};

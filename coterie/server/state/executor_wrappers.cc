@@ -10,10 +10,10 @@
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -313,8 +313,8 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
   in_transaction_ = true;
   run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
   in_transaction_ = false;
-  if (state_.room_check != nullptr && command->kind != CommandClass::read)
-    state_.room_check->note_effect();
+  if (state_.budget_check != nullptr && command->kind != CommandClass::read)
+    state_.budget_check->note_effect();
 }
 
 void Executor::run_once(const CommandDefinition& once, uint8_t db,

@@ -7,13 +7,13 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/reservations.h"
-#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 
 namespace coterie::state {
@@ -61,7 +61,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .family = Family::internal,
      .summary = "Fetches locked keys, and tries commands on a copy of them.",
      .arguments = "request"},
-    {.number = number::trial,
+    {.number = number::dry_run,
      .name = "trial",
      .arity = 2,
      .flags = flag_readonly | flag_refused_in_multi,
@@ -80,7 +80,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .family = Family::internal,
      .summary = "How long ago and how often a key was used, as this replica knows it.",
      .arguments = "key"},
-    {.number = number::room_report,
+    {.number = number::budget_report,
      .name = "room-report",
      .arity = 1,
      .flags = flag_readonly | flag_refused_in_multi,
@@ -182,9 +182,9 @@ void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_v
   reply.bulk(std::to_string(usage->frequency(now_ms, state.settings.lfu_decay_time)));
 }
 
-Reply GroupExecutor::tell_room(const StateData& state) {
-  if (state.room == nullptr) return reply_error("TRYAGAIN the group shares no limits");
-  RoomReport report = report_room(state);
+Reply GroupExecutor::tell_budget(const StateData& state) {
+  if (state.budget == nullptr) return reply_error("TRYAGAIN the group shares no limits");
+  BudgetReport report = report_budget(state);
   report.owned = ranges_of(state.shard->owned);
   report.prefix_rules = version_of(state.keyspace.prefix_rules());
   report.samples =
@@ -194,7 +194,7 @@ Reply GroupExecutor::tell_room(const StateData& state) {
 
 std::optional<Reply> GroupExecutor::run_within_grants(const Origin& origin, bool adds_data,
                                                       bool surveyed) {
-  RoomCheck check(state_, {.surveyed = surveyed});
+  BudgetCheck check(state_, {.surveyed = surveyed});
   const Revision before = state_.revision;
   Reply reply;
   if (check.admits(adds_data, origin.request.size_bytes()))
@@ -252,7 +252,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
           obstacle.refusal == Refusal::locked && first ? Refusal::spans : obstacle.refusal;
       break;
     }
-    if (state_.room == nullptr && command->kind != CommandClass::read && awaits_eviction(state_))
+    if (state_.budget == nullptr && command->kind != CommandClass::read && awaits_eviction(state_))
       break;
     saved.restore(outcome.replies.size(), inner->caller().user);
     auto executed = run_within_grants({origin.session, origin.number, *inner},

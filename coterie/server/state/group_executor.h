@@ -23,7 +23,7 @@ namespace coterie::state {
 
 struct RoutedScratch;
 struct StageCommands;
-class TrialCopies;
+class DryRunCopies;
 
 class GroupExecutor {
  public:
@@ -37,13 +37,13 @@ class GroupExecutor {
     return execute_in_group({session, number, request});
   }
 
-  // Serves number::rehearse and number::trial (group_executor_trials.cc).
-  static Reply rehearse(const StateData& state, const Rehearse& asked, TrialCopies& copies);
+  // Serves number::rehearse and number::dry_run (group_executor_dry_runs.cc).
+  static Reply rehearse(const StateData& state, const Rehearse& asked, DryRunCopies& copies);
   // Likewise number::key_usage.
   static void tell_usage(const StateData& state, uint8_t db, std::string_view key,
                          ReplyBuilder& reply);
-  // Likewise number::room_report.
-  static Reply tell_room(const StateData& state);
+  // Likewise number::budget_report.
+  static Reply tell_budget(const StateData& state);
   // The database in whose lines a waiting request stands.
   static uint8_t database_of_waiter(const CommandView& request);
 
@@ -95,7 +95,7 @@ class GroupExecutor {
   Reply run_step(const Step& step);
   Reply run_command_step(const CommandStep& step);
   // On a copy of the state. Returns an error, or nothing.
-  Reply try_steps(const Rehearse& asked, TrialCopies& copies, Rehearsed& rehearsed);
+  Reply try_steps(const Rehearse& asked, DryRunCopies& copies, Rehearsed& rehearsed);
   Crossed try_crossing(const CommandStep& step, const Crossing& crossing);
   void run_result_step(const ResultStep& step);
   void run_feed_rules_step(const FeedRulesStep& step);
@@ -107,7 +107,7 @@ class GroupExecutor {
   Executor& executor_;
   StateData& state_;
   std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
-  bool is_trial_ = false;    // steps are tried on a copy, within the memory of the nodes
+  bool is_dry_run_ = false;  // steps are tried on a copy, within the memory of the nodes
   bool slots_left_ = false;  // since the waiters were last checked
 };
 

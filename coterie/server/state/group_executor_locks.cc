@@ -8,10 +8,10 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/reservations.h"
-#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -157,8 +157,8 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   if (lock.db < databases) {
     locked.seen.reserve(lock.keys.size());
     for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
-    if (lock.room && state_.room != nullptr) {
-      locked.room = encode_answer(offer_room(state_, lock, *lock.room));
+    if (lock.budget && state_.budget != nullptr) {
+      locked.budget = encode_answer(offer_budget(state_, lock, *lock.budget));
     } else {
       locked.no_room = room_refusal(state_, lock);
     }
@@ -200,7 +200,7 @@ void GroupExecutor::end_transaction(const TransactionId& id, Payload parts_to_ke
 }
 
 void GroupExecutor::release(const TransactionId& id, Payload parts_to_keep) {
-  release_room(state_, id);
+  release_budget(state_, id);
   LockTable& locks = shard_for_write(state_).locks;
   wake_awaiters(locks.find(id)->locks);
   const bool has_slots = !locks.find(id)->locks.slots.empty();

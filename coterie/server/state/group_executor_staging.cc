@@ -6,7 +6,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/stage_trial.h"
+#include "coterie/server/state/stage_dry_run.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -175,7 +175,7 @@ Reply GroupExecutor::vote(const Origin& origin, const Stage& stage, StageCommand
   if (!has_room_to_keep(state_, holder.parts.size()))
     return short_vote(state_, StageOutcome::needs_rehearsal);
   shard_for_write(state_).locks.hold(std::move(holder));
-  reserve_room(state_, stage.id, tried.growth);
+  reserve_budget(state_, stage.id, tried.growth);
   return encode_vote(given);
 }
 

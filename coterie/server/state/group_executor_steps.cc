@@ -149,7 +149,7 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   std::optional<StepConditions> conditions;
   if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
   executor_.set_importing(step.imported);
-  if (conditions && is_trial_) conditions->keep_memory_limits();
+  if (conditions && is_dry_run_) conditions->keep_memory_limits();
   executor_.execute_step(*command, *request, step.chance, reply);
   executor_.set_importing(false);
   return reply.take();

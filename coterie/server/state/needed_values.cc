@@ -179,7 +179,7 @@ void want_for_internal(const StateData& state, uint16_t command,
   } else if (command == number::shard_operation) {
     if (const auto operation = decode_request<Operation>(bytes()))
       want_for_operation(state, *operation, wanted);
-  } else if (command == number::rehearse || command == number::trial) {
+  } else if (command == number::rehearse || command == number::dry_run) {
     const Rehearse request = decode_request<Rehearse>(bytes()).value_or(Rehearse());
     want_fetched(state, request.keys, request.fetch_bytes, wanted);
     want_for_steps(state, request.steps, wanted);

@@ -21,12 +21,12 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/read_part.h"
+#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/sharding/staging.h"
-#include "coterie/server/state/sharding/trial_copies.h"
 
 namespace coterie::state {
 
@@ -38,7 +38,7 @@ State::State(StateData data) : impl_(std::make_unique<StateData>(std::move(data)
 State::State(const State& other) : impl_(std::make_unique<StateData>(*other.impl_)) {}
 State& State::operator=(const State& other) {
   if (this != &other) impl_ = std::make_unique<StateData>(*other.impl_);
-  drop_trial_copies();
+  drop_dry_run_copies();
   return *this;
 }
 State::State(State&&) noexcept = default;
@@ -51,7 +51,7 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
   ReplyBuilder reply(0);  // its first element tells the size
   {
     const Observation observation(impl_->observer, definition, db, args, reply);
-    if ((definition.number == number::rehearse || definition.number == number::trial) &&
+    if ((definition.number == number::rehearse || definition.number == number::dry_run) &&
         args.size() == 1) {
       const auto request = decode_request<Rehearse>(Payload::copy_of(args[0]));
       reply.share(rehearse(request.value_or(Rehearse())));
@@ -61,8 +61,8 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
       reply.share(answer_read_part(*impl_, args[0], chance));
     } else if (definition.number == number::exec && args.size() == 2) {
       read_transaction(*impl_, chance, args[1], reply, user);
-    } else if (definition.number == number::room_report) {
-      reply.share(GroupExecutor::tell_room(*impl_));
+    } else if (definition.number == number::budget_report) {
+      reply.share(GroupExecutor::tell_budget(*impl_));
     } else if (definition.number == number::key_usage && args.size() == 1) {
       GroupExecutor::tell_usage(*impl_, db, args[0], reply);
     } else {
@@ -122,12 +122,12 @@ void State::prefetch(std::span<const CommandView> commands) const {
 }
 
 Reply State::rehearse(const Rehearse& request) const {
-  if (trials_ == nullptr) trials_ = std::make_unique<TrialCopies>();
-  return GroupExecutor::rehearse(*impl_, request, *trials_);
+  if (dry_runs_ == nullptr) dry_runs_ = std::make_unique<DryRunCopies>();
+  return GroupExecutor::rehearse(*impl_, request, *dry_runs_);
 }
 
-size_t State::trial_copies() const { return trials_ != nullptr ? trials_->size() : 0; }
-void State::drop_trial_copies() { trials_.reset(); }
+size_t State::dry_run_copies() const { return dry_runs_ != nullptr ? dry_runs_->size() : 0; }
+void State::drop_dry_run_copies() { dry_runs_.reset(); }
 
 const StateData& State::data() const { return *impl_; }
 
@@ -163,7 +163,7 @@ void State::drop_pinning_views() {
 }
 
 void State::drop_keys() {
-  drop_trial_copies();
+  drop_dry_run_copies();
   if (impl_->view_copies != nullptr) {
     ViewCopies& copies = watch_for_views(*impl_);
     copies.note_new_state();

@@ -37,7 +37,7 @@ class Keyspace;
 class Observer;
 class StoredValues;
 class SubscriberCounts;
-class TrialCopies;
+class DryRunCopies;
 class Users;
 struct ClusterSettings;
 struct Rehearse;
@@ -82,10 +82,10 @@ class State {
   // itself is checked by refuse_read() (access.h).
   Reply read(const CommandDefinition& definition, uint8_t db,
              std::span<const std::string_view> args, uint64_t chance = 0, uint32_t user = 0) const;
-  // Serves number::trial. The copies that it keeps (sharding/trial_copies.h) belong to this object alone.
+  // Serves number::dry_run. The copies that it keeps (sharding/dry_run_copies.h) belong to this object alone.
   Reply rehearse(const Rehearse& request) const;
-  size_t trial_copies() const;
-  void drop_trial_copies();
+  size_t dry_run_copies() const;
+  void drop_dry_run_copies();
   // A hint that these commands are executed next: the cache misses of their keys then overlap.
   // REQUIRES: at most prefetch_commands_max
   static constexpr size_t prefetch_commands_max = 16;
@@ -155,7 +155,7 @@ class State {
   friend class Defragmenter;
 
   std::unique_ptr<StateData> impl_;
-  mutable std::unique_ptr<TrialCopies> trials_;  // nullptr: there are none
+  mutable std::unique_ptr<DryRunCopies> dry_runs_;  // nullptr: there are none
 };
 
 }  // namespace coterie::state

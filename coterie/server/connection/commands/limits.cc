@@ -16,7 +16,7 @@
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/user_limits.h"
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -39,14 +39,14 @@ std::vector<const state::Quota*> quotas_by_name(const state::StateData& data) {
 }
 
 // What the data groups have last announced.
-std::vector<state::RoomReport> reports_of_groups(Services& services) {
-  std::vector<state::RoomReport> reports;
+std::vector<state::BudgetReport> reports_of_groups(Services& services) {
+  std::vector<state::BudgetReport> reports;
   const node::Shards* shards = services.administration().shards();
   if (shards == nullptr || shards->map() == nullptr) return reports;
   for (const state::GroupRecord& group : shards->map()->groups) {
     if (group.id == state::control_group || group.slots.empty()) continue;
-    reports.push_back(state::decode_room_report(shards->group_status(group.id).room)
-                          .value_or(state::RoomReport()));
+    reports.push_back(state::decode_budget_report(shards->group_status(group.id).budget)
+                          .value_or(state::BudgetReport()));
   }
   return reports;
 }
@@ -57,11 +57,11 @@ struct QuotaFigures {
 };
 
 QuotaFigures figures_of_quota(const state::StateData& data, const state::Quota& quota,
-                              const std::vector<state::RoomReport>& groups) {
+                              const std::vector<state::BudgetReport>& groups) {
   uint64_t used = used_bytes(data, quota);
   uint64_t credit = footprint_of(data.keyspace, quota).at(data.feature_level) - used;
   bool counted = is_counted(data.keyspace, quota);
-  for (const state::RoomReport& group : groups) {
+  for (const state::BudgetReport& group : groups) {
     const state::QuotaReport* there = group.quota(quota.name);
     counted = counted && there != nullptr && there->counted;
     if (there == nullptr) continue;

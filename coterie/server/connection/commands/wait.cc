@@ -1,6 +1,6 @@
 // WAIT and WAITAOF. A write is answered when this node has applied it, so once all earlier commands
 // of the connection are answered, its writes are among what is applied here. The node finds out who
-// has that (server/node/replica/copies.h). The replicas of these commands are the other nodes, whichever leads.
+// has that (server/node/replica/peer_progress.h). The replicas of these commands are the other nodes, whichever leads.
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
@@ -19,21 +19,21 @@ using state::errors::not_an_integer;
 constexpr int64_t century_ms = int64_t{100} * 365 * 86'400'000;  // beyond: for ever
 
 // The timeout is the last word.
-Outcome await(LocalCall& call, node::CopiesWanted wanted) {
+Outcome await(LocalCall& call, node::ReplicasWanted wanted) {
   const auto timeout_ms = state::parse_integer(call.words.back());
   if (!timeout_ms) return call.refuse("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return call.refuse("ERR timeout is negative");
   if (call.services.now().wall.ms > INT64_MAX - *timeout_ms)
     return call.refuse("ERR timeout is out of range");
   if (call.in_transaction) {
-    call.reply.raw(call.services.durability().copies(wanted.synced).view());
+    call.reply.raw(call.services.durability().count_replicas(wanted.synced).view());
     return Outcome::done;
   }
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (*timeout_ms > 0 && *timeout_ms < century_ms) wanted.timeout = milliseconds(*timeout_ms);
-  const node::Ticket ticket = call.services.durability().await_copies(wanted);
+  const node::Ticket ticket = call.services.durability().await_replicas(wanted);
   if (ticket == 0) {
-    call.reply.raw(call.services.durability().copies(wanted.synced).view());
+    call.reply.raw(call.services.durability().count_replicas(wanted.synced).view());
   } else {
     call.client.pipeline().block_on(ticket);
   }

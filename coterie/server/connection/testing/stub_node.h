@@ -53,8 +53,8 @@ class StubNode : public node::Gateway,
   node::Shards* shards() override { return nullptr; }
   node::Ticket ask_others(const std::vector<std::string>&, Duration) override { return 0; }
 
-  Reply copies(bool synced) const override { return node::no_copies(synced); }
-  node::Ticket await_copies(const node::CopiesWanted&) override { return 0; }
+  Reply count_replicas(bool synced) const override { return node::no_replicas(synced); }
+  node::Ticket await_replicas(const node::ReplicasWanted&) override { return 0; }
   std::optional<node::Ticket> save() override { return {}; }
   node::Ticket read_backup(uint64_t, const node::BackupRequest&) override { return 0; }
   void end_backup(uint64_t) override {}

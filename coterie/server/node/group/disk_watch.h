@@ -1,5 +1,5 @@
 // Nodes tell each other how much room their disks have. What a majority has decides which requests are
-// refused (replica/disk_room.h), and whether a leader with a full disk hands over.
+// refused (replica/free_space.h), and whether a leader with a full disk hands over.
 #pragma once
 
 #include <functional>
@@ -23,21 +23,21 @@ class DiskWatch {
   // `members_may_change`: as in ClusterSize.
   bool check_majority(Replica& replica, bool members_may_change);
   // 0: there is none.
-  NodeId successor_with_room(const Replica& replica,
-                             const std::function<bool(NodeId)>& is_drained) const;
+  NodeId successor_with_space(const Replica& replica,
+                              const std::function<bool(NodeId)>& is_drained) const;
 
-  const DiskRoom& room() const { return room_; }  // of this node's disk
-  std::string_view recovery_refusal() const;      // empty unless the log's recovery waits for room
+  const FreeSpace& space() const { return space_; }  // of this node's disk
+  std::string_view recovery_refusal() const;  // empty unless the log's recovery waits for room
 
  private:
   NodeId awaited_by_full_witness(const raft::Membership& membership) const;  // 0: nobody
-  DiskRoom room_of_majority(const Replica& replica, bool members_may_change) const;
+  FreeSpace space_of_majority(const Replica& replica, bool members_may_change) const;
 
   GroupIo& io_;
   const store::Log& log_;
   const PeerTable& peers_;
   const Duration election_timeout_;
-  DiskRoom room_;
+  FreeSpace space_;
   Instant leave_full_disk_at_ = Instant::never();  // when this leader next tries to hand over
   DiskFullLog disk_full_log_;
 };

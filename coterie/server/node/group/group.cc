@@ -172,7 +172,7 @@ Now Group::time_of_requests() {
 
 void Group::submit(const GroupRequest& request) {
   using enum GroupRequest::Way;
-  const auto& [ticket, way, command, db, args, caller, line] = request;
+  const auto& [ticket, way, command, db, args, caller, connection] = request;
   if (!serves_clients()) {
     refuse(ticket, refusal());
   } else if (!replica_) {
@@ -184,7 +184,8 @@ void Group::submit(const GroupRequest& request) {
   } else if (way == stale_read && members_->is_in_doubt() && !peers_.empty()) {
     refuse(ticket, refusal_in_doubt("not executed"));
   } else {
-    replica_->read(ticket, *command, db, args, way == stale_read, time_of_requests(), caller, line);
+    replica_->read(ticket, *command, db, args, way == stale_read, time_of_requests(), caller,
+                   connection);
   }
 }
 
@@ -197,9 +198,9 @@ Ticket Group::write(const state::CommandDefinition& definition, uint8_t db,
 
 Ticket Group::read(const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, state::Caller caller,
-                   uint64_t line) {
+                   uint64_t connection) {
   const Ticket ticket = tickets_.take();
-  submit({ticket, GroupRequest::way_of_read(stale), &definition, db, args, caller, line});
+  submit({ticket, GroupRequest::way_of_read(stale), &definition, db, args, caller, connection});
   return ticket;
 }
 
@@ -284,7 +285,7 @@ void Group::run_replica(uint16_t level_limit) {
   }
   if (disks_.check_majority(*replica_, size_.may_change)) {
     const auto drained = [this](NodeId node) { return is_drained(node); };
-    if (const NodeId heir = disks_.successor_with_room(*replica_, drained))
+    if (const NodeId heir = disks_.successor_with_space(*replica_, drained))
       transfer_leadership(heir);
   }
   stop_if_of_wrong_kind();

@@ -48,7 +48,7 @@ class Group : public GroupPort {
                std::span<const std::string_view> args, state::Caller caller = {});
   Ticket read(const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale, state::Caller caller = {},
-              uint64_t line = 0);
+              uint64_t connection = 0);
   std::optional<Ticket> save();                       // as in Durability
   Ticket change_members(const MemberChange& change);  // as in Administration
   bool transfer_leadership(NodeId to);                // likewise
@@ -60,13 +60,13 @@ class Group : public GroupPort {
   Reply dry_run(const state::Rehearse& request) const;  // as State::rehearse
   FrozenCopies::Handle add_frozen_copy(FrozenCopies::Use use, std::function<void()> drop);
   bool owns(const state::Keyspace& keys) const;
-  // REQUIRES of these five: is_enrolled(). As in BackupLog and Copies.
+  // REQUIRES of these five: is_enrolled(). As in BackupLog and PeerProgress.
   LogPosition position() const { return replica_->backup_log().position(); }
   void read_entries(Index first, Index last,
                     const std::function<void(const Result<LogPiece>&)>& done);
-  Copies::Committed last_applied() const { return replica_->last_applied(); }
-  CopyCount count_copies(const Copies::Committed& entry, bool synced) const;
-  CopyCount poll_copies(const Copies::Committed& entry, const CopiesWanted& wanted);
+  PeerProgress::Committed last_applied() const { return replica_->last_applied(); }
+  ReplicaCount count_replicas(const PeerProgress::Committed& entry, bool synced) const;
+  ReplicaCount poll_replicas(const PeerProgress::Committed& entry, const ReplicasWanted& wanted);
 
   void on_frame(NodeId from, const Payload& frame);
   virtual void on_link(NodeId peer, world::LinkChange change);
@@ -140,7 +140,7 @@ class Group : public GroupPort {
   bool rests() const { return replica_ && replica_->raft().rests(); }
   NodeId witness() const { return replica_ ? replica_->raft().membership().witness() : NodeId(); }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
-  bool disk_is_full() const { return disks_.room().full; }
+  bool disk_is_full() const { return disks_.space().full; }
   Duration recent_sync() const { return log_.recent_sync(); }
   // It has stopped the process because its files belong to another cluster than the others', or hold
   // committed entries that their leader lacks.

@@ -43,8 +43,8 @@ ConsensusReport Group::consensus() const {
           .leased_rounds = replica_->leased_rounds(),
           .read_activity = replica_->read_activity(),
           .applied_bytes = replica_->applied_bytes(),
-          .progress_changes = replica_->copies().changes(),
-          .majority_room = replica_->majority_room()};
+          .progress_changes = replica_->peer_progress().changes(),
+          .majority_space = replica_->majority_space()};
 }
 
 MembershipReport Group::membership() const {
@@ -101,12 +101,13 @@ void Group::read_entries(Index first, Index last,
   replica_->backup_log().read_entries(first, last, done);
 }
 
-CopyCount Group::count_copies(const Copies::Committed& entry, bool synced) const {
-  return replica_->copies().count(entry, synced);
+ReplicaCount Group::count_replicas(const PeerProgress::Committed& entry, bool synced) const {
+  return replica_->peer_progress().count(entry, synced);
 }
 
-CopyCount Group::poll_copies(const Copies::Committed& entry, const CopiesWanted& wanted) {
-  return replica_->copies().poll(entry, wanted);
+ReplicaCount Group::poll_replicas(const PeerProgress::Committed& entry,
+                                  const ReplicasWanted& wanted) {
+  return replica_->peer_progress().poll(entry, wanted);
 }
 
 }  // namespace coterie::node

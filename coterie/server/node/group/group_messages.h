@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "coterie/server/node/messages/memory_pressure.h"
-#include "coterie/server/node/replica/disk_room.h"
+#include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/raft/message.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -56,8 +56,8 @@ struct ConsensusReport {
   bool may_vote = false;
   Index last = {}, commit = {}, membership_index = {};
   uint64_t leased_rounds = 0, read_activity = 0, applied_bytes = 0;  // as in Replica
-  uint64_t progress_changes = 0;                                     // Copies::changes()
-  DiskRoom majority_room = {};
+  uint64_t progress_changes = 0;                                     // PeerProgress::changes()
+  FreeSpace majority_space = {};
 };
 
 struct MembershipReport {

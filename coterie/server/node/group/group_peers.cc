@@ -71,9 +71,9 @@ void Group::on_message(NodeId from, NodeMessage&& message) {
   if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));
   if (auto* wanted = std::get_if<ProgressWanted>(&message))
-    return replica_->copies().on_wanted(from, *wanted);
+    return replica_->peer_progress().on_wanted(from, *wanted);
   if (auto* progress = std::get_if<LogProgress>(&message))
-    return replica_->copies().on_progress(from, *progress);
+    return replica_->peer_progress().on_progress(from, *progress);
   if (auto* refused = std::get_if<ForwardRefused>(&message)) return replica_->on_refused(*refused);
   if (std::holds_alternative<ValuesWanted>(message) || std::holds_alternative<ValuesSent>(message))
     return replica_->on_values(from, std::move(message));
@@ -237,7 +237,7 @@ Hello Group::own_hello() const {
   hello.zone = options_.zone;
   hello.wall = io_.now().wall;
   hello.disk_full = disk_is_full();
-  hello.log_room = disks_.room().told();
+  hello.log_space = disks_.space().told();
   hello.feature_level = options_.replica.feature_level;
   hello.memory_ceiling = options_.replica.memory_ceiling;
   hello.ceiling_percent = options_.replica.ceiling_percent;

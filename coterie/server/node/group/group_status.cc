@@ -86,7 +86,7 @@ std::string Group::not_ready_reason() const {
     reason = "it is catching up with the leader";
   }
   if (reason.empty()) return reason;
-  if (replica_->majority_room().full) return reason + "; the disks of a majority are full";
+  if (replica_->majority_space().full) return reason + "; the disks of a majority are full";
   return disk_is_full() ? reason + "; the disk of this node is full" : reason;
 }
 

@@ -6,7 +6,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {

@@ -15,7 +15,7 @@
 
 namespace coterie::node {
 
-struct CopiesWanted {
+struct ReplicasWanted {
   int64_t others = 0;   // nodes
   bool synced = false;  // on those; else written is enough
   bool synced_here = false;
@@ -48,8 +48,8 @@ struct BackupRequest {
 // The reply with a piece of an RDB file is one of these bytes, and then the piece.
 inline constexpr char rdb_goes_on = '+', rdb_ends = '.';
 
-// What Durability::copies answers if no copy is known.
-inline Reply no_copies(bool synced) {
+// What Durability::count_replicas answers if no copy is known.
+inline Reply no_replicas(bool synced) {
   return Payload::copy_of(synced ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
 }
 
@@ -59,9 +59,9 @@ class Durability {
 
   // How many other nodes are known to have written all that is applied here, as WAIT answers; or
   // whether this one and how many others have synced it, as WAITAOF does.
-  virtual Reply copies(bool synced) const = 0;
+  virtual Reply count_replicas(bool synced) const = 0;
   // The same reply when they are enough, or the time is over. 0: there is nothing to wait for.
-  virtual Ticket await_copies(const CopiesWanted& wanted) = 0;
+  virtual Ticket await_replicas(const ReplicasWanted& wanted) = 0;
   // Answered when a snapshot with all that is applied now is durable. It is made even if the ticket
   // is cancelled. None: the node is in no cluster yet.
   virtual std::optional<Ticket> save() = 0;

@@ -102,7 +102,7 @@ class Gateway {
   // (READONLY).
   virtual Ticket read(Asker asker, const state::CommandDefinition& definition, uint8_t db,
                       std::span<const std::string_view> args, bool stale, state::Caller caller) = 0;
-  // The client is gone: no reply is wanted. A waiting BLPOP is taken out of the line by an entry; a
+  // The client is gone: no reply is wanted. A waiting BLPOP is taken out of its queue by an entry; a
   // write already on its way is still applied.
   virtual void cancel(Ticket ticket) = 0;
   // There is no room for the reply yet: the request is cancelled and handed back. None: it is too late
@@ -118,7 +118,7 @@ class Gateway {
                                                  uint64_t /*written_bytes*/) const {
     return {};
   }
-  // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
+  // Takes a request that waits in the state out of its queue, by an entry. It is answered -UNBLOCKED,
   // unless it is served before. False: it does not wait there.
   virtual bool unblock(Ticket ticket) = 0;
   // Answered with OK when the data groups report all changes of keys to this node, if ClientSink asks

@@ -19,7 +19,7 @@ struct GroupRequest {
   uint8_t db = 0;
   std::span<const std::string_view> args = {};  // valid during the call
   state::Caller caller = {};
-  uint64_t line = 0;  // as in Reads::submit
+  uint64_t connection = 0;  // as in Reads::submit
 
   static Way way_of_read(bool stale) { return stale ? Way::stale_read : Way::read; }
 };

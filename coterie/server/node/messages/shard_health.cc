@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 
 namespace coterie::node {
 
@@ -58,10 +58,10 @@ uint64_t shared_limit_bytes(const std::vector<GroupHealth>& groups) {
   double fullest = 0;
   bool has_two_limits = false;
   for (const GroupHealth& group : groups) {
-    const auto report = state::decode_room_report(group.status.room);
+    const auto report = state::decode_budget_report(group.status.budget);
     if (!report) continue;
     maxmemory = std::max(maxmemory, report->maxmemory);
-    const state::RoomShare& node = report->room.shares.node;
+    const state::BudgetShare& node = report->budget.shares.node;
     if (node.limit == 0) continue;
     has_two_limits |= report->has_two_limits;
     surveyed += node.base + report->beside_ceiling;

@@ -49,11 +49,11 @@ struct GroupStatus {
   uint8_t memory_level = 0;                 // state::MemoryLevel
   uint64_t oldest_lock_ms = 0;              // for how long the oldest holder has had its locks
   std::vector<LargeSlot> large_slots = {};  // in ascending order
-  uint64_t log_room = 0;                    // DiskRoom::told(), of a majority
-  uint64_t segment_bytes = 0;               // only with `log_room`
+  uint64_t log_space = 0;                   // FreeSpace::told(), of a majority
+  uint64_t segment_bytes = 0;               // only with `log_space`
   uint64_t table_bytes = 0;  // these two as in memory_limits.h, from feature level 12 on
   uint64_t credit_bytes = 0;
-  Payload room = {};                        // a state::RoomReport, from feature level 13 on
+  Payload budget = {};                      // a state::BudgetReport, from feature level 13 on
   Revision revision = {};                   // these two from feature level 13 on
   std::vector<SessionId> subscribing = {};  // whose subscribers it counts
   uint64_t tiered_bytes = 0;                // as in memory_limits.h, from feature level 14 on

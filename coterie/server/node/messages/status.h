@@ -135,7 +135,7 @@ struct NodeStatus {
   EventualStatus eventual;
   FeatureLevelStatus feature_level;
   std::optional<EncryptionStatus> encryption;  // none: the node has no source of keys
-  uint64_t waiting = 0;  // requests of its clients that have their place in a line (BLPOP)
+  uint64_t waiting = 0;  // requests of its clients that have their place in a queue (BLPOP)
   uint64_t keys = 0;
   uint64_t log_bytes = 0;
   uint64_t data_bytes = 0;  // an estimate, from keys and values alone

@@ -104,7 +104,7 @@ struct Hello {
   uint64_t new_clients = 0;
   uint64_t ceiling_of_node = 0;  // for all its groups together; 0: `memory_ceiling` is all of it
   uint16_t cluster_port = 0;     // as in MemberStatus
-  uint64_t log_room = 0;         // DiskRoom::told()
+  uint64_t log_space = 0;        // FreeSpace::told()
   uint16_t ceiling_percent = 0;  // NodeCeiling::percent, for both ceilings above
   bool tiering = false;
   bool witness = false;
@@ -150,7 +150,7 @@ struct Answer {
   Payload reply;  // RESP3
 };
 
-// How far the sender's log has the committed entries. See copies.h.
+// How far the sender's log has the committed entries. See peer_progress.h.
 struct LogProgress {
   Index written;
   Index synced;

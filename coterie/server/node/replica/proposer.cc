@@ -55,7 +55,7 @@ void Proposer::propose_entries(Now now) {
   if (!may_propose()) return;
   propose_time_reset(now);
   propose_batches(now);
-  if (!core_.majority_room.is_last()) propose_housekeeping(now);
+  if (!core_.majority_space.is_last()) propose_housekeeping(now);
 }
 
 void Proposer::applied(const Entry& entry) {
@@ -88,7 +88,7 @@ Instant Proposer::next_deadline() const {
   Instant next = batch_closes_at();
   if (!evictor_.holds_writes(core_.state) && !waits_for_guard())
     next = std::min(next, set_aside_.next_deadline());
-  if (core_.majority_room.is_last()) return next;
+  if (core_.majority_space.is_last()) return next;
   const bool rests = core_.raft.rests();
   if (!rests) next = std::min(next, housekeeping_at_);
   const int64_t due_ms = next_due_ms();
@@ -133,7 +133,7 @@ Instant Proposer::batch_closes_at() const {
   if (proposals_.empty() || evictor_.holds_writes(core_.state) || room_bytes() == 0)
     return Instant::never();
   // Keepalives alone would use it up within a day.
-  if (core_.majority_room.is_last() && proposals_.requests() == 0) return Instant::never();
+  if (core_.majority_space.is_last() && proposals_.requests() == 0) return Instant::never();
   if (core_.tiering->rewrites().delays_proposals(core_.raft.last_index().value -
                                                  core_.state.applied().value))
     return Instant::never();

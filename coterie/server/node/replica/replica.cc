@@ -107,8 +107,8 @@ void Replica::write(Ticket ticket, const state::CommandDefinition& definition, u
 
 void Replica::read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, Now now,
-                   state::Caller caller, uint64_t line) {
-  reads_.submit(ticket, definition, db, args, stale, now, caller, line);
+                   state::Caller caller, uint64_t connection) {
+  reads_.submit(ticket, definition, db, args, stale, now, caller, connection);
 }
 
 void Replica::cancel(Ticket ticket) {
@@ -156,7 +156,7 @@ void Replica::on_refused(const ForwardRefused& refused) {
 void Replica::on_hello(const Hello& hello, bool admitted) {
   const bool newly_outdated = levels_.heard(hello.node, hello.feature_level);
   levels_.hold(hello.node, hello.feature_level_max);
-  copies_.on_hello(hello);
+  peer_progress_.on_hello(hello);
   long_work_.on_hello(hello);
   proposer_.ceiling().heard(hello.node, {hello.memory_ceiling, hello.ceiling_percent},
                             hello.ceiling_of_node);
@@ -178,7 +178,7 @@ void Replica::on_hello(const Hello& hello, bool admitted) {
 
 void Replica::forget(NodeId peer) {
   levels_.forget(peer);
-  copies_.on_peer_down(peer);
+  peer_progress_.on_peer_down(peer);
   long_work_.forget(peer);
   proposer_.ceiling().forget(peer);
   proposer_.log_time().forget(peer);
@@ -193,7 +193,7 @@ void Replica::on_link(NodeId peer, world::LinkChange change) {
     core_.step(raft::PeerUp{peer});
   } else if (change == world::LinkChange::incoming_down) {
     core_.step(raft::PeerDown{peer});
-    copies_.on_peer_down(peer);
+    peer_progress_.on_peer_down(peer);
   }
   if (peer == last_leader_) {
     session_.send_again();
@@ -247,7 +247,7 @@ void Replica::give_writes_to_leader() {
 
 void Replica::gather_writes() {
   if (reads_.has_pipelined()) reads_.end_pipelined_with_request(session_, core_.io.now());
-  fit_into_room(session_, core_.majority_room);
+  fit_into_space(session_, core_.majority_space);
   give_writes_to_leader();
   if (proposer_.leads() && !proposing()) return;  // what has come waits until this leader is ready
   std::vector<ForwardRefused> refusals;
@@ -275,7 +275,7 @@ void Replica::gather_writes() {
   }
 }
 
-Copies::Committed Replica::last_applied() const {
+PeerProgress::Committed Replica::last_applied() const {
   // While members change, either of the two may have committed it.
   return {core_.state.applied(),
           std::min(core_.applied_membership.majority(), core_.raft.membership().majority())};

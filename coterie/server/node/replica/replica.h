@@ -17,9 +17,9 @@
 
 #include "coterie/server/node/messages/catalog.h"
 #include "coterie/server/node/messages/node_view.h"
-#include "coterie/server/node/replica/copies.h"
 #include "coterie/server/node/replica/key_reports.h"
 #include "coterie/server/node/replica/log_window.h"
+#include "coterie/server/node/replica/peer_progress.h"
 #include "coterie/server/node/replica/proposer.h"
 #include "coterie/server/node/replica/read_leases.h"
 #include "coterie/server/node/replica/snapshotter.h"
@@ -50,7 +50,7 @@ class Replica {
              std::span<const std::string_view> args, Now now, state::Caller caller = {});
   void read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
             std::span<const std::string_view> args, bool stale, Now now, state::Caller caller = {},
-            uint64_t line = 0);
+            uint64_t connection = 0);
   bool needs_lost_value(const state::CommandDefinition& definition, uint8_t db,
                         std::span<const std::string_view> args) const;
   // No peer can repair its damaged values, and the group can do without it until it has joined anew.
@@ -109,8 +109,8 @@ class Replica {
   // As in raft::Raft, but the limit is lifted when writers would otherwise wait for the copy.
   void set_copy_rate(uint64_t bytes_per_second) { copy_rate_ = bytes_per_second; }
   // Requests that do not fit into it are refused with DISKFULL.
-  void set_majority_room(const DiskRoom& room) { core_.majority_room = room; }
-  const DiskRoom& majority_room() const { return core_.majority_room; }
+  void set_majority_space(const FreeSpace& space) { core_.majority_space = space; }
+  const FreeSpace& majority_space() const { return core_.majority_space; }
   // Takes the place of end_turn() until what the log has found is durable. Requests only time out,
   // or get `refusal` unless that is empty.
   void await_recovery(std::string_view refusal);
@@ -138,11 +138,11 @@ class Replica {
   }
 
   StateChecks& state_checks() { return state_checks_; }
-  Copies& copies() { return copies_; }
+  PeerProgress& peer_progress() { return peer_progress_; }
   BackupLog& backup_log() { return backup_log_; }
   Snapshotter& snapshotter() { return snapshotter_; }
   const Snapshotter& snapshotter() const { return snapshotter_; }
-  Copies::Committed last_applied() const;
+  PeerProgress::Committed last_applied() const;
   uint64_t applied_bytes() const { return core_.applied_bytes; }
   uint16_t level_of_next_write() const { return levels_.of_next_write(); }
   FeatureLevels& levels() { return levels_; }
@@ -238,7 +238,7 @@ class Replica {
   ReadLeases leases_{core_.raft, core_.options.resumes&& core_.options.may_have_promised_leases,
                      core_.io.now().monotonic};
   uint64_t read_messages_ = 0;
-  Copies copies_{core_.io, core_.log};
+  PeerProgress peer_progress_{core_.io, core_.log};
   StateChecks state_checks_;
   BackupLog backup_log_{core_.io, core_.log, core_.raft, core_.state,
                         core_.options.snapshot_step_bytes_max};

@@ -11,7 +11,7 @@
 #include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/applying.h"
-#include "coterie/server/node/replica/disk_room.h"
+#include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/node/snapshots/increment_policy.h"
 #include "coterie/server/node/snapshots/snapshots.h"
@@ -99,7 +99,7 @@ struct ReplicaCore {
   uint64_t applied_bytes = 0;  // of all entries since the start
   Duration apply_time = {};    // since the snapshotter last looked
   uint64_t replicas_of_node = 1;
-  DiskRoom majority_room = {};
+  FreeSpace majority_space = {};
   MemoryPressure pressure = MemoryPressure::none;
   FrozenCopies frozen = {};
   bool entries_wait = false;  // committed ones, because of their pace

@@ -24,7 +24,7 @@ std::vector<FrozenCopies::Handle> Replica::register_copies() {
   };
   FrozenCopies& all = core_.frozen;
   return {all.add(view, [this] { core_.state.drop_pinning_views(); }),
-          all.add(dry_run, [this] { core_.state.drop_trial_copies(); }),
+          all.add(dry_run, [this] { core_.state.drop_dry_run_copies(); }),
           all.add(script, stop_scripts),
           all.add(search, drop_searches),
           all.add(follower, drop_marks),

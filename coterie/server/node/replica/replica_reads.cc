@@ -63,7 +63,7 @@ void Replica::watch_for_overdue_keys(Now now) {
   if (reads_.pending_bytes() == 0 || COTERIE_MUTANT("disk-overdue-key-is-served") ||
       COTERIE_MUTANT("deadline-waits-for-a-write"))
     return;
-  const DiskRoom& room = core_.majority_room;
+  const FreeSpace& room = core_.majority_space;
   // Out of touch, it serves only stale reads, and has only its own clock.
   const int64_t own_ms = core_.raft.leader() && reads_.complete_at() ? 0 : now.wall.ms;
   const int64_t time_ms = proposer_.leader_time_ms(now).value_or(own_ms);
@@ -92,7 +92,7 @@ bool Replica::keeps_read_out_of_log(Ticket ticket, const state::CommandDefinitio
   // A node that is behind may get a snapshot next, and that has only the replies of the log.
   const std::optional<Now> caught_up = reads_.complete_at();
   if (!caught_up || now.monotonic - caught_up->monotonic > probe_interval * 2 ||
-      core_.majority_room.full)
+      core_.majority_space.full)
     return false;
   const auto bytes =
       estimate_pipelined_reply(core_.state, definition, db, args, session_.pending_bytes());

@@ -67,7 +67,7 @@ void Replica::propose_entries(Now now) {
 
 // Returns false if applying should wait for a later turn.
 bool Replica::send_and_persist(Now now) {
-  if (copies_.take_asked()) notify_followers();
+  if (peer_progress_.take_asked()) notify_followers();
   log_window_.unload();
   for (const auto& [node, peer] : core_.raft.progress())
     core_.raft.set_queued_bytes(node, core_.io.queued_bytes(node));
@@ -90,7 +90,7 @@ void Replica::answer_clients(Now now) {
     watch_for_overdue_keys(now);
     reads_.serve(core_.state, levels_.known_to_all(), now);
   }
-  copies_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));
+  peer_progress_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));
   snapshotter_.saves().answer_up_to(core_.raft.snapshot().index, now);
   key_reports_.after_reads(core_.applied_membership, core_.options.raft.node);
   proposer_.after_reads();

@@ -325,7 +325,7 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
   core_.io.want_turn();
 }
 
-DiskRoom Snapshotter::measure_room() {
+FreeSpace Snapshotter::measure_space() {
   const store::LogSpace space = core_.log.space();
   disk_budget_.observe_values(core_.tiering->disk_bytes_of_node(),
                               core_.tiering->disk_bytes_to_spare());
@@ -333,9 +333,9 @@ DiskRoom Snapshotter::measure_room() {
                        core_.io.now().monotonic);
   core_.log.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
                       disk_budget_.log_bytes_max());
-  const uint64_t room_bytes = space.room_bytes.value_or(DiskRoom::plenty);
+  const uint64_t room_bytes = space.room_bytes.value_or(FreeSpace::plenty);
   const bool full = room_bytes < space.segment_bytes / 2 || disk_budget_.is_outgrown();
-  return DiskRoom::of(full, room_bytes, space.segment_bytes);
+  return FreeSpace::of(full, room_bytes, space.segment_bytes);
 }
 
 // REQUIRES for the size of the data: the state is that of the newest snapshot.

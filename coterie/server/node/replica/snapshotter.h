@@ -38,7 +38,7 @@ class Snapshotter {
   Instant next_deadline() const;
 
   // Of this node's disk. Once in each turn, also before the log is recovered.
-  DiskRoom measure_room();
+  FreeSpace measure_space();
   void set_compression(bool on) { compresses_snapshots_ = on; }
   // In each turn of a shutdown, until it is true: the files are checked, and damaged ones replaced.
   bool is_ready_to_stop(Instant now);

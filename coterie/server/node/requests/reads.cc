@@ -53,12 +53,12 @@ Reads::Read Reads::make_read(Ticket ticket, const state::CommandDefinition& defi
 
 void Reads::submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, Now now,
-                   state::Caller caller, uint64_t line) {
+                   state::Caller caller, uint64_t connection) {
   if (!stale && waiting_.empty()) waiting_.reserve(last_round_size_);
   Read& read = (stale ? stale_ : waiting_)
                    .emplace_back(make_read(ticket, definition, db, args, now, caller));
   read.stale = stale;
-  read.line = line;
+  read.connection = connection;
 }
 
 void Reads::refuse(Read& read, std::string_view error) {

@@ -43,10 +43,10 @@ class Reads {
   // Long scripts then run in slices. `scripts` outlives this object.
   void note_scripts_in(state::LongScripts* scripts) { long_scripts_ = scripts; }
 
-  // Reads of different lines, such as connections, need not wait for each other's values (reads_cold.cc).
+  // Reads of different connections need not wait for each other's values (reads_cold.cc).
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale, Now now,
-              state::Caller caller = {}, uint64_t line = 0);
+              state::Caller caller = {}, uint64_t connection = 0);
   // False: it is not a read that waits.
   bool cancel(Ticket ticket);
   // See Gateway::recall. Not for the reads between writes.
@@ -119,7 +119,7 @@ class Reads {
     bool wanted = true;
     bool stale = false;
     uint32_t reply_bytes = 0;  // of a pipelined one, as estimated
-    uint64_t line = 0;
+    uint64_t connection = 0;
   };
   struct ColdRead {
     Read read;
@@ -185,9 +185,9 @@ class Reads {
   std::vector<SlicedRead> long_reads_;
   state::LongScripts* long_scripts_ = nullptr;
   ColdReads cold_;
-  std::map<uint64_t, size_t> cold_lines_;  // how many of those each line has
-  state::WantedValues wanted_;             // of the read that is being served
-  std::vector<std::string_view> args_;     // of the read that is being served
+  std::map<uint64_t, size_t> cold_connections_;  // how many of those each connection has
+  state::WantedValues wanted_;                   // of the read that is being served
+  std::vector<std::string_view> args_;           // of the read that is being served
   size_t last_round_size_ = 0;
   uint64_t next_round_ = 1;
   uint64_t applied_round_ = 0;

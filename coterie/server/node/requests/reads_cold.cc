@@ -1,5 +1,5 @@
 // See reads.h. A read that needs values from the disk steps aside until they are fetched, and is then
-// served from the state of that moment. The later reads of its line wait behind it. So does a read
+// served from the state of that moment. The later reads of its connection wait behind it. So does a read
 // of an overdue key, until that has expired.
 #include <algorithm>
 #include <utility>
@@ -38,13 +38,14 @@ bool Reads::steps_aside(Read& read, const state::State& state) {
       (!awaits && cold_.empty() && (values == nullptr || values->are_all_cached())) ||
       COTERIE_MUTANT("tiering-reads-not-prefetched"))
     return false;
-  if (!cold_lines_.contains(read.line) || COTERIE_MUTANT("tiering-cold-read-overtaken")) {
+  if (!cold_connections_.contains(read.connection) ||
+      COTERIE_MUTANT("tiering-cold-read-overtaken")) {
     wanted_.clear();
     state::want_values(state.data(), state::CommandView::trusted(read.command.view()), wanted_,
                        args_);
     if (!awaits && wanted_.are_ready()) return false;
   }
-  ++cold_lines_[read.line];
+  ++cold_connections_[read.connection];
   cold_.emplace_hint(cold_.end(), read.ticket,
                      ColdRead{.read = read, .overdue_ms = overdue_.time_ms});
   read.wanted = false;
@@ -52,19 +53,19 @@ bool Reads::steps_aside(Read& read, const state::State& state) {
 }
 
 auto Reads::remove_cold(ColdReads::iterator cold) -> ColdReads::iterator {
-  const auto line = cold_lines_.find(cold->second.read.line);
-  if (--line->second == 0) cold_lines_.erase(line);
+  const auto connection = cold_connections_.find(cold->second.read.connection);
+  if (--connection->second == 0) cold_connections_.erase(connection);
   return cold_.erase(cold);
 }
 
 void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
-  std::vector<uint64_t> waiting_lines;
+  std::vector<uint64_t> waiting_connections;
   const auto& stored = state.data().stored_values;
   const uint64_t held_bytes_max =
       stored != nullptr ? stored->read_ahead_bytes : state::StoredValues::read_ahead_bytes_max;
   uint64_t held_bytes = 0, reply_bytes = 0;
   for (auto at = cold_.begin(); at != cold_.end();) {
-    if (waiting_lines.size() == fetching_reads_max || held_bytes >= held_bytes_max) return;
+    if (waiting_connections.size() == fetching_reads_max || held_bytes >= held_bytes_max) return;
     if (reply_bytes >= reply_bytes_max) {
       more_to_serve_ = true;
       return;
@@ -82,13 +83,14 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
       refuse(read, damaged_value_error);
     } else if (use == OverdueUse::contents && !read.stale && !awaits) {
       refuse(read, overdue_.refusal);
-    } else if (!awaits && values.are_ready() && std::ranges::count(waiting_lines, read.line) == 0) {
+    } else if (!awaits && values.are_ready() &&
+               std::ranges::count(waiting_connections, read.connection) == 0) {
       reply_bytes += use == OverdueUse::none
                          ? serve_one(read, state)
                          : serve_one(read, without_overdue_keys(
                                                state, after_grace_ms(overdue_, overdue_.time_ms)));
     } else {
-      waiting_lines.push_back(read.line);
+      waiting_connections.push_back(read.connection);
       held_bytes += values.bytes();
       ++at;
       continue;

@@ -60,7 +60,7 @@ class Session {
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, Now now, state::Caller caller = {});
   // No reply is wanted any more: what was not sent is forgotten, a waiting request is taken out of
-  // its line. The cancellation overtakes all unsent requests, which could serve the waiting one.
+  // its queue. The cancellation overtakes all unsent requests, which could serve the waiting one.
   void cancel(Ticket ticket, Now now);
   // See Gateway::unblock.
   bool unblock(Ticket ticket, Now now);

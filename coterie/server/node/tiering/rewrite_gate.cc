@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/rewrite_budget.h"
 

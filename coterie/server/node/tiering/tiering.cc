@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/lost_values.h"

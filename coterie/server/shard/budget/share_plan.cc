@@ -10,27 +10,27 @@ namespace coterie::shard {
 
 namespace {
 
+using state::BudgetReport;
+using state::BudgetShare;
+using state::BudgetShares;
 using state::bytes_above;
-using state::RoomReport;
-using state::RoomShare;
-using state::RoomShares;
 
 // However little is free, the groups together are granted this part of a limit.
 constexpr uint64_t least_grant_divisor = 64;
 constexpr uint64_t least_grant_bytes_max = 4u << 20;
 
-bool has_used_half(const RoomShare& share, uint64_t own) {
+bool has_used_half(const BudgetShare& share, uint64_t own) {
   return share.limit > 0 && own > share.base + (share.grant - share.base) / 2;
 }
 
-bool is_nearly_used_up(const RoomShare& share) {
+bool is_nearly_used_up(const BudgetShare& share) {
   return share.limit > 0 && share.base + share.elsewhere > share.limit / 4 * 3;
 }
 
 uint64_t bytes_between(uint64_t a, uint64_t b) { return a > b ? a - b : b - a; }
 
-uint64_t claimed_bytes(const RoomReport& report) {
-  return bytes_above(report.room.claim, report.own) + report.arriving;
+uint64_t claimed_bytes(const BudgetReport& report) {
+  return bytes_above(report.budget.claim, report.own) + report.arriving;
 }
 
 // The groups that share one limit.
@@ -42,24 +42,24 @@ struct BudgetPool {
 class SharePlanner {
  public:
   explicit SharePlanner(const Survey& survey);
-  std::map<GroupId, RoomShares> plan();
+  std::map<GroupId, BudgetShares> plan();
 
  private:
   struct Use {
     uint64_t own = 0;
-    RoomShare old;
+    BudgetShare old;
     int64_t reserved = 0;
   };
-  const RoomReport& report_of(GroupId group) const { return survey_.groups.at(group).report; }
+  const BudgetReport& report_of(GroupId group) const { return survey_.groups.at(group).report; }
   bool can_evict(GroupId group) const {
     return shares_.contains(group) && report_of(group).evictable;
   }
   template <class UseOf>
   BudgetPool pool_of(const std::vector<GroupId>& members, const UseOf& use_of) const;
-  RoomShare share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const;
+  BudgetShare share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const;
   uint64_t limit_of(const Survey::Node& node) const;
   void share_node(const Survey::Node& node);
-  void limit_claim(const Survey::Node& node, GroupId group, const RoomShare& share);
+  void limit_claim(const Survey::Node& node, GroupId group, const BudgetShare& share);
   void share_maxmemory();
   void share_quotas();
   void evict_among(const std::vector<GroupId>& members, uint64_t excess);
@@ -69,7 +69,7 @@ class SharePlanner {
   // Both may have reported the same keys, because slots were changing hands, or a prefix rule was moving them.
   std::vector<std::pair<GroupId, GroupId>> overlaps_;
   bool slots_add_up_ = true;
-  std::map<GroupId, RoomShares> shares_;
+  std::map<GroupId, BudgetShares> shares_;
   std::map<GroupId, uint64_t> to_evict_;
 };
 
@@ -85,7 +85,7 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
       }
     }
     for (const GroupId other : all_) {
-      const state::RoomReport& report = report_of(other);
+      const state::BudgetReport& report = report_of(other);
       if (report.prefix_rules != one.report.prefix_rules && owned.any() && !report.owned.empty() &&
           one.answered && survey.groups.at(other).answered)
         overlaps_.emplace_back(other, group);
@@ -97,14 +97,15 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
   slots_add_up_ = overlaps_.empty() && seen.all();
   for (const auto& [group, one] : survey.groups) {
     if (!one.answered) continue;
-    const state::GroupRoom& room = one.report.room;
-    shares_[group] = {.based_on = one.report.applied,
-                      .ceiling = one.report.ceiling,
-                      .slack = one.report.working,
-                      .claim_seen = one.claim_is_known ? room.claim : room.shares.claim_seen,
-                      .claim_granted = one.claim_is_known ? room.claim : room.shares.claim_granted,
-                      .claims_ended = room.claims_ended,
-                      .partial = !all_answered || !slots_add_up_};
+    const state::GroupBudget& budget = one.report.budget;
+    shares_[group] = {
+        .based_on = one.report.applied,
+        .ceiling = one.report.ceiling,
+        .slack = one.report.working,
+        .claim_seen = one.claim_is_known ? budget.claim : budget.shares.claim_seen,
+        .claim_granted = one.claim_is_known ? budget.claim : budget.shares.claim_granted,
+        .claims_ended = budget.claims_ended,
+        .partial = !all_answered || !slots_add_up_};
   }
 }
 
@@ -128,7 +129,7 @@ BudgetPool SharePlanner::pool_of(const std::vector<GroupId>& members, const UseO
 }
 
 // The other half of what is free covers what groups take under their old grants during the survey.
-RoomShare SharePlanner::share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const {
+BudgetShare SharePlanner::share_in(const BudgetPool& pool, uint64_t limit, const Use& use) const {
   if (limit == 0) return {};
   uint64_t elsewhere = bytes_above(pool.used, use.own);
   if (survey_.lacks_groups) elsewhere = std::max(elsewhere, use.old.elsewhere);
@@ -148,7 +149,7 @@ uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
   uint64_t ceiling = node.ceiling, maxmemory = 0, credit = 0;
   state::SlotSet owned;
   for (const GroupId group : node.groups) {
-    const RoomReport& report = report_of(group);
+    const BudgetReport& report = report_of(group);
     if (node.ceiling == 0) ceiling = std::max(ceiling, report.ceiling);
     if (!report.has_two_limits) maxmemory = std::max(maxmemory, report.maxmemory);
     if (report.beside_ceiling == 0) credit += report.credit;
@@ -159,7 +160,7 @@ uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
   uint64_t limit = std::max(bytes_above(ceiling, credit), std::min(of_slots, maxmemory));
   for (const GroupId group : node.groups) {
     if (!slots_add_up_)
-      limit = std::max(limit, std::min(report_of(group).room.shares.node.limit, maxmemory));
+      limit = std::max(limit, std::min(report_of(group).budget.shares.node.limit, maxmemory));
   }
   return std::max<uint64_t>(limit, 1);
 }
@@ -167,24 +168,24 @@ uint64_t SharePlanner::limit_of(const Survey::Node& node) const {
 void SharePlanner::share_node(const Survey::Node& node) {
   const uint64_t limit = limit_of(node);
   if (limit == 0) return;
-  const auto use_of = [](const RoomReport& one) {
-    return Use{one.own_on_node(), one.room.shares.node, one.room.reserved.bytes};
+  const auto use_of = [](const BudgetReport& one) {
+    return Use{one.own_on_node(), one.budget.shares.node, one.budget.reserved.bytes};
   };
   BudgetPool pool = pool_of(node.groups, use_of);
   for (const GroupId group : node.groups) {
-    const RoomReport& report = report_of(group);
+    const BudgetReport& report = report_of(group);
     pool.claimed += claimed_bytes(report);
     // A silent group may be at work beyond a partition, so it keeps its part of what was free.
-    const RoomShare& old = report.room.shares.node;
+    const BudgetShare& old = report.budget.shares.node;
     if (!shares_.contains(group) && !report.owned.empty())
       pool.used +=
           bytes_above(old.limit, report.own_on_node() + old.elsewhere) / node.groups.size();
   }
   for (const GroupId group : node.groups) {
     if (!shares_.contains(group)) continue;
-    const RoomReport& report = report_of(group);
-    RoomShares& shares = shares_.at(group);
-    const RoomShare share = share_in(pool, limit, use_of(report)), before = shares.node;
+    const BudgetReport& report = report_of(group);
+    BudgetShares& shares = shares_.at(group);
+    const BudgetShare share = share_in(pool, limit, use_of(report)), before = shares.node;
     if (before.limit == 0 || limit + before.elsewhere < before.limit + share.elsewhere)
       shares.node = share;
     if (before.limit > 0) shares.node.grant = std::min(before.grant, share.grant);
@@ -201,34 +202,35 @@ void SharePlanner::share_node(const Survey::Node& node) {
 
 // A claim is granted only if it fits beside all others. If it fits beside those of the lower groups, it is
 // not refused either, but waits until the higher ones have been.
-void SharePlanner::limit_claim(const Survey::Node& node, GroupId group, const RoomShare& share) {
-  const RoomReport& report = report_of(group);
-  RoomShares& shares = shares_.at(group);
+void SharePlanner::limit_claim(const Survey::Node& node, GroupId group, const BudgetShare& share) {
+  const BudgetReport& report = report_of(group);
+  BudgetShares& shares = shares_.at(group);
   // In a cache the node is above its limit until keys have been evicted.
   const uint64_t most = share.limit + report.beside_ceiling + report.working +
                         (report.evictable ? report.working / 2 : 0);
   uint64_t taken = share.elsewhere, may_yield = 0;
   for (const GroupId other : node.groups) {
-    const RoomReport& rival = report_of(other);
+    const BudgetReport& rival = report_of(other);
     const bool is_behind = other > group && shares_.contains(other);
     taken += rival.arriving;
-    if (other != group) (is_behind ? may_yield : taken) += bytes_above(rival.room.claim, rival.own);
+    if (other != group)
+      (is_behind ? may_yield : taken) += bytes_above(rival.budget.claim, rival.own);
   }
   const uint64_t possible =
-      std::max(bytes_above(most, taken + may_yield), report.room.shares.claim_granted);
+      std::max(bytes_above(most, taken + may_yield), report.budget.shares.claim_granted);
   shares.claim_granted = std::min(shares.claim_granted, possible);
-  if (may_yield > 0 && report.room.claim <= bytes_above(most, taken)) shares.claim_seen = 0;
+  if (may_yield > 0 && report.budget.claim <= bytes_above(most, taken)) shares.claim_seen = 0;
 }
 
 // A change of the setting reaches the groups one by one, so each goes by its own.
 void SharePlanner::share_maxmemory() {
-  const auto use_of = [](const RoomReport& one) {
-    return Use{one.own, one.room.shares.memory, one.room.reserved.bytes};
+  const auto use_of = [](const BudgetReport& one) {
+    return Use{one.own, one.budget.shares.memory, one.budget.reserved.bytes};
   };
   const BudgetPool pool = pool_of(all_, use_of);
   uint64_t excess = UINT64_MAX;
   for (auto& [group, shares] : shares_) {
-    const RoomReport& report = report_of(group);
+    const BudgetReport& report = report_of(group);
     shares.memory = share_in(pool, report.maxmemory, use_of(report));
     if (report.evictable)
       excess =
@@ -241,10 +243,10 @@ void SharePlanner::share_quotas() {
   std::map<std::string_view, BudgetPool> pools;
   for (auto& [group, shares] : shares_) {
     for (const state::QuotaReport& quota : report_of(group).quotas) {
-      const auto use_of = [&](const RoomReport& one) {
+      const auto use_of = [&](const BudgetReport& one) {
         const state::QuotaReport* same = one.quota(quota.name);
-        return Use{same != nullptr ? same->own : 0, share_of_quota(one.room.shares, quota.name),
-                   one.room.reserved.of_quota(quota.name)};
+        return Use{same != nullptr ? same->own : 0, share_of_quota(one.budget.shares, quota.name),
+                   one.budget.reserved.of_quota(quota.name)};
       };
       const auto [pool, is_new] = pools.try_emplace(quota.name);
       if (is_new) pool->second = pool_of(all_, use_of);
@@ -259,7 +261,7 @@ void SharePlanner::evict_among(const std::vector<GroupId>& members, uint64_t exc
   for (const GroupId group : members) {
     if (excess == 0 || !shares_.contains(group)) continue;
     // What is reserved may never be written, so nothing is evicted for it yet.
-    const auto reserved = static_cast<uint64_t>(report_of(group).room.reserved.bytes);
+    const auto reserved = static_cast<uint64_t>(report_of(group).budget.reserved.bytes);
     excess = bytes_above(excess, to_evict_[group] + reserved);
     for (const auto& sample : report_of(group).samples) samples.emplace_back(&sample, group);
   }
@@ -277,27 +279,27 @@ void SharePlanner::evict_among(const std::vector<GroupId>& members, uint64_t exc
   }
 }
 
-bool is_about_the_same(const RoomShare& old, const RoomShare& next) {
+bool is_about_the_same(const BudgetShare& old, const BudgetShare& next) {
   const uint64_t more = next.grant - next.base, left = bytes_above(old.grant, next.base);
   const uint64_t tolerance = is_nearly_used_up(next) || is_nearly_used_up(old) ? 0 : more / 64;
   return old.limit == next.limit && bytes_between(old.elsewhere, next.elsewhere) <= tolerance &&
          bytes_between(old.base, next.base) <= tolerance && left >= more / 4 && left / 2 <= more;
 }
 
-bool is_about_the_same(const state::GroupRoom& room, const RoomShares& next) {
-  const RoomShares& old = room.shares;
-  const auto rest = [&](const RoomShares& one) {
+bool is_about_the_same(const state::GroupBudget& budget, const BudgetShares& next) {
+  const BudgetShares& old = budget.shares;
+  const auto rest = [&](const BudgetShares& one) {
     return std::tuple(one.ceiling, one.slack, one.claimed_elsewhere, one.evictable_elsewhere,
-                      one.partial, bytes_above(one.evict_until, room.evicted));
+                      one.partial, bytes_above(one.evict_until, budget.evicted));
   };
-  return room.claim == 0 && rest(old) == rest(next) && is_about_the_same(old.memory, next.memory) &&
-         is_about_the_same(old.node, next.node) &&
+  return budget.claim == 0 && rest(old) == rest(next) &&
+         is_about_the_same(old.memory, next.memory) && is_about_the_same(old.node, next.node) &&
          std::ranges::equal(old.quotas, next.quotas, [](const auto& a, const auto& b) {
            return a.name == b.name && is_about_the_same(a.share, b.share);
          });
 }
 
-std::map<GroupId, RoomShares> SharePlanner::plan() {
+std::map<GroupId, BudgetShares> SharePlanner::plan() {
   const auto evicting = std::ranges::count_if(all_, [&](GroupId one) { return can_evict(one); });
   for (auto& [group, shares] : shares_)
     shares.evictable_elsewhere = evicting > (can_evict(group) ? 1 : 0);
@@ -305,14 +307,14 @@ std::map<GroupId, RoomShares> SharePlanner::plan() {
   share_maxmemory();
   share_quotas();
   for (auto& [group, shares] : shares_)
-    shares.evict_until = report_of(group).room.evicted + to_evict_[group];
+    shares.evict_until = report_of(group).budget.evicted + to_evict_[group];
   std::erase_if(shares_, [&](const auto& one) {
-    return is_about_the_same(report_of(one.first).room, one.second);
+    return is_about_the_same(report_of(one.first).budget, one.second);
   });
   return std::move(shares_);
 }
 
-SurveyNeed need_of_share(const RoomShare& share, uint64_t limit, uint64_t own) {
+SurveyNeed need_of_share(const BudgetShare& share, uint64_t limit, uint64_t own) {
   if (share.limit != limit || has_used_half(share, own)) return SurveyNeed::now;
   if (limit == 0 || own == share.base) return SurveyNeed::none;
   if (share.is_exceeded(own) != share.is_exceeded(share.base)) return SurveyNeed::soon;
@@ -322,26 +324,26 @@ SurveyNeed need_of_share(const RoomShare& share, uint64_t limit, uint64_t own) {
 
 }  // namespace
 
-std::map<GroupId, RoomShares> plan_shares(const Survey& survey) {
+std::map<GroupId, BudgetShares> plan_shares(const Survey& survey) {
   return SharePlanner(survey).plan();
 }
 
-SurveyNeed need_of_survey(const RoomReport& report) {
-  const RoomShares& shares = report.room.shares;
+SurveyNeed need_of_survey(const BudgetReport& report) {
+  const BudgetShares& shares = report.budget.shares;
   if (shares.ceiling != report.ceiling) return SurveyNeed::now;
   SurveyNeed need = std::max(need_of_share(shares.memory, report.maxmemory, report.own),
                              need_of_share(shares.node, shares.node.limit, report.own_on_node()));
   for (const state::QuotaReport& quota : report.quotas)
     need =
         std::max(need, need_of_share(share_of_quota(shares, quota.name), quota.limit, quota.own));
-  const uint64_t stored = report.own - static_cast<uint64_t>(report.room.reserved.bytes);
+  const uint64_t stored = report.own - static_cast<uint64_t>(report.budget.reserved.bytes);
   if (report.evictable && (shares.memory.is_exceeded(stored) ||
                            shares.node.is_exceeded(bytes_above(stored, report.beside_ceiling))))
     need = std::max(need, SurveyNeed::soon);
   // Such a share is from the time when maxmemory replaced the ceiling.
   if (report.has_two_limits && shares.node.limit > report.ceiling + shares.node.elsewhere)
     need = std::max(need, SurveyNeed::some_time);
-  if (shares.partial || shares.claimed_elsewhere > 0 || report.room.claim > 0 ||
+  if (shares.partial || shares.claimed_elsewhere > 0 || report.budget.claim > 0 ||
       (shares.node.limit > 0 && report.arriving > shares.slack))
     need = std::max(need, SurveyNeed::some_time);
   return need;

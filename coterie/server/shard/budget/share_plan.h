@@ -7,12 +7,12 @@
 #include <map>
 #include <vector>
 
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 
 namespace coterie::shard {
 
 struct SurveyedGroup {
-  state::RoomReport report = {};
+  state::BudgetReport report = {};
   bool answered = false;        // otherwise the report is the last that was heard
   bool claim_is_known = false;  // it was made before any of the groups was asked
 };
@@ -28,10 +28,10 @@ struct Survey {
 };
 
 // For the groups that have answered, unless their shares would stay about the same.
-std::map<GroupId, state::RoomShares> plan_shares(const Survey& survey);
+std::map<GroupId, state::BudgetShares> plan_shares(const Survey& survey);
 
 // When a group's leader should begin a survey, so that no writer has to wait for one.
 enum class SurveyNeed : uint8_t { none, some_time, soon, now };
-SurveyNeed need_of_survey(const state::RoomReport& report);
+SurveyNeed need_of_survey(const state::BudgetReport& report);
 
 }  // namespace coterie::shard

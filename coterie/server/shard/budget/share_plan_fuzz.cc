@@ -4,7 +4,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   const auto report =
-      state::decode_room_report(Payload::copy_of({reinterpret_cast<const char*>(data), size}));
+      state::decode_budget_report(Payload::copy_of({reinterpret_cast<const char*>(data), size}));
   if (!report) return 0;
   shard::Survey survey{.nodes = {{0, {GroupId(2), GroupId(3)}}}};
   survey.groups[GroupId(2)] = {*report, true, true};

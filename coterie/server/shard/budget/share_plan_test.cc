@@ -13,7 +13,7 @@ class SharePlan : public ::testing::Test {
     survey_.groups[second] = {{.working = 10, .owned = {{100, state::slots - 1}}}, true, true};
     survey_.nodes = {{1'000, {first, second}}};
   }
-  state::RoomReport& report(GroupId group) { return survey_.groups[group].report; }
+  state::BudgetReport& report(GroupId group) { return survey_.groups[group].report; }
 
   static constexpr GroupId first{2}, second{3};
   Survey survey_;
@@ -38,7 +38,7 @@ TEST_F(SharePlan, EvictsNothingForKeysThatAreChangingHands) {
 
 TEST_F(SharePlan, LeavesASilentGroupItsPartOfTheNode) {
   report(second).own = 200;
-  report(second).room.shares.node = {.limit = 1'000};
+  report(second).budget.shares.node = {.limit = 1'000};
   survey_.groups[second].answered = false;
   const auto plan = plan_shares(survey_);
   EXPECT_FALSE(plan.contains(second));
@@ -61,7 +61,7 @@ TEST_F(SharePlan, WithTieringANodeKeepsItsCeilingForWhatStaysInMemory) {
 TEST_F(SharePlan, GoesByTheFullestNodeOfAGroup) {
   report(second).own = 900;
   survey_.nodes.push_back({500, {first}});
-  const state::RoomShare share = plan_shares(survey_).at(first).node;
+  const state::BudgetShare share = plan_shares(survey_).at(first).node;
   EXPECT_EQ(share.limit - share.elsewhere, 100u);
   EXPECT_LE(share.grant, 50u);
 }

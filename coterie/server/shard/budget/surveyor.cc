@@ -70,10 +70,10 @@ void Surveyor::begin_if_due(Instant now) {
 bool Surveyor::refresh(GroupId group, Led& led, Instant now) const {
   if (groups_.summary(group).applied == led.applied) return bool{led.applied};
   const node::StateSnapshot local = groups_.snapshot(group);
-  if (local == nullptr || local->data().room == nullptr) return false;
-  const state::RoomShares& shares = local->data().room->shares;
+  if (local == nullptr || local->data().budget == nullptr) return false;
+  const state::BudgetShares& shares = local->data().budget->shares;
   led.applied = local->applied();
-  led.need = need_of_survey(state::report_room(local->data()));
+  led.need = need_of_survey(state::report_budget(local->data()));
   led.has_node_limit = shares.node.limit > 0;
   if (std::exchange(led.based_on, shares.based_on) != shares.based_on) led.shared_at = now;
   return true;
@@ -110,7 +110,7 @@ void Surveyor::enter(Stage stage, Instant now) {
   for (const Done& done : std::exchange(waiting_, {})) done(reply_ok());
 }
 
-void Surveyor::remember(GroupId group, std::optional<state::RoomReport> report) {
+void Surveyor::remember(GroupId group, std::optional<state::BudgetReport> report) {
   if (report && report->applied >= reports_[group].applied) reports_[group] = *std::move(report);
 }
 
@@ -119,15 +119,15 @@ void Surveyor::read_reports() {
   answered_.clear();
   known_claims_.clear();
   for (const auto& [group, report] : reports_)
-    known_claims_[group] = {report.room.claims_ended, report.room.claim};
+    known_claims_[group] = {report.budget.claims_ended, report.budget.claim};
   for (const state::GroupRecord& record : groups_.map()->groups) {
     const GroupId group = record.id;
     if (!may_hold_keys(record) || !groups_.leader(group) || !called_.insert(group).second) continue;
     awaited_.insert(group);
-    groups_.read(group, {.command = state::command_by_number(state::number::room_report)},
+    groups_.read(group, {.command = state::command_by_number(state::number::budget_report)},
                  [this, group](const Response& reply) {
                    called_.erase(group);
-                   auto report = state::decode_room_report(reply);
+                   auto report = state::decode_budget_report(reply);
                    if (awaited_.erase(group) > 0 && report) answered_.insert(group);
                    if (report) reports_[group] = *std::move(report);
                  });
@@ -136,10 +136,10 @@ void Surveyor::read_reports() {
 
 // Of two claims, at least one sees the other only if the groups are read after it was made.
 bool Surveyor::has_new_claim(GroupId group) const {
-  const state::GroupRoom& room = reports_.at(group).room;
+  const state::GroupBudget& budget = reports_.at(group).budget;
   const auto known = known_claims_.find(group);
-  return room.claim > 0 && (known == known_claims_.end() ||
-                            known->second != std::pair(room.claims_ended, room.claim));
+  return budget.claim > 0 && (known == known_claims_.end() ||
+                              known->second != std::pair(budget.claims_ended, budget.claim));
 }
 
 // Then some keys are in two reports or in none, but only for about one commit.
@@ -164,7 +164,8 @@ Survey Surveyor::collect() {
   for (const state::GroupRecord& record : map.groups) {
     if (!may_hold_keys(record)) continue;
     const bool answered = answered_.contains(record.id);
-    if (!answered) remember(record.id, state::decode_room_report(groups_.heard_room(record.id)));
+    if (!answered)
+      remember(record.id, state::decode_budget_report(groups_.heard_budget(record.id)));
     const auto report = reports_.find(record.id);
     if (report == reports_.end()) {
       survey.lacks_groups |= !record.slots.empty();

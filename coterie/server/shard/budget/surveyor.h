@@ -1,4 +1,4 @@
-// Keeps the groups' shares of the cluster's limits up to date (state/data/group_room.h). A survey reads a
+// Keeps the groups' shares of the cluster's limits up to date (state/data/group_budget.h). A survey reads a
 // report from every group, plans the shares, and writes those that have changed to the groups' logs.
 //
 // Any node may survey at any time, so neither the control group nor any other is needed for it. A node does
@@ -53,7 +53,7 @@ class Surveyor {
   bool has_new_claim(GroupId group) const;
   bool has_met_a_handover() const;
   Survey collect();
-  void remember(GroupId group, std::optional<state::RoomReport> report);
+  void remember(GroupId group, std::optional<state::BudgetReport> report);
 
   Groups& groups_;
   const Duration patience_;
@@ -62,8 +62,8 @@ class Surveyor {
   Instant stage_ends_at_ = Instant::never();
   std::vector<Done> waiting_;
   std::multimap<Instant, Waiter> waiting_for_next_;
-  std::map<GroupId, state::RoomReport> reports_;  // the newest of each group
-  // GroupRoom::claims_ended and ::claim, when the reading began.
+  std::map<GroupId, state::BudgetReport> reports_;  // the newest of each group
+  // GroupBudget::claims_ended and ::claim, when the reading began.
   std::map<GroupId, std::pair<uint64_t, uint64_t>> known_claims_;
   // A group whose call has outlasted its stage is not asked again until that call has ended.
   std::set<GroupId> called_, awaited_, answered_;

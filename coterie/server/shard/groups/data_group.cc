@@ -148,7 +148,7 @@ void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no
     service_.keep_own_words_from(observer->wants_words_from());
   stale |= COTERIE_MUTANT("shard-replica-reads-unconfirmed");
   const node::Ticket ticket =
-      Group::read(*read.command, read.db, read.args, stale, read.caller, read.line);
+      Group::read(*read.command, read.db, read.args, stale, read.caller, read.connection);
   local_reads_.emplace_hint(local_reads_.end(), ticket, LocalCall{call, read.ticket, !stale});
   if (no_touch) service_.activity().not_touching.insert(ticket);
 }
@@ -236,7 +236,7 @@ void DataGroup::end_turn(Instant now) {
     finish_turn();
     files_.set_joining(replica_ == nullptr);
     // Its first Hello is due, but must wait for the disk.
-    if (files_.waits_for_room()) wakes_at_ = std::max(wakes_at_, files_.next_deadline());
+    if (files_.waits_for_space()) wakes_at_ = std::max(wakes_at_, files_.next_deadline());
   }
   if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
   served_ = service_.serves();

@@ -65,7 +65,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   void end_turn(Instant now);
   Instant next_deadline() const;
   // One that waits for room has nothing to lose, and cannot close its log.
-  bool has_ended() const override { return Group::has_ended() || files_.waits_for_room(); }
+  bool has_ended() const override { return Group::has_ended() || files_.waits_for_space(); }
 
  private:
   struct LocalCall {

@@ -34,7 +34,7 @@ class GroupFiles final : public world::Disk {
   // A replica that is not enrolled yet would end the process if the disk is full, and the other groups
   // with it. So until then, what finds no room is tried again and again, and the replica waits for it.
   void set_joining(bool joining) { joining_ = joining; }
-  bool waits_for_room() const { return !retries_.empty(); }
+  bool waits_for_space() const { return !retries_.empty(); }
   // Whether operations have completed since the last take_news().
   bool has_news() const { return has_news_; }
   bool take_news() { return std::exchange(has_news_, false); }

@@ -86,7 +86,7 @@ struct RemoteRead {
   Payload command = {};  // as state/format/batch.h encodes it
   bool no_touch = false;
   std::optional<StaleBound> stale = {};
-  uint64_t line = 0;  // as in GroupRead; only with tiering
+  uint64_t connection = 0;  // as in GroupRead; only with tiering
 
   static constexpr size_t wire_fields_min = 3;
 };

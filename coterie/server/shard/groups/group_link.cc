@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/replica/disk_room.h"
+#include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -20,8 +20,8 @@ constexpr uint64_t idle_reply_bytes_max = 4u << 10;  // more are worth an entry 
 constexpr size_t follower_reads_max = 64;            // under way at once
 constexpr size_t requests_bytes_max = 1u << 20;      // of one message, but one request at least
 
-node::DiskRoom room_in(const GroupStatus& status) {
-  return node::DiskRoom::heard(status.disks_full, status.log_room, status.segment_bytes);
+node::FreeSpace space_in(const GroupStatus& status) {
+  return node::FreeSpace::heard(status.disks_full, status.log_space, status.segment_bytes);
 }
 
 ReplicaId replica_of_link(const LinkOptions& options) {
@@ -342,7 +342,7 @@ void GroupLink::tick(Now now) {
     lose_track_of_keys();
   session_.tick(now);
   hand_out_reads(now.monotonic);
-  if (is_reachable(now.monotonic)) node::fit_into_room(session_, room_in(status_->status));
+  if (is_reachable(now.monotonic)) node::fit_into_space(session_, space_in(status_->status));
 }
 
 // An idle link asks once, and then waits for the next announcement.
@@ -407,7 +407,7 @@ void GroupLink::on_follower_reply(NodeId from, FollowerReply&& reply, Now now) {
 }
 
 void GroupLink::send_requests(Now now) {
-  node::fit_into_room(session_, room_in(status_->status));
+  node::fit_into_space(session_, space_in(status_->status));
   for (uint64_t handed = 0; end_->has_room() && handed < StreamEnd::window_bytes;) {
     LinkRequests requests;
     if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)

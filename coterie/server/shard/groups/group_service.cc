@@ -192,10 +192,10 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
   } else if (stream.reads_pause) {
     stream.paused_reads.push_back(std::move(read));
   } else {
-    // A trial checks its locks itself.
-    const bool is_trial =
-        state::CommandView::trusted(read.command.view()).command() == state::number::trial;
-    const bool stale = is_trial || (read.stale && keeps(*read.stale)) ||
+    // A dry run checks its locks itself.
+    const bool is_dry_run =
+        state::CommandView::trusted(read.command.view()).command() == state::number::dry_run;
+    const bool stale = is_dry_run || (read.stale && keeps(*read.stale)) ||
                        COTERIE_MUTANT("shard-leader-reads-unconfirmed");
     const node::Ticket ticket = give_to_replica(read, stale);
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
@@ -206,8 +206,9 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
 node::Ticket GroupService::give_to_replica(const RemoteRead& read, bool stale) {
   const auto command = state::CommandView::trusted(read.command.view());
   command.args(args_);
-  const node::Ticket ticket = group_.read(*state::command_by_number(command.command()),
-                                          command.db(), args_, stale, command.caller(), read.line);
+  const node::Ticket ticket =
+      group_.read(*state::command_by_number(command.command()), command.db(), args_, stale,
+                  command.caller(), read.connection);
   if (read.no_touch) activity_.not_touching.insert(ticket);
   return ticket;
 }
@@ -457,10 +458,10 @@ bool GroupService::flush(Instant now) {
     send_events(node, stream, now);
     more |= regulate_reads(node, stream);
   }
-  const node::DiskRoom& room = replica_->majority_room();
+  const node::FreeSpace& space = replica_->majority_space();
   // The status of a resting group is in its claim.
   announce_at_ = group_.rests() ? Instant::never() : std::min(announce_at_, now + status_interval);
-  if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
+  if (std::exchange(told_space_, space) == space && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();
   transport_.post(self_, id_, group_.cluster(), current);
@@ -486,15 +487,15 @@ void GroupService::on_slow_link(NodeId peer, Instant now) {
 
 GroupStatus GroupService::status() const {
   const raft::Raft& raft = replica_->raft();
-  const node::DiskRoom& room = replica_->majority_room();
+  const node::FreeSpace& space = replica_->majority_space();
   GroupStatus status{.leader = self_,
                      .term = raft.term(),
                      .applied = state().applied(),
                      .keys = state().keys(),
                      .bytes = state().memory_bytes(),
-                     .disks_full = room.full,
-                     .log_room = room.told(),
-                     .segment_bytes = room.segment_bytes};
+                     .disks_full = space.full,
+                     .log_space = space.told(),
+                     .segment_bytes = space.segment_bytes};
   status.databases.reserve(state::databases);
   for (uint8_t db = 0; db < state::databases; ++db)
     status.databases.push_back({state().keys_in(db), state().expiring_in(db)});

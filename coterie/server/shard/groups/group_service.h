@@ -127,7 +127,7 @@ class GroupService final : public node::RemoteSessions {
   std::deque<Notices> history_;
   uint64_t history_bytes_ = 0;
   Instant announce_at_ = Instant::never();
-  node::DiskRoom told_room_;
+  node::FreeSpace told_space_;
 };
 
 }  // namespace coterie::shard

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -35,10 +35,10 @@ std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
 void add_condition(GroupStatus& status, const state::State& state, WallTime now) {
   const state::StateData& data = state.data();
   status.limit_bytes = state::own_limit_bytes(data);
-  if (data.room != nullptr) {
-    state::RoomReport report = state::report_room(data);
+  if (data.budget != nullptr) {
+    state::BudgetReport report = state::report_budget(data);
     report.owned = state::ranges_of(data.shard->owned);
-    status.room = encode(report);
+    status.budget = encode(report);
   }
   if (data.has(Feature::true_estimate)) {
     status.table_bytes = state::counted_table_bytes(data);

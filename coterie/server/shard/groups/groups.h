@@ -44,7 +44,7 @@ struct GroupRead {
   // Of a stale one. If no replica at hand keeps them, the read is linearizable.
   const node::ReadBounds* bounds = nullptr;
   std::span<const uint64_t> further_tickets = {};  // for ReadPart::positions
-  uint64_t line = 0;                               // as in node::Reads::submit
+  uint64_t connection = 0;                         // as in node::Reads::submit
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.
@@ -55,7 +55,7 @@ enum class Topic : uint8_t {
   clients,
   backups,
   disks,
-  copies,
+  replica_counts,
   logs,
   loads,
   work,
@@ -111,8 +111,8 @@ class Groups {
   }
   // Those of a majority, as this node has last heard. The group's data must not grow then.
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
-  // The state::RoomReport that the group's leader has last announced. Empty: none.
-  virtual Payload heard_room(GroupId /*group*/) const { return {}; }
+  // The state::BudgetReport that the group's leader has last announced. Empty: none.
+  virtual Payload heard_budget(GroupId /*group*/) const { return {}; }
   virtual uint64_t memory_ceiling_of(NodeId /*node*/) const { return 0; }  // 0: not known
   // The time of a sync on the cluster's slowest disk (slow_syncs.h). 0: no disk is slow.
   virtual Duration slow_sync() const { return {}; }

@@ -193,7 +193,7 @@ CallId NodeGroups::expect(CallId id, Call call) {
 // A group leaves the map only without slots, so the router may look for the keys elsewhere.
 Reply NodeGroups::answer_of_removed_group(uint16_t command) {
   if (command == state::number::shard_operation || command == state::number::staging ||
-      command == state::number::rehearse || command == state::number::trial)
+      command == state::number::rehearse || command == state::number::dry_run)
     return reply_error("UNBLOCKED not executed: the group was removed");
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }
@@ -347,7 +347,7 @@ NodeId NodeGroups::leader(GroupId group) const {
 }
 
 bool NodeGroups::has_full_disks(GroupId group) const {
-  if (group == state::control_group) return control_.consensus().majority_room.full;
+  if (group == state::control_group) return control_.consensus().majority_space.full;
   const HeardStatus* heard = status_of(group);
   return heard != nullptr && heard->status.disks_full;
 }

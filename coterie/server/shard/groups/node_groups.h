@@ -65,9 +65,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
-  Payload heard_room(GroupId group) const override {
+  Payload heard_budget(GroupId group) const override {
     const HeardStatus* heard = status_of(group);
-    return heard == nullptr ? Payload() : heard->status.room;
+    return heard == nullptr ? Payload() : heard->status.budget;
   }
   uint64_t memory_ceiling_of(NodeId node) const override {
     return control_.memory_ceiling_of(node);

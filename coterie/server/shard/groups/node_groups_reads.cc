@@ -47,7 +47,7 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   call.further_tickets.assign(read.further_tickets.begin(), read.further_tickets.end());
   if (group == state::control_group) {
     return expect(
-        control_.read(*read.command, read.db, read.args, read.stale, read.caller, read.line),
+        control_.read(*read.command, read.db, read.args, read.stale, read.caller, read.connection),
         std::move(call));
   }
   if (turns_away(group, *read.command))
@@ -60,7 +60,7 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
                     .stale = stale_bound_in(group, read)};
   if (!read_here(group, read, remote)) {
     const node::Catalog* control = control_.catalog();
-    if (control != nullptr && control->settings().tiering) remote.line = read.line;
+    if (control != nullptr && control->settings().tiering) remote.connection = read.connection;
     if (control == nullptr || !control->has(Feature::reads_without_locks)) remote.stale.reset();
     PayloadBuilder command;
     state::encode_command(command, read.command->number, read.db, read.args, read.caller);

@@ -257,7 +257,7 @@ Result<state::ShardMap> plan_change(const state::ShardMap& map, const ClusterFac
                                     const node::ShardChange& change) {
   state::ShardMap next = map;
   COTERIE_CHECK(ChangePlanner(next, facts, change).plan());
-  COTERIE_CHECK(check_room(map, next, facts));
+  COTERIE_CHECK(check_memory(map, next, facts));
   // A new rate must not hide which command the moves belong to.
   const bool moves_something = next.groups != map.groups || next.moves != map.moves;
   if (moves_something) next.cause = change.words;

@@ -13,7 +13,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/server/shard/placement/cluster_facts.h"
-#include "coterie/server/shard/placement/node_room.h"
+#include "coterie/server/shard/placement/memory_needs.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {

@@ -106,9 +106,9 @@ struct SlotWeights {
 };
 
 // What the nodes can still take. Slots that leave a node give it no room, because they may leave last.
-class SpareRoom {
+class SpareMemory {
  public:
-  SpareRoom(const state::ShardMap& map, const ClusterFacts& facts) : map_(map) {
+  SpareMemory(const state::ShardMap& map, const ClusterFacts& facts) : map_(map) {
     for (const NodeFacts& node : facts.nodes) {
       if (node.memory_ceiling == 0) continue;
       constexpr double margin = 0.98;  // check_room() rounds in its own way
@@ -182,8 +182,8 @@ class SlotBalance {
     bool is_heavy = false;
   };
 
-  SpareRoom room_with(const SlotOwners& owners) const {
-    SpareRoom room(map_, facts_);
+  SpareMemory memory_with(const SlotOwners& owners) const {
+    SpareMemory room(map_, facts_);
     std::map<std::pair<GroupId, GroupId>, double> moved;
     for (size_t slot = 0; slot < state::slots; ++slot) {
       if (owners[slot] != present_[slot])
@@ -195,7 +195,7 @@ class SlotBalance {
 
   double cost(const SlotOwners& owners) const {
     constexpr double without_room = 1e6;
-    return weights_.cost(owners) + (room_with(owners).is_exceeded() ? without_room : 0);
+    return weights_.cost(owners) + (memory_with(owners).is_exceeded() ? without_room : 0);
   }
 
   // The heaviest come first, and the light ones keep their order.
@@ -229,7 +229,7 @@ class SlotBalance {
     constexpr unsigned passes_max = 8;
     const std::vector<Piece> pieces = pieces_of(owners);
     std::map<GroupId, Weight> sums = weights_.of_groups(owners);
-    SpareRoom room = room_with(owners);
+    SpareMemory room = memory_with(owners);
     bool changed = true;
     for (unsigned pass = 0; pass < passes_max && std::exchange(changed, false); ++pass) {
       for (const Piece& piece : pieces) {

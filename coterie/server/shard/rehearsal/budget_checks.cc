@@ -22,17 +22,17 @@ bool admits(Pass& pass, const state::CommandView& request) {
       state::may_add_data(*state::command_by_number(request.command()), args), 0);
 }
 
-void note_growth(Pass& pass, GroupId group, state::RoomUse growth) {
+void note_growth(Pass& pass, GroupId group, state::BudgetUse growth) {
   if (pass.ledger() != nullptr && !pass.ledger()->add(pass.log().size(), group, std::move(growth)))
     pass.stop();
 }
 
 std::optional<Reply> run_and_measure(Pass& pass, const Call& call, const KeyNames& keys,
-                                     state::RoomUse& growth) {
+                                     state::BudgetUse& growth) {
   if (pass.ledger() == nullptr || call.outer.context().writable == nullptr)
     return pass.run_here(call);
   BudgetLedger& ledger = *pass.ledger();
-  const state::RoomUse before = ledger.use_of(keys);
+  const state::BudgetUse before = ledger.use_of(keys);
   ledger.update(ledger.local_budget(call.args));
   Reply reply = pass.run_here(call);
   const bool is_too_much = ledger.check().take_overrun();
@@ -81,7 +81,7 @@ Reply refusal_of_move(Pass& pass, const Call& call, std::string_view source) {
   return error.empty() ? Reply() : reply_error(error);
 }
 
-state::RoomUse growth_by(Pass& pass, const state::ResultStep& step) {
+state::BudgetUse growth_by(Pass& pass, const state::ResultStep& step) {
   if (pass.ledger() == nullptr) return {};
   state::Keyspace result;
   state::put_records(step.record.view(), result);

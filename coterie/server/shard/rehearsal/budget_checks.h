@@ -9,10 +9,10 @@ namespace coterie::shard::rehearsal {
 // False: the limits are in doubt, and the pass ends before this request.
 bool admits(Pass& pass, const state::CommandView& request);
 // For the last step. It stops the pass if the budget of the group is far too small.
-void note_growth(Pass& pass, GroupId group, state::RoomUse growth);
+void note_growth(Pass& pass, GroupId group, state::BudgetUse growth);
 // None: it would grow too much here, and has done nothing.
 std::optional<Reply> run_and_measure(Pass& pass, const Call& call, const KeyNames& keys,
-                                     state::RoomUse& growth);
+                                     state::BudgetUse& growth);
 // The owner has not judged the growth that the command asked for. Empty: the budget covers it.
 Reply refusal_of_dry_run(Pass& pass, const Call& call, GroupId group, uint64_t hash);
 // For the last step. One that is refused is dropped, because at the commit nothing would refuse it.
@@ -20,6 +20,6 @@ Reply judge_tried_step(Pass& pass, const Call& call, GroupId group, uint64_t has
 // The executor has checked RENAME and its like only if the source is in the scratch state.
 Reply refusal_of_move(Pass& pass, const Call& call, std::string_view source);
 // Before the result is applied here. Of a large value that it replaces only the size at the lock is known.
-state::RoomUse growth_by(Pass& pass, const state::ResultStep& step);
+state::BudgetUse growth_by(Pass& pass, const state::ResultStep& step);
 
 }  // namespace coterie::shard::rehearsal

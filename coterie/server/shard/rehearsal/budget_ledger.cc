@@ -37,22 +37,22 @@ BudgetLedger::BudgetLedger(state::StateData& scratch, const state::StateData& co
   if (!known.limits.can_evict)
     scratch.settings.maxmemory_policy = static_cast<int64_t>(state::EvictionPolicy::noeviction);
   scratch.quotas = control.quotas;
-  scratch.room = std::make_shared<state::GroupRoom>();
-  scratch.room->shares.evictable_elsewhere = known.limits.can_evict;
+  scratch.budget = std::make_shared<state::GroupBudget>();
+  scratch.budget->shares.evictable_elsewhere = known.limits.can_evict;
   if (scratch.quotas != nullptr) {
     scratch.keyspace.set_meter(idle_meter(*scratch.quotas));
-    std::vector<state::QuotaShare>& shares = scratch.room->shares.quotas;
+    std::vector<state::QuotaShare>& shares = scratch.budget->shares.quotas;
     shares.reserve(scratch.quotas->all.size());
     for (const state::Quota& quota : scratch.quotas->all) shares.push_back({quota.name});
     std::ranges::sort(shares, {}, &state::QuotaShare::name);
   }
-  check_.emplace(scratch, state::RoomCheck::Options{.surveyed = known.surveyed, .on_copy = true});
+  check_.emplace(scratch, state::BudgetCheck::Options{.surveyed = known.surveyed, .on_copy = true});
   update();
 }
 
 void BudgetLedger::update(uint64_t budget) {
-  const state::RoomOffer& limits = known_.limits;
-  state::RoomShares& shares = scratch_.room->shares;
+  const state::BudgetOffer& limits = known_.limits;
+  state::BudgetShares& shares = scratch_.budget->shares;
   const int64_t change = total_.bytes - static_cast<int64_t>(state::counted_bytes(scratch_));
   shares.memory.elsewhere = not_below_zero(limits.used.bytes + change);
   shares.node = {limits.node_limit,
@@ -75,8 +75,8 @@ uint64_t BudgetLedger::local_budget(std::span<const std::string_view> args) cons
          state::bytes_above(state::working_bytes(scratch_) / 4, not_below_zero(total_.bytes));
 }
 
-state::RoomUse BudgetLedger::use_of(uint8_t db, std::string_view key, int64_t bytes) const {
-  state::RoomUse use{bytes};
+state::BudgetUse BudgetLedger::use_of(uint8_t db, std::string_view key, int64_t bytes) const {
+  state::BudgetUse use{bytes};
   if (scratch_.quotas == nullptr) return use;
   scratch_.quotas->each_of_key(scratch_.keyspace, db, key, [&](const state::Quota& quota) {
     use.add_to_quota(quota.name, bytes);
@@ -84,8 +84,8 @@ state::RoomUse BudgetLedger::use_of(uint8_t db, std::string_view key, int64_t by
   return use;
 }
 
-state::RoomUse BudgetLedger::use_of(std::span<const std::string_view> keys) const {
-  state::RoomUse use;
+state::BudgetUse BudgetLedger::use_of(std::span<const std::string_view> keys) const {
+  state::BudgetUse use;
   for (const std::string_view key : std::set<std::string_view>(keys.begin(), keys.end())) {
     const state::KeyPlace place(key);
     for (uint8_t db = 0; db < state::databases; ++db) {
@@ -99,7 +99,7 @@ state::RoomUse BudgetLedger::use_of(std::span<const std::string_view> keys) cons
   return use;
 }
 
-bool BudgetLedger::add(size_t steps, GroupId group, state::RoomUse growth) {
+bool BudgetLedger::add(size_t steps, GroupId group, state::BudgetUse growth) {
   total_.add(growth);
   by_group_[group].add(growth);
   entries_.push_back({steps, group, std::move(growth)});
@@ -123,7 +123,7 @@ void BudgetLedger::want(GroupId group, uint64_t bytes) {
   const uint64_t left =
       limit == 0 ? UINT64_MAX : state::bytes_above(limit, counted_bytes(scratch_) + bytes);
   for (const auto& [id, growth] : by_group_) {
-    state::RoomUse& wanted = wanted_[id] = growth.gains();
+    state::BudgetUse& wanted = wanted_[id] = growth.gains();
     wanted.bytes += static_cast<int64_t>(
         std::min<uint64_t>(not_below_zero(growth.bytes), left / 2 / by_group_.size()));
   }

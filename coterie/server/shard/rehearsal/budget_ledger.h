@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
-#include "coterie/server/state/data/room_check.h"
+#include "coterie/server/state/data/budget_check.h"
 
 namespace coterie::shard {
 
@@ -21,19 +21,19 @@ class BudgetLedger {
   BudgetLedger(state::StateData& scratch, const state::StateData& control,
                const KnownBudget& known);
 
-  state::RoomCheck& check() { return *check_; }
+  state::BudgetCheck& check() { return *check_; }
   // Due after keys or offers have arrived. `budget`: for the growth of the scratch state from now on.
   void update(uint64_t budget = UINT64_MAX / 2);
   // By how much a command may grow a value here. Beyond that it is tried at the owner, whose nodes have
   // memory set aside for it.
   uint64_t local_budget(std::span<const std::string_view> args) const;
 
-  state::RoomUse use_of(std::span<const std::string_view> keys) const;  // in the scratch state
-  state::RoomUse use_of(uint8_t db, std::string_view key, int64_t bytes) const;
+  state::BudgetUse use_of(std::span<const std::string_view> keys) const;  // in the scratch state
+  state::BudgetUse use_of(uint8_t db, std::string_view key, int64_t bytes) const;
   // For the last of so many steps. False: the group's budget is far too small, so the pass should stop.
-  bool add(size_t steps, GroupId group, state::RoomUse growth);
+  bool add(size_t steps, GroupId group, state::BudgetUse growth);
   void keep(size_t steps);  // takes back the growth of the later ones
-  const state::RoomUse& growth() const { return total_; }
+  const state::BudgetUse& growth() const { return total_; }
   // The pass stops because a step needs so many bytes more.
   void want(GroupId group, uint64_t bytes);
   bool has_stopped_pass() const { return !wanted_.empty(); }
@@ -44,15 +44,15 @@ class BudgetLedger {
   struct Entry {
     size_t steps = 0;
     GroupId group;
-    state::RoomUse growth = {};
+    state::BudgetUse growth = {};
   };
 
   state::StateData& scratch_;
   const KnownBudget& known_;
-  std::optional<state::RoomCheck> check_;
+  std::optional<state::BudgetCheck> check_;
   std::vector<Entry> entries_;
-  std::map<GroupId, state::RoomUse> by_group_, wanted_;
-  state::RoomUse total_;
+  std::map<GroupId, state::BudgetUse> by_group_, wanted_;
+  state::BudgetUse total_;
 };
 
 }  // namespace coterie::shard

@@ -146,7 +146,7 @@ void note_results(Pass& pass, const Call& call, std::vector<state::ResultStep> r
   for (state::ResultStep& step : results) {
     if (!pass.known().keys.contains(step.key) || step.db >= state::databases) continue;
     pass.scratch().revision = before;
-    state::RoomUse growth = growth_by(pass, step);
+    state::BudgetUse growth = growth_by(pass, step);
     if (pass.is_remote(step.key)) {
       pass.note_change_at_owner(step.key);
     } else {

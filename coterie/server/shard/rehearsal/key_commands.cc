@@ -17,7 +17,7 @@ namespace {
 Reply run_in_one_group(Pass& pass, const Call& call, GroupId group, const KeyNames& keys) {
   if (std::ranges::none_of(keys, [&](std::string_view key) { return pass.is_remote(key); })) {
     const Revision before = pass.scratch().revision;
-    state::RoomUse growth;
+    state::BudgetUse growth;
     if (const std::optional<Reply> reply = run_and_measure(pass, call, keys, growth)) {
       if (pass.scratch().revision == before) return *reply;
       std::get<state::CommandStep>(pass.note_command(group, call, before).step).reply_hash =

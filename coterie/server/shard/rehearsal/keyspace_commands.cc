@@ -79,7 +79,7 @@ Reply quota_refusal_of_swap(Pass& pass, const Call& call) {
   const BudgetLedger& ledger = *pass.ledger();
   const Revision before = scratch.revision;
   const size_t count = pass.log().size();
-  state::RoomUse growth;
+  state::BudgetUse growth;
   growth.add(ledger.growth(), -1);
   for (const auto& [group, slots] : pass.known().whole_groups) {
     run_at_owner(pass, call, group);

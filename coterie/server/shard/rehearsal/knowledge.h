@@ -17,7 +17,7 @@
 
 namespace coterie::shard {
 
-// A snapshot that an owner keeps (state/sharding/trial_copies.h): it has had so many of the group's steps.
+// A snapshot that an owner keeps (state/sharding/dry_run_copies.h): it has had so many of the group's steps.
 struct KeptSnapshot {
   size_t steps = 0;
   uint64_t hash = 0;  // of those steps
@@ -51,10 +51,10 @@ struct Knowledge {
   std::optional<state::StreamId> feed_position;
   // The replies to tried steps, each under a hash of its step and of the group's steps before it.
   std::map<uint64_t, Reply> tried;
-  std::map<uint64_t, state::TrialGrowth> tried_growth;  // likewise
+  std::map<uint64_t, state::DryRunGrowth> tried_growth;  // likewise
   uint64_t tried_bytes = 0;
   KnownBudget budget;
-  // Whether the owners keep snapshots and execute crossings: they are asked with number::trial.
+  // Whether the owners keep snapshots and execute crossings: they are asked with number::dry_run.
   bool owners_keep_dry_runs = false;
   std::map<GroupId, KeptSnapshot> kept;
   // The one time of the whole transaction. No key was locked at a later one.

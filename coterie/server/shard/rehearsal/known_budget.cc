@@ -11,14 +11,14 @@ namespace {
 
 constexpr uint64_t unreserved_bytes_max = 1u << 20;
 
-void raise_use(state::RoomUse& use, state::RoomUse to) {
+void raise_use(state::BudgetUse& use, state::BudgetUse to) {
   to.add(use, -1);
   use.add(to.gains());
 }
 
-state::RoomUse reserved_in(const KnownBudget& budget, GroupId group) {
+state::BudgetUse reserved_in(const KnownBudget& budget, GroupId group) {
   const auto found = budget.reserve.find(group);
-  return found != budget.reserve.end() ? found->second : state::RoomUse();
+  return found != budget.reserve.end() ? found->second : state::BudgetUse();
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ void KnownBudget::raise_to(const BudgetNeed& need) {
   surveyed |= need.survey;
   // One whose growth depends on the data could be a little short every time.
   for (const auto& [group, growth] : need.reserve) {
-    state::RoomUse wanted = growth.gains();
+    state::BudgetUse wanted = growth.gains();
     const int64_t margin = reserve.contains(group) ? 64 + wanted.bytes / 64 : 0;
     wanted.bytes += margin;
     for (state::QuotaBytes& quota : wanted.quotas) quota.bytes += margin;
@@ -36,8 +36,8 @@ void KnownBudget::raise_to(const BudgetNeed& need) {
   ++raises;
 }
 
-state::RoomRequest KnownBudget::request_to(GroupId group) const {
-  state::RoomRequest request{.surveyed = surveyed};
+state::BudgetRequest KnownBudget::request_to(GroupId group) const {
+  state::BudgetRequest request{.surveyed = surveyed};
   if (!allowed.contains(group)) request.reserve = reserved_in(*this, group);
   for (const auto& [other, use] : reserve) {
     if (other != group) request.reserved_elsewhere.add(use);
@@ -45,7 +45,7 @@ state::RoomRequest KnownBudget::request_to(GroupId group) const {
   return request;
 }
 
-void KnownBudget::take(GroupId group, const state::RoomOffer& offer) {
+void KnownBudget::take(GroupId group, const state::BudgetOffer& offer) {
   allowed[group] = offer.allowed;
   raise_use(limits.used, offer.used);
   limits.can_evict |= offer.can_evict;
@@ -59,10 +59,10 @@ void KnownBudget::take(GroupId group, const state::RoomOffer& offer) {
 }
 
 // A group that has made no offer is still below level 13.
-bool KnownBudget::covers(GroupId group, const state::RoomUse& growth) const {
+bool KnownBudget::covers(GroupId group, const state::BudgetUse& growth) const {
   if (!allowed.contains(group) || COTERIE_MUTANT("shard-commits-without-room")) return true;
   const auto most = static_cast<int64_t>(allowed.at(group));
-  state::RoomUse beyond = growth;
+  state::BudgetUse beyond = growth;
   beyond.add(reserved_in(*this, group), -1);
   return beyond.bytes <= most &&
          std::ranges::all_of(beyond.quotas, [&](const auto& one) { return one.bytes <= most; });

@@ -12,26 +12,26 @@ namespace coterie::shard {
 // What the next attempt needs.
 struct BudgetNeed {
   bool survey = false;
-  std::map<GroupId, state::RoomUse> reserve = {};
+  std::map<GroupId, state::BudgetUse> reserve = {};
 };
 
 struct KnownBudget {
   // Of all attempts.
-  std::map<GroupId, state::RoomUse> reserve = {};
+  std::map<GroupId, state::BudgetUse> reserve = {};
   bool surveyed = false;
   unsigned raises = 0;
   // Of the present attempt. `limits` has the highest uses that any group has named, and the fullest node.
   std::map<GroupId, uint64_t> allowed = {};
-  state::RoomOffer limits = {};
+  state::BudgetOffer limits = {};
 
   KnownBudget for_next_attempt() const { return {reserve, surveyed, raises}; }
   void raise_to(const BudgetNeed& need);
-  state::RoomRequest request_to(GroupId group) const;
-  void take(GroupId group, const state::RoomOffer& offer);
+  state::BudgetRequest request_to(GroupId group) const;
+  void take(GroupId group, const state::BudgetOffer& offer);
   bool has_offers() const { return !allowed.empty(); }
 
   // Whether the group may grow so much at the commit.
-  bool covers(GroupId group, const state::RoomUse& growth) const;
+  bool covers(GroupId group, const state::BudgetUse& growth) const;
   // By how much its keys may grow during the rehearsal. That is a little more, so that most transactions
   // learn all that they need in one attempt.
   uint64_t budget_in(GroupId group) const;

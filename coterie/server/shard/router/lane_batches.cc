@@ -218,7 +218,7 @@ void Lane::on_lock(Request& request, uint64_t holder) {
   }
 }
 
-// The group cannot confirm that they have left the line for their locks.
+// The group cannot confirm that they have left the queue for their locks.
 void Lane::give_up_waiting(Batch& batch) {
   routing_.groups.cancel(std::exchange(batch.call, 0));
   --open_;

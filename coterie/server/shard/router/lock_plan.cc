@@ -88,7 +88,8 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
   for (auto& [group, lock] : locks) {
     asked_[group] = lock.keys;
     lock.db = db_;
-    if (routing_.has(Feature::limits_in_transactions)) lock.room = known_.budget.request_to(group);
+    if (routing_.has(Feature::limits_in_transactions))
+      lock.budget = known_.budget.request_to(group);
     lock.fetch_bytes = fetches ? OwnerQueries::small_key_bytes : 0;
     lock.wakes = plan_.blocking;
     std::vector<state::Guard> guards;

@@ -71,14 +71,14 @@ WriteStep LockedWork::take_locks(const Attempt::LockResult& result, Attempt& att
 
 std::optional<WriteStep> LockedWork::take_offers(const Attempt::LockResult& result) {
   for (const auto& [group, locked] : result.granted) {
-    const auto offer = state::decode_answer<state::RoomOffer>(locked.room);
+    const auto offer = state::decode_answer<state::BudgetOffer>(locked.budget);
     if (!offer) continue;
-    if (offer->outcome == state::RoomOffer::Outcome::refused) {
+    if (offer->outcome == state::BudgetOffer::Outcome::refused) {
       const Reply error = reply_error(
           state::out_of_memory_error(routing_.groups.snapshot(state::control_group)->data()));
       return WriteStep{Run::Outcome::one_by_one(Failure::out_of_memory, error), group};
     }
-    if (offer->outcome != state::RoomOffer::Outcome::granted)
+    if (offer->outcome != state::BudgetOffer::Outcome::granted)
       return WriteStep{write_step::RaiseBudget{{.survey = true}}, group};
     known_.budget.take(group, *offer);
   }

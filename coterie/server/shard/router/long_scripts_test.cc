@@ -50,7 +50,7 @@ class LongScripts : public ::testing::Test {
   void TearDown() override {
     cluster_.expect_clean();
     for (uint64_t group = 1; group <= 5; ++group)
-      EXPECT_EQ(cluster_.state(GroupId(group)).trial_copies(), 0u);
+      EXPECT_EQ(cluster_.state(GroupId(group)).dry_run_copies(), 0u);
   }
 
   MemoryCluster cluster_{1, 4};
@@ -102,8 +102,8 @@ TEST_F(LongScripts, GoOnWhenTheOwnerHasLostItsCopy) {
   fill("a", 100);
   const node::Ticket ticket = cluster_.submit(script(drain(100)), 1, 2);
   step_until_tried(50);
-  EXPECT_EQ(cluster_.state(GroupId(5)).trial_copies(), 1u);
-  cluster_.log(GroupId(5)).state.drop_trial_copies();
+  EXPECT_EQ(cluster_.state(GroupId(5)).dry_run_copies(), 1u);
+  cluster_.log(GroupId(5)).state.drop_dry_run_copies();
   EXPECT_EQ(cluster_.await(ticket), ":5050\r\n");
   EXPECT_EQ(counters().tried_steps, 150u);
 }
@@ -280,7 +280,7 @@ TEST(BeforeLevel13, OwnersKeepNothingAndLargeValuesAreFetched) {
       "redis.call('sadd', 'b', redis.call('sadd', 'a', 1)) "
       "return redis.call('sinterstore', 'c', 'a', 'b')";
   const node::Ticket ticket = cluster.submit({"eval", source, "2", "a", "b"}, 1, 2);
-  while (cluster.step()) ASSERT_EQ(cluster.state(GroupId(5)).trial_copies(), 0u);
+  while (cluster.step()) ASSERT_EQ(cluster.state(GroupId(5)).dry_run_copies(), 0u);
   EXPECT_EQ(cluster.await(ticket), ":2\r\n");
   cluster.expect_clean();
 }

@@ -6,7 +6,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/sharding/trial_copies.h"
+#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -101,7 +101,7 @@ void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& do
   COTERIE_ASSERT(calls_.empty() && !trouble_ && !queries.empty());
   fetch_busy_values(queries);
   const state::CommandDefinition* command = state::command_by_number(
-      known_.owners_keep_dry_runs ? state::number::trial : state::number::rehearse);
+      known_.owners_keep_dry_runs ? state::number::dry_run : state::number::rehearse);
   for (auto& [group, query] : queries) {
     const Payload bytes = state::encode(query.request);
     const std::string_view argument = bytes.view();

@@ -193,7 +193,7 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
                  .ticket = plan_.tickets[0],
                  .at_any_replica = !has_met_writers,
                  .bounds = plan_.bounds.get(),
-                 .line = plan_.tickets[0]};
+                 .connection = plan_.tickets[0]};
   const Payload bytes = rounds_.ask(group, call, ignores_locks);
   const std::string_view argument = bytes.view();
   call.args = {&argument, 1};

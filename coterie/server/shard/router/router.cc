@@ -4,7 +4,7 @@
 #include <map>
 
 #include "coterie/base/features.h"
-#include "coterie/server/shard/groups/cluster_copies.h"
+#include "coterie/server/shard/groups/replica_waits.h"
 #include "coterie/server/shard/groups/subscriber_relay.h"
 #include "coterie/server/state/commands/publish.h"
 
@@ -37,11 +37,11 @@ node::Ticket Router::read(node::Asker asker, const state::CommandDefinition& def
 
 // Connections also wait under tickets that are in no lane, as for WAIT and EVENTUAL.
 void Router::cancel(node::Ticket ticket) {
-  if (!lanes_.cancel(ticket) && !copies_.cancel(ticket)) port_.cancel(ticket);
+  if (!lanes_.cancel(ticket) && !replica_waits_.cancel(ticket)) port_.cancel(ticket);
 }
 
 bool Router::unblock(node::Ticket ticket) {
-  return lanes_.unblock(ticket) || copies_.unblock(ticket) || port_.unblock(ticket);
+  return lanes_.unblock(ticket) || replica_waits_.unblock(ticket) || port_.unblock(ticket);
 }
 
 node::Ticket Router::await_reports() {

@@ -7,7 +7,7 @@
 
 namespace coterie::shard {
 
-class ClusterCopies;
+class ReplicaWaits;
 class SubscriberRelay;
 
 class Router final : public node::Gateway {
@@ -15,11 +15,11 @@ class Router final : public node::Gateway {
   using Words = std::span<const std::string_view>;
 
   // All references stay valid for as long as requests arrive. REQUIRES: options.port
-  Router(Groups& groups, node::Tickets& tickets, ClusterCopies& copies,
+  Router(Groups& groups, node::Tickets& tickets, ReplicaWaits& replica_waits,
          const RouterOptions& options)
       : groups_(groups),
         tickets_(tickets),
-        copies_(copies),
+        replica_waits_(replica_waits),
         port_(*options.port),
         lanes_(groups, options) {}
   void relay_subscribers_by(SubscriberRelay& relay) { subscribers_ = &relay; }
@@ -53,7 +53,7 @@ class Router final : public node::Gateway {
 
   Groups& groups_;
   node::Tickets& tickets_;
-  ClusterCopies& copies_;
+  ReplicaWaits& replica_waits_;
   node::GroupPort& port_;
   Lanes lanes_;
   SubscriberRelay* subscribers_ = nullptr;

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/feeds.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/errors.h"
 
@@ -45,12 +45,13 @@ uint64_t ceiling_with_disk(const StateData& state) {
 }
 
 uint64_t bytes_on_node(const StateData& state) {
-  if (state.room == nullptr) return counted_bytes(state);
-  return own_bytes(state) + state.room->shares.node.elsewhere;
+  if (state.budget == nullptr) return counted_bytes(state);
+  return own_bytes(state) + state.budget->shares.node.elsewhere;
 }
 
 uint64_t higher_limit_bytes(const StateData& state) {
-  if (state.room != nullptr && state.room->shares.node.limit > 0) return share_of_node(state).limit;
+  if (state.budget != nullptr && state.budget->shares.node.limit > 0)
+    return share_of_node(state).limit;
   if (has_two_limits(state)) return std::min(data_limit_bytes(state), ceiling_with_disk(state));
   uint64_t ceiling = state.settings.memory_ceiling;
   if (!state.settings.ceiling_is_nominal) ceiling -= std::min(ceiling, credit_bytes(state));
@@ -71,9 +72,9 @@ uint64_t hard_limit_bytes(const StateData& state) {
 }
 
 // In a burst, new shares wait in line behind the writes. So a large group of a full cache keeps to its grant
-// on the node by evicting its own keys, as one server would. REQUIRES: state.room
+// on the node by evicting its own keys, as one server would. REQUIRES: state.budget
 bool evicts_beyond_grant(const StateData& state) {
-  const RoomShares& shares = state.room->shares;
+  const BudgetShares& shares = state.budget->shares;
   return shares.node.limit > 0 && shares.memory.limit == data_limit_bytes(state) &&
          own_limit_bytes(state) <= std::min(shares.memory.grant, share_of_node(state).grant) &&
          counted_bytes(state) - bytes_beside_ceiling(state) > working_bytes(state) &&
@@ -82,8 +83,8 @@ bool evicts_beyond_grant(const StateData& state) {
 
 // A grant begins at the group's size, so without its part of the node's excess each survey would raise it.
 uint64_t kept_bytes_max(const StateData& state) {
-  const RoomShares& shares = state.room->shares;
-  const RoomShare& node = shares.node;
+  const BudgetShares& shares = state.budget->shares;
+  const BudgetShare& node = shares.node;
   const uint64_t used = node.base + node.elsewhere;
   const uint64_t percent = node.base / (used / 100 + 1);
   return bytes_above(share_of_node(state).grant,
@@ -101,8 +102,8 @@ uint64_t bytes_beside_ceiling(const StateData& state) {
   return has_two_limits(state) ? bytes_above(tiered_bytes(state), credit_bytes(state)) : 0;
 }
 
-RoomShare share_of_node(const StateData& state) {
-  RoomShare share = state.room->shares.node;
+BudgetShare share_of_node(const StateData& state) {
+  BudgetShare share = state.budget->shares.node;
   const uint64_t beside = share.limit == 0 ? 0 : bytes_beside_ceiling(state);
   share.limit += beside;
   share.base += beside;
@@ -117,11 +118,11 @@ uint64_t resident_limit_bytes(const StateData& state) {
 NearestLimit nearest_limit(const StateData& state) {
   const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
   const uint64_t limit = data_limit_bytes(state);
-  if (state.room == nullptr && has_two_limits(state) && ceiling_with_disk(state) < limit)
+  if (state.budget == nullptr && has_two_limits(state) && ceiling_with_disk(state) < limit)
     return {ceiling_with_disk(state), 0, true};
-  if (state.room == nullptr || limit == 0) return {limit, 0, limit > maxmemory};
-  const RoomShares& shares = state.room->shares;
-  const auto reserved = static_cast<uint64_t>(state.room->reserved.bytes);
+  if (state.budget == nullptr || limit == 0) return {limit, 0, limit > maxmemory};
+  const BudgetShares& shares = state.budget->shares;
+  const auto reserved = static_cast<uint64_t>(state.budget->reserved.bytes);
   const NearestLimit of_node{higher_limit_bytes(state), reserved + shares.node.elsewhere, true};
   const NearestLimit of_cluster{maxmemory, reserved + shares.memory.elsewhere};
   return maxmemory == 0 || of_node.bytes + of_cluster.beside < maxmemory + of_node.beside
@@ -132,7 +133,7 @@ NearestLimit nearest_limit(const StateData& state) {
 bool can_evict(const StateData& state) {
   return state.settings.maxmemory > 0 &&
          (evictable_keys(state) > 0 ||
-          (state.room != nullptr && state.room->shares.evictable_elsewhere &&
+          (state.budget != nullptr && state.budget->shares.evictable_elsewhere &&
            state.settings.policy() != EvictionPolicy::noeviction));
 }
 
@@ -145,11 +146,11 @@ uint64_t bytes_to_evict(const StateData& state) {
   if (state.settings.maxmemory == 0) return 0;
   const NearestLimit limit = nearest_limit(state);
   const uint64_t excess = bytes_above(counted_bytes(state) + limit.beside, limit.bytes);
-  if (state.room == nullptr) return excess;
-  const RoomShares& shares = state.room->shares;
+  if (state.budget == nullptr) return excess;
+  const BudgetShares& shares = state.budget->shares;
   const uint64_t beyond =
       evicts_beyond_grant(state) ? bytes_above(counted_bytes(state), kept_bytes_max(state)) : 0;
-  return std::min(excess, std::max(beyond, bytes_above(shares.evict_until, state.room->evicted)));
+  return std::min(excess, std::max(beyond, bytes_above(shares.evict_until, state.budget->evicted)));
 }
 
 uint64_t evictable_in(const StateData& state, uint8_t db) {
@@ -253,9 +254,9 @@ uint64_t working_bytes(const StateData& state) {
 
 uint64_t eviction_mark_bytes(const StateData& state) {
   if (!can_evict(state)) return UINT64_MAX;
-  if (state.room != nullptr) {
+  if (state.budget != nullptr) {
     // Any other group must not hold writes back, since the next may be the one that tells it to evict.
-    const RoomShares& shares = state.room->shares;
+    const BudgetShares& shares = state.budget->shares;
     return evicts_beyond_grant(state) ? kept_bytes_max(state) + shares.slack / 4 + 1 : UINT64_MAX;
   }
   return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
@@ -271,8 +272,9 @@ bool is_out_of_memory(const StateData& state) {
   if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
     return state.settings.out_of_memory;
   if (are_keys_above_ceiling(state)) return true;
-  const uint64_t limit = state.room == nullptr && !state.settings.tiering ? data_limit_bytes(state)
-                                                                          : own_limit_bytes(state);
+  const uint64_t limit = state.budget == nullptr && !state.settings.tiering
+                             ? data_limit_bytes(state)
+                             : own_limit_bytes(state);
   if (limit == 0 || counted_bytes(state) <= limit) return false;
   // While keys can be evicted, the leader's next decision makes room.
   return !can_evict(state) || bytes_on_node(state) > hard_limit_bytes(state);
@@ -280,30 +282,31 @@ bool is_out_of_memory(const StateData& state) {
 
 bool has_outgrown(const StateData& state, uint64_t counted_before) {
   if (!checks_at_apply(state) || !is_out_of_memory(state))
-    return state.room_check != nullptr && !state.room_check->allows_growth(true, 0);
+    return state.budget_check != nullptr && !state.budget_check->allows_growth(true, 0);
   const uint64_t allowance =
       std::min(std::max(data_limit_bytes(state) / 4, allowance_bytes_least), working_bytes(state));
   const NearestLimit limit = nearest_limit(state);
   const uint64_t used = counted_bytes(state) + limit.beside;
   // A rehearsal's state has only some of the keys that have grown.
-  const auto grown = state.room_check != nullptr ? state.room_check->grown_bytes() : std::nullopt;
+  const auto grown =
+      state.budget_check != nullptr ? state.budget_check->grown_bytes() : std::nullopt;
   const uint64_t before =
       grown ? used - static_cast<uint64_t>(*grown) : counted_before + limit.beside;
   // The second condition ends a series of scripts that are allowed to begin above the limit.
   const bool fits = used <= std::max(before, limit.bytes) + allowance &&
                     bytes_on_node(state) <= hard_limit_bytes(state);
-  return !(state.room_check == nullptr ? fits : state.room_check->allows_growth(fits, 0));
+  return !(state.budget_check == nullptr ? fits : state.budget_check->allows_growth(fits, 0));
 }
 
 bool has_room_for(const StateData& state, uint64_t bytes) {
   const bool fits = !checks_at_apply(state) || data_limit_bytes(state) == 0 ||
                     bytes <= bytes_above(hard_limit_bytes(state), bytes_on_node(state));
-  return state.room_check == nullptr ? fits : state.room_check->allows_growth(fits, bytes);
+  return state.budget_check == nullptr ? fits : state.budget_check->allows_growth(fits, bytes);
 }
 
 bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered) {
   if (tiered == 0 || !state.has(Feature::eviction_at_ceiling)) return has_room_for(state, bytes);
-  const uint64_t elsewhere = state.room == nullptr ? 0 : state.room->shares.memory.elsewhere;
+  const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.memory.elsewhere;
   const bool only_ceiling_matters =
       state.settings.maxmemory == 0 ||
       (has_two_limits(state) && own_bytes(state) + elsewhere + bytes <= data_limit_bytes(state));
@@ -322,8 +325,8 @@ LimitUse fullest_limit(const StateData& state) {
     const NearestLimit limit = nearest_limit(state);
     return {counted_bytes(state) + limit.beside, limit.bytes, limit.is_ceiling};
   }
-  const RoomShare node = state.room == nullptr ? RoomShare() : state.room->shares.node;
-  const uint64_t elsewhere = state.room == nullptr ? 0 : state.room->shares.memory.elsewhere;
+  const BudgetShare node = state.budget == nullptr ? BudgetShare() : state.budget->shares.node;
+  const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.memory.elsewhere;
   const LimitUse of_node{bytes_on_node(state) - bytes_beside_ceiling(state),
                          node.limit > 0 ? node.limit : state.settings.memory_ceiling, true};
   const LimitUse of_cluster{own_bytes(state) + elsewhere, data_limit_bytes(state)};

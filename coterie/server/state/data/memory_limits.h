@@ -13,7 +13,7 @@
 namespace coterie::state {
 
 class Record;
-struct RoomShare;
+struct BudgetShare;
 struct StateData;
 
 // What keys count for against maxmemory or a quota. With the setting memory-credit that is the lower
@@ -37,8 +37,8 @@ bool has_two_limits(const StateData& state);
 // The part of counted_bytes() that counts only against the first. 0 unless there are two.
 uint64_t bytes_beside_ceiling(const StateData& state);
 // Surveys leave that part out of the node's share. With it added, the share compares with own_bytes().
-// REQUIRES: state.room
-RoomShare share_of_node(const StateData& state);
+// REQUIRES: state.budget
+BudgetShare share_of_node(const StateData& state);
 // data_limit_bytes() for what cannot leave memory.
 uint64_t resident_limit_bytes(const StateData& state);
 
@@ -60,7 +60,7 @@ struct NearestLimit {
   bool is_ceiling = false;
 };
 NearestLimit nearest_limit(const StateData& state);
-// What other groups and reservations leave of the limits (group_room.h). Without shards it is the same.
+// What other groups and reservations leave of the limits (group_budget.h). Without shards it is the same.
 uint64_t own_limit_bytes(const StateData& state);
 
 // How many keys the eviction policy may remove, in one database and in all. Only the first number

@@ -27,8 +27,8 @@ struct ImportRecord;  // import_record.h
 class Activity;
 class EventualMarks;  // eventual_marks.h
 class Feeds;          // feeds.h
-struct GroupRoom;     // group_room.h
-class RoomCheck;      // room_check.h
+struct GroupBudget;   // group_budget.h
+class BudgetCheck;    // budget_check.h
 class Observer;
 struct ShardState;  // shard_state.h
 class Users;
@@ -73,8 +73,8 @@ struct StateData {
   // The prefix rules that the operator has asked for (wanted_prefixes.h); null: none. Those that hold are in
   // the keyspace.
   std::shared_ptr<const std::vector<std::string>> wanted_prefixes;
-  std::shared_ptr<GroupRoom> room;  // from feature level 13 on, in a group that may hold keys
-  RoomCheck* room_check = nullptr;  // while a request is executed there; not replicated
+  std::shared_ptr<GroupBudget> budget;  // from feature level 13 on, in a group that may hold keys
+  BudgetCheck* budget_check = nullptr;  // while a request is executed there; not replicated
 
   bool has(Feature feature) const { return level_has(feature_level, feature); }
   // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.

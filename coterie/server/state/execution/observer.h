@@ -61,9 +61,9 @@ class Observer {
   virtual void logged(std::string_view text) = 0;
   // A command of this node that has waited is answered with an error.
   virtual void failed_late(const CommandDefinition& command) = 0;
-  // The commands between these two are undone, and may be applied later without a call (stage_trial.h).
-  virtual void begin_trial() {}
-  virtual void end_trial() {}
+  // The commands between these two are undone, and may be applied later without a call (stage_dry_run.h).
+  virtual void begin_dry_run() {}
+  virtual void end_dry_run() {}
 
   // For one that is told of commands that another node has executed: it looks at the arguments only of
   // those that have taken so long.

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -51,8 +51,8 @@ std::string refusal_by_growth(const Quota& quota, uint64_t used, uint64_t bytes)
 std::string checked_verdict(const StateData& state, const Quota& quota, std::string error,
                             uint64_t bytes, QuotaMargin margin) {
   const bool waits =
-      state.room_check != nullptr &&
-      !state.room_check->allows_use_of(quota, error.empty(), bytes, margin != QuotaMargin::none);
+      state.budget_check != nullptr &&
+      !state.budget_check->allows_use_of(quota, error.empty(), bytes, margin != QuotaMargin::none);
   return waits && error.empty() ? quota_outgrown_error(quota) : std::move(error);
 }
 
@@ -155,7 +155,7 @@ std::string quota_refusal_of_move(const StateData& state, const CommandDefinitio
                         });
 }
 
-std::string quota_refusal_of_swap(const StateData& state, const RoomUse& growth) {
+std::string quota_refusal_of_swap(const StateData& state, const BudgetUse& growth) {
   for (const Quota& quota : state.quotas->all) {
     const int64_t bytes = growth.of_quota(quota.name);
     const uint64_t used = used_bytes(state, quota) + bytes_beside(state, quota);

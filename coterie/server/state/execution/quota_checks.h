@@ -15,7 +15,7 @@
 
 namespace coterie::state {
 
-struct RoomUse;
+struct BudgetUse;
 struct StateData;
 
 // `allowance`: a transaction or script has begun, and may finish beyond the quota.
@@ -34,6 +34,6 @@ std::string quota_refusal_of_growth(const StateData& state, const CommandDefinit
 std::string quota_refusal_of_move(const StateData& state, const CommandDefinition& command,
                                   uint8_t db, std::span<const std::string_view> args,
                                   uint64_t source_bytes, QuotaMargin margin);
-std::string quota_refusal_of_swap(const StateData& state, const RoomUse& growth);
+std::string quota_refusal_of_swap(const StateData& state, const BudgetUse& growth);
 
 }  // namespace coterie::state

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/scripting/script_host.h"
 
@@ -81,7 +81,7 @@ bool ScriptMemory::exceeded() const {
   // Old versions may fill the room that the data leave below the ceiling. So a script can always
   // delete keys, since what it keeps of them is what the data lose.
   const uint64_t old_bytes = std::min({start_bytes_, keys_bytes_, copies_bytes_});
-  const uint64_t elsewhere = state_.room == nullptr ? 0 : state_.room->shares.node.elsewhere;
+  const uint64_t elsewhere = state_.budget == nullptr ? 0 : state_.budget->shares.node.elsewhere;
   const uint64_t ceiling =
       std::max(bytes_above(state_.settings.memory_ceiling, elsewhere), start_bytes_);
   return old_bytes > bytes_max_ + ceiling - std::min(ceiling, bytes_of_keys(state_));

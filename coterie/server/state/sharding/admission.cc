@@ -55,8 +55,8 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse || command.number == number::room_report ||
-      command.number == number::read_part || command.number == number::trial ||
+  if (command.number == number::rehearse || command.number == number::budget_report ||
+      command.number == number::read_part || command.number == number::dry_run ||
       command.number == probe_group_number)
     return std::nullopt;
   Scope scope;

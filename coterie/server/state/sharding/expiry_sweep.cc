@@ -20,7 +20,7 @@ struct SweptKey {
 };
 
 bool needs_sweep(const StateData& state) {
-  return state.room != nullptr && state.keyspace.next_deadline_ms() <= state.now_ms &&
+  return state.budget != nullptr && state.keyspace.next_deadline_ms() <= state.now_ms &&
          removal_time_ms(state) <= state.now_ms - sweep_after_ms &&
          !COTERIE_MUTANT("shard-lock-stops-all-expiry");
 }

@@ -34,7 +34,7 @@ Reply encode_answer(const Answer& answer) {
 }
 template Reply encode_answer(const RoutedOutcome&);
 template Reply encode_answer(const Locked&);
-template Reply encode_answer(const RoomOffer&);
+template Reply encode_answer(const BudgetOffer&);
 template Reply encode_answer(const Decision&);
 template Reply encode_answer(const Sealed&);
 template Reply encode_answer(const Rehearsed&);
@@ -47,7 +47,7 @@ std::optional<Answer> decode_answer(const Reply& reply) {
 }
 template std::optional<RoutedOutcome> decode_answer(const Reply&);
 template std::optional<Locked> decode_answer(const Reply&);
-template std::optional<RoomOffer> decode_answer(const Reply&);
+template std::optional<BudgetOffer> decode_answer(const Reply&);
 template std::optional<Sealed> decode_answer(const Reply&);
 template std::optional<Decision> decode_answer(const Reply&);
 template std::optional<Crossed> decode_answer(const Reply&);

@@ -14,7 +14,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/told_time.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/sharding/shard_map.h"
@@ -31,8 +31,8 @@ inline constexpr uint16_t rehearse = 1802;         // a read. Args: a Rehearse
 inline constexpr uint16_t key_usage = 1803;
 inline constexpr uint16_t read_part = 1835;  // a read. Args: a ReadPart (read_part.h)
 // As `rehearse`, but the leader answers without confirming that it still leads.
-inline constexpr uint16_t trial = 1840;
-inline constexpr uint16_t room_report = 1845;  // likewise, without arguments: room_report.h
+inline constexpr uint16_t dry_run = 1840;
+inline constexpr uint16_t budget_report = 1845;  // likewise, without arguments: budget_report.h
 }  // namespace number
 
 // --- Commands of clients.
@@ -67,7 +67,7 @@ enum class Refusal : uint8_t {
   needs_script,  // the group lacks a script that EVALSHA names
   unrouted,  // it came straight to the control group, from a node that did not know of the shards
   interrupted,   // it was waiting (BLPOP) when one of its keys was locked or moved
-  needs_survey,  // it is in doubt whether there is room for it (room_check.h)
+  needs_survey,  // it is in doubt whether there is room for it (budget_check.h)
 };
 
 struct RoutedOutcome {
@@ -136,20 +136,20 @@ struct WaitingEntries {
 };
 
 // From level 13 on a transaction asks for room with its locks (reservations.h).
-struct RoomRequest {
-  RoomUse reserve = {};
-  bool surveyed = false;            // as in RoutedHeader
-  RoomUse reserved_elsewhere = {};  // by this transaction
+struct BudgetRequest {
+  BudgetUse reserve = {};
+  bool surveyed = false;              // as in RoutedHeader
+  BudgetUse reserved_elsewhere = {};  // by this transaction
 
-  bool operator==(const RoomRequest&) const = default;
+  bool operator==(const BudgetRequest&) const = default;
 };
 // Unless it is granted, nothing is reserved and the other fields are empty. What it says is used includes
 // the other groups, and the reservations of other transactions.
-struct RoomOffer {
+struct BudgetOffer {
   enum class Outcome : uint8_t { granted, needs_survey, refused };
   Outcome outcome = Outcome::granted;
   uint64_t allowed = 0;  // beyond what is reserved, for all locks of the transaction in this group
-  RoomUse used = {};     // of maxmemory and of the quotas
+  BudgetUse used = {};   // of maxmemory and of the quotas
   uint64_t ceiling = 0, node_limit = 0, node_used = 0;
   bool can_evict = false;
 };
@@ -195,7 +195,7 @@ struct Lock {
   std::optional<FeedName> collects = {};  // its outbox is sent back
   uint64_t clock = 0;                     // the group's clock for feeds is raised to this
   bool shared = false;                    // it only keeps writers away, and nothing is sent back
-  std::optional<RoomRequest> room = {};
+  std::optional<BudgetRequest> budget = {};
   std::vector<NameQuestion> questions = {};  // about some of `names`
   ToldTime told = {};                        // as in RoutedHeader
 
@@ -233,7 +233,8 @@ struct Locked {
   OfferedEntries offered = {};
   // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
   uint64_t prefix_rules = 0;
-  Payload room = {};  // the answer RoomOffer, if the Lock has asked for room. It replaces `no_room`
+  Payload budget =
+      {};  // the answer BudgetOffer, if the Lock has asked for room. It replaces `no_room`
   std::vector<NameVerdict> verdicts = {};  // on the questions
   int64_t told_us = 0;
 
@@ -405,7 +406,7 @@ struct Forget {
   std::vector<TransactionId> ids = {};
 };
 
-// Makes a CommandStep of a trial a crossing (crossing.h), which changes nothing. Its reply is Crossed.
+// Makes a CommandStep of a dry run a crossing (crossing.h), which changes nothing. Its reply is Crossed.
 struct Crossing {
   uint32_t position = 0;  // among the steps
   Payload lent = {};      // the records of its keys in other groups
@@ -420,8 +421,8 @@ struct Crossed {
 };
 
 // What a tried step does to memory. Whether the limits allow that is up to the coordinator.
-struct TrialGrowth {
-  RoomUse growth = {};
+struct DryRunGrowth {
+  BudgetUse growth = {};
   uint64_t asked_bytes = 0;  // of Execution::may_grow()
   bool over_budget = false;  // it has failed for that
 };
@@ -436,7 +437,7 @@ struct Rehearse {
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
   // The steps are of separate commands, so large replies may be refused with an error.
   bool divisible = false;
-  // From level 13 on (trial_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
+  // From level 13 on (dry_run_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
   // that copy is not there, no step is answered.
   uint64_t continues = 0;
   uint64_t keep_as =
@@ -452,7 +453,7 @@ struct Rehearsed {
   Fetched fetched = {};
   std::vector<Payload> replies = {};  // one for each step
   std::vector<WaitingEntries> outboxes = {};
-  std::vector<TrialGrowth> growth = {};  // one for each reply, if there is a budget
+  std::vector<DryRunGrowth> growth = {};  // one for each reply, if there is a budget
   // With the outboxes: the group's clock for feeds, and LockTable::oldest_acknowledged().
   uint64_t clock = 0;
   uint64_t oldest_lock = 0;
@@ -510,7 +511,7 @@ struct Retire {
 
 // From level 13 on. The answer is 1, or 0 if the group has shares from a later survey.
 struct SetShares {
-  RoomShares shares;
+  BudgetShares shares;
 };
 
 // --- ONCE, FENCE and messages, from level 13 on (name_operations.h).

@@ -10,23 +10,23 @@
 #include <span>
 #include <string_view>
 
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::state {
 
 struct CommandDefinition;
 
-// For RoomCheck::admits(). Scripts that may write count, and so do commands that hold others.
+// For BudgetCheck::admits(). Scripts that may write count, and so do commands that hold others.
 bool may_add_data(const CommandDefinition& command, std::span<const std::string_view> args);
 
-// Adds to what the transaction has reserved, without any check. Both do nothing without a GroupRoom.
-void reserve_room(StateData& state, const TransactionId& id, const RoomUse& growth);
-void release_room(StateData& state, const TransactionId& id);
+// Adds to what the transaction has reserved, without any check. Both do nothing without a GroupBudget.
+void reserve_budget(StateData& state, const TransactionId& id, const BudgetUse& growth);
+void release_budget(StateData& state, const TransactionId& id);
 // For a transaction that is committed.
 void end_claim_of(StateData& state, const TransactionId& id);
 
-// For a Lock that is being granted. REQUIRES: state.room
-RoomOffer offer_room(StateData& state, const Lock& lock, const RoomRequest& request);
+// For a Lock that is being granted. REQUIRES: state.budget
+BudgetOffer offer_budget(StateData& state, const Lock& lock, const BudgetRequest& request);
 
 }  // namespace coterie::state

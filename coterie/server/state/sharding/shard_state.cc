@@ -7,7 +7,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/format/snapshot_format.h"
-#include "coterie/server/state/sharding/room_report.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
 namespace coterie::state {
@@ -118,11 +118,11 @@ void share_by_need(StateData& state) {
   if (shard.map == nullptr)
     state.settings.maxmemory = static_cast<int64_t>(shard.maxmemory_of_cluster);
   if (shard.map != nullptr && shard.owned.none()) {
-    state.room = nullptr;
+    state.budget = nullptr;
     shard.reservations.clear();
     shard.sweep = {};
-  } else if (state.room == nullptr) {
-    state.room = std::make_shared<GroupRoom>();
+  } else if (state.budget == nullptr) {
+    state.budget = std::make_shared<GroupBudget>();
   }
 }
 
@@ -165,7 +165,7 @@ void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
     if (!names.empty()) frame.put_bytes(std::exchange(names, {}).view());
     frame.end();
   });
-  write_room(state, frame);
+  write_budget(state, frame);
 }
 
 bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
@@ -205,7 +205,7 @@ bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
 void add_shard_state_to(Digest& digest, const StateData& state) {
   if (state.shard == nullptr) return;
   visit_stored_forms(*state.shard, [&](const Payload& bytes) { digest.add(bytes.view()); });
-  add_room_to(digest, state);
+  add_budget_to(digest, state);
   if (const Payload names = stored_names(*state.shard); !names.empty()) digest.add(names.view());
   add_imports_to(digest, state);
 }

@@ -23,7 +23,7 @@ struct SlotImports;  // slot_import.h
 
 // Of one transaction (reservations.h).
 struct Reservation {
-  RoomUse reserved = {};
+  BudgetUse reserved = {};
   uint64_t allowed = 0;
 };
 
@@ -58,7 +58,7 @@ struct ShardState {
   std::map<FeedName, FeedOutbox> outboxes;
   // Only the control group has them. Those of ended views stay until the next one is opened.
   std::map<std::string, std::vector<ViewShare>, std::less<>> view_shares;
-  std::map<TransactionId, Reservation> reservations;  // both are stored with the GroupRoom
+  std::map<TransactionId, Reservation> reservations;  // both are stored with the GroupBudget
   ExpirySweep sweep;
   // It executes ONCE, FENCE and PUBLISH for its slots. That needs level 13, and the records that the control
   // group has kept before.
@@ -86,7 +86,7 @@ const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string
 inline constexpr char cursor_of_share = '@';
 // Up to this time expired keys may be removed. Later ones must stay for the holders of locks.
 int64_t removal_time_ms(const StateData& state);
-// From level 13 on, gives the group the whole maxmemory and a GroupRoom. Below that it gets a fixed share:
+// From level 13 on, gives the group the whole maxmemory and a GroupBudget. Below that it gets a fixed share:
 // by its slots, but no less than an equal one. Due after its slots, the setting or the level have changed.
 void share_maxmemory(StateData& state);
 

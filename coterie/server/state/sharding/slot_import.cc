@@ -78,7 +78,7 @@ Reply import_is_locked() { return reply_error("TRYAGAIN the slots are being hand
 // A move adds nothing to the cluster, so only the nodes must have room. Like a request, it may cross their
 // limit by the working memory: otherwise the slots of a full cache could never move.
 Reply refusal_by_node(const StateData& state, uint64_t more_bytes) {
-  const RoomShares& shares = state.room->shares;
+  const BudgetShares& shares = state.budget->shares;
   const uint64_t limit = shares.node.limit > 0 ? shares.node.limit : state.settings.memory_ceiling;
   const uint64_t used = own_bytes(state) - bytes_beside_ceiling(state) + arriving_bytes(state) +
                         shares.node.elsewhere + shares.claimed_elsewhere;
@@ -92,7 +92,7 @@ Reply refusal_by_node(const StateData& state, uint64_t more_bytes) {
 // The group's share of maxmemory is no limit here. It grows only as slots arrive, so a large key in one
 // of the first would never fit. Nor is maxmemory, if keys can be evicted to keep it. Empty: there is room.
 Reply refusal_of_import(const StateData& state, uint64_t more_bytes) {
-  if (state.room != nullptr) return refusal_by_node(state, more_bytes);
+  if (state.budget != nullptr) return refusal_by_node(state, more_bytes);
   const uint64_t ceiling = state.settings.memory_ceiling;
   const uint64_t maxmemory = state.shard->maxmemory_of_cluster;
   const bool by_maxmemory = maxmemory > 0 && (ceiling == 0 || maxmemory < ceiling) &&

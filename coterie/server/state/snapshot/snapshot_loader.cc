@@ -18,8 +18,8 @@
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
-#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/loader_impl.h"
 
@@ -187,8 +187,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return malformed_unless(read_views(state, in), "an impossible view");
     case FrameKind::indexes:
       return malformed_unless(read_indexes(state, in), "an impossible index");
-    case FrameKind::room:
-      return malformed_unless(read_room(state, in), "impossible shares of memory");
+    case FrameKind::budget:
+      return malformed_unless(read_budget(state, in), "impossible shares of memory");
     case FrameKind::prefixes:
     case FrameKind::shard:
     case FrameKind::slot_import:

@@ -246,14 +246,14 @@ void JudgedState::follow_eviction(const Entry& entry) {
     fail("keys are evicted although the data have not exceeded maxmemory");
 }
 
-void JudgedState::begin_trial() {
+void JudgedState::begin_dry_run() {
   clear_origin();
   catch_up();
   group_.follow_told_time();
   trial_ = Frame{.command = {}, .before = model_.data(), .guard_changes = guard_undo_.size()};
 }
 
-void JudgedState::end_trial() {
+void JudgedState::end_dry_run() {
   undo(*trial_);
   trial_.reset();
 }

@@ -104,8 +104,8 @@ class JudgedState final : private state::Observer {
 
   void begin(state::ObservedCall& call) override;
   void end(state::ObservedCall& call, std::string_view reply) override;
-  void begin_trial() override;
-  void end_trial() override;
+  void begin_dry_run() override;
+  void end_dry_run() override;
   void suspend(state::ObservedCall&) override {}
   void resume(state::ObservedCall&) override {}
   void refused(const state::CommandDefinition&, std::string_view) override {}

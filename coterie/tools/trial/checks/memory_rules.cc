@@ -7,7 +7,7 @@
 
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/feeds.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
@@ -23,17 +23,17 @@ uint64_t used_bytes(const state::State& state) {
   // Without the keys of arriving slots, which count in the group that still owns them.
   const uint64_t keys = state.data().keyspace.footprint().at(state.data().feature_level);
   const uint64_t own = 1'024 + keys - std::max(on_disk, state::credit_bytes(state.data()));
-  const auto& room = state.data().room;
-  if (room == nullptr) return own;
-  return own + static_cast<uint64_t>(room->reserved.bytes) +
-         (state.settings().maxmemory > 0 ? room->shares.memory : room->shares.node).elsewhere;
+  const auto& budget = state.data().budget;
+  if (budget == nullptr) return own;
+  return own + static_cast<uint64_t>(budget->reserved.bytes) +
+         (state.settings().maxmemory > 0 ? budget->shares.memory : budget->shares.node).elsewhere;
 }
 
 uint64_t limit_bytes(const state::State& state) {
   const state::ClusterSettings& settings = state.settings();
   if (settings.maxmemory > 0) return static_cast<uint64_t>(settings.maxmemory);
-  if (const auto& room = state.data().room; room != nullptr && room->shares.node.limit > 0)
-    return room->shares.node.limit;
+  if (const auto& budget = state.data().budget; budget != nullptr && budget->shares.node.limit > 0)
+    return budget->shares.node.limit;
   return settings.memory_ceiling > 0 ? settings.memory_ceiling : UINT64_MAX / 2;
 }
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 
@@ -77,11 +77,11 @@ std::optional<std::string> broken_quota(const state::State& state, const QuotaCa
     const state::Quota& quota = state.data().quotas->all[i];
     const uint64_t before = executed.use_before.at(i), limit = quota.bytes_max;
     const uint64_t allowance = executed.has_allowance ? std::max<uint64_t>(limit / 4, 65'536) : 0;
-    const auto& room = state.data().room;
-    const uint64_t beside = room == nullptr
+    const auto& budget = state.data().budget;
+    const uint64_t beside = budget == nullptr
                                 ? 0
-                                : share_of_quota(room->shares, quota.name).elsewhere +
-                                      static_cast<uint64_t>(room->reserved.of_quota(quota.name));
+                                : share_of_quota(budget->shares, quota.name).elsewhere +
+                                      static_cast<uint64_t>(budget->reserved.of_quota(quota.name));
     const bool exceeded = before + beside > limit + allowance;
     const bool wrong = executed.command.name == "swapdb"
                            ? use[i] > limit

@@ -26,7 +26,7 @@ bool depends_on_node(const resp::Value& reply) {
 
 void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
                  const state::StateData& group) {
-  const auto offer = state::decode_answer<state::RoomOffer>(granted.room);
+  const auto offer = state::decode_answer<state::BudgetOffer>(granted.budget);
   const auto note = [&](int64_t used, uint64_t limit) {
     transaction.has_limit |= limit > 0;
     transaction.is_at_limit |= limit > 0 && static_cast<uint64_t>(used) > limit;

@@ -21,7 +21,7 @@ class ChoresWorkload final : public Workload {
     if (talk.plan().shards > 0) use_a_slot_heavily(talk);
     if (what >= 10 && !has_generated_clients(talk.plan())) return run_new_script(talk);
     if (what < 3) return save(talk);
-    if (what < 6) return await_copies(talk);
+    if (what < 6) return await_replicas(talk);
     if (what < 7)
       return talk.ask({{"COTERIE", "TRANSFER"}}, {.elsewhere = true, .may_fail = true}, {});
     const Talk::Words questions[] = {{"INFO", "everything"},       {"COTERIE", "STATUS", "DIGEST"},
@@ -81,7 +81,7 @@ class ChoresWorkload final : public Workload {
   }
 
   // The write is behind the entry that was committed last. With shards its group may change meanwhile.
-  void await_copies(Talk& talk) const {
+  void await_replicas(Talk& talk) const {
     const auto leader = groups_.leader_of(state::control_group);
     const Index before = leader && talk.plan().shards == 0
                              ? groups_.replica(*leader, state::control_group)->raft().commit()

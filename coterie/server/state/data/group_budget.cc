@@ -1,5 +1,5 @@
-// See group_room.h.
-#include "coterie/server/state/data/group_room.h"
+// See group_budget.h.
+#include "coterie/server/state/data/group_budget.h"
 
 #include <algorithm>
 
@@ -18,18 +18,19 @@ auto place_of_quota(ByName& all, std::string_view name) {
 }
 
 uint64_t reserved_of_quota(const StateData& state, const Quota& quota) {
-  return state.room == nullptr ? 0
-                               : static_cast<uint64_t>(state.room->reserved.of_quota(quota.name));
+  return state.budget == nullptr
+             ? 0
+             : static_cast<uint64_t>(state.budget->reserved.of_quota(quota.name));
 }
 
 }  // namespace
 
-int64_t RoomUse::of_quota(std::string_view name) const {
+int64_t BudgetUse::of_quota(std::string_view name) const {
   const auto found = place_of_quota(quotas, name);
   return found != quotas.end() && found->name == name ? found->bytes : 0;
 }
 
-void RoomUse::add_to_quota(std::string_view name, int64_t more) {
+void BudgetUse::add_to_quota(std::string_view name, int64_t more) {
   if (more == 0) return;
   auto found = place_of_quota(quotas, name);
   if (found == quotas.end() || found->name != name)
@@ -38,57 +39,58 @@ void RoomUse::add_to_quota(std::string_view name, int64_t more) {
   if (found->bytes == 0) quotas.erase(found);
 }
 
-void RoomUse::add(const RoomUse& other, int64_t times) {
+void BudgetUse::add(const BudgetUse& other, int64_t times) {
   bytes += other.bytes * times;
   // From the end, where erasing is cheap: most quotas cancel out in a difference.
   for (auto one = other.quotas.rbegin(); one != other.quotas.rend(); ++one)
     add_to_quota(one->name, one->bytes * times);
 }
 
-RoomUse RoomUse::gains() const {
+BudgetUse BudgetUse::gains() const {
   constexpr int64_t bytes_max = int64_t{1} << 44;  // so that no sum overflows
-  RoomUse gained{std::clamp<int64_t>(bytes, 0, bytes_max)};
+  BudgetUse gained{std::clamp<int64_t>(bytes, 0, bytes_max)};
   for (const QuotaBytes& one : quotas)
     gained.add_to_quota(one.name, std::clamp<int64_t>(one.bytes, 0, bytes_max));
   return gained;
 }
 
-RoomUse room_use(const StateData& state) {
-  RoomUse use{static_cast<int64_t>(counted_bytes(state))};
+BudgetUse budget_use(const StateData& state) {
+  BudgetUse use{static_cast<int64_t>(counted_bytes(state))};
   if (state.quotas == nullptr) return use;
   for (const Quota& quota : state.quotas->all)
     use.add_to_quota(quota.name, static_cast<int64_t>(used_bytes(state, quota)));
   return use;
 }
 
-RoomUse growth_since(const RoomUse& before, const StateData& state) {
-  RoomUse growth = room_use(state);
+BudgetUse growth_since(const BudgetUse& before, const StateData& state) {
+  BudgetUse growth = budget_use(state);
   growth.add(before, -1);
   return growth;
 }
 
 uint64_t own_bytes(const StateData& state) {
   return counted_bytes(state) +
-         (state.room == nullptr ? 0 : static_cast<uint64_t>(state.room->reserved.bytes));
+         (state.budget == nullptr ? 0 : static_cast<uint64_t>(state.budget->reserved.bytes));
 }
 
 uint64_t own_bytes(const StateData& state, const Quota& quota) {
   return used_bytes(state, quota) + reserved_of_quota(state, quota);
 }
 
-RoomShare share_of_quota(const RoomShares& shares, std::string_view name) {
+BudgetShare share_of_quota(const BudgetShares& shares, std::string_view name) {
   const auto found = place_of_quota(shares.quotas, name);
-  return found != shares.quotas.end() && found->name == name ? found->share : RoomShare();
+  return found != shares.quotas.end() && found->name == name ? found->share : BudgetShare();
 }
 
 uint64_t bytes_beside(const StateData& state, const Quota& quota) {
-  if (state.room == nullptr || COTERIE_MUTANT("shard-quota-for-each-group")) return 0;
-  return reserved_of_quota(state, quota) + share_of_quota(state.room->shares, quota.name).elsewhere;
+  if (state.budget == nullptr || COTERIE_MUTANT("shard-quota-for-each-group")) return 0;
+  return reserved_of_quota(state, quota) +
+         share_of_quota(state.budget->shares, quota.name).elsewhere;
 }
 
-GroupRoom& room_for_write(StateData& state) {
-  if (state.room.use_count() > 1) state.room = std::make_shared<GroupRoom>(*state.room);
-  return *state.room;
+GroupBudget& budget_for_write(StateData& state) {
+  if (state.budget.use_count() > 1) state.budget = std::make_shared<GroupBudget>(*state.budget);
+  return *state.budget;
 }
 
 }  // namespace coterie::state

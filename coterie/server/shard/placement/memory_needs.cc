@@ -1,5 +1,5 @@
-// See node_room.h.
-#include "coterie/server/shard/placement/node_room.h"
+// See memory_needs.h.
+#include "coterie/server/shard/placement/memory_needs.h"
 
 #include <algorithm>
 
@@ -53,8 +53,8 @@ std::string mebibytes_text(uint64_t bytes) {
   return fmt::format("{:.1f} MiB", static_cast<double>(bytes) / (1 << 20));
 }
 
-Result<void> check_room(const state::ShardMap& map, const state::ShardMap& next,
-                        const ClusterFacts& facts) {
+Result<void> check_memory(const state::ShardMap& map, const state::ShardMap& next,
+                          const ClusterFacts& facts) {
   const MemoryNeeds before(map, facts), needs(next, facts);
   for (const NodeFacts& node : facts.nodes) {
     const std::set<GroupId> groups = groups_planned_on(next, node.id);

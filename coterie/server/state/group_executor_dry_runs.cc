@@ -4,12 +4,12 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/crossing.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/scripting/dry_run.h"
-#include "coterie/server/state/sharding/trial_copies.h"
+#include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::state {
@@ -22,7 +22,7 @@ Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string
   return fetched;
 }
 
-Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, TrialCopies& copies) {
+Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, DryRunCopies& copies) {
   if (asked.lists_outboxes && state.shard != nullptr)
     return encode_answer(Rehearsed{.outboxes = waiting_entries(state),
                                    .clock = state.shard->feed_clock,
@@ -40,22 +40,22 @@ Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, Tri
     if (kept) copy.keyspace = *std::move(kept);
   }
   // The coordinator judges growth, unless it is older than level 13.
-  if (!asked.budget) copy.room = nullptr;
+  if (!asked.budget) copy.budget = nullptr;
   ApplyEffects effects;
   Executor executor(copy, effects);
   const Reply error = GroupExecutor(copy, executor).try_steps(asked, copies, rehearsed);
   return error.empty() ? encode_answer(rehearsed) : error;
 }
 
-Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehearsed& rehearsed) {
+Reply GroupExecutor::try_steps(const Rehearse& asked, DryRunCopies& copies, Rehearsed& rehearsed) {
   constexpr uint64_t guessed_reply_bytes_max = 4u << 20;
   const size_t certain =
       COTERIE_MUTANT("shard-trial-keeps-guesses") ? asked.steps.size() : asked.certain;
   auto crossing = asked.crossings.begin();
   uint64_t reply_bytes = 0;
   bool lacks_a_step = false;
-  is_trial_ = !asked.budget || state_.room != nullptr;
-  RoomCheck check(state_, {.budget = asked.budget, .only_budget = true});
+  is_dry_run_ = !asked.budget || state_.budget != nullptr;
+  BudgetCheck check(state_, {.budget = asked.budget, .only_budget = true});
   // A copy with much growth is not kept, because the commit needs that memory again.
   const uint64_t kept_bytes_max = counted_bytes(state_) + working_bytes(state_) / 4;
   for (size_t i = 0;; ++i) {
@@ -63,7 +63,7 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehea
       copies.keep(asked, state_.keyspace);
     if (i == asked.steps.size()) return {};
     if (asked.needed > 0 && i >= asked.needed && reply_bytes > guessed_reply_bytes_max) return {};
-    const RoomUse before = room_use(state_);
+    const BudgetUse before = budget_use(state_);
     const auto* command = std::get_if<CommandStep>(&asked.steps[i]);
     if (command != nullptr && crossing != asked.crossings.end() && crossing->position == i) {
       rehearsed.replies.push_back(encode_answer(try_crossing(*command, *crossing)));

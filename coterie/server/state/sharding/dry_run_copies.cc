@@ -1,5 +1,5 @@
-// See trial_copies.h.
-#include "coterie/server/state/sharding/trial_copies.h"
+// See dry_run_copies.h.
+#include "coterie/server/state/sharding/dry_run_copies.h"
 
 #include "coterie/base/mutant.h"
 
@@ -11,7 +11,7 @@ bool holds_locks(const StateData& state, const TransactionId& id, uint32_t locks
          holder->granted >= locks;
 }
 
-std::optional<Keyspace> TrialCopies::take(const Rehearse& request) {
+std::optional<Keyspace> DryRunCopies::take(const Rehearse& request) {
   const auto found = copies_.extract(request.id);
   if (!found || found.mapped().name != request.continues) return std::nullopt;
   // A key that was locked later may have changed since the copy was made.
@@ -20,13 +20,13 @@ std::optional<Keyspace> TrialCopies::take(const Rehearse& request) {
   return std::move(found.mapped().keys);
 }
 
-void TrialCopies::keep(const Rehearse& request, const Keyspace& keys) {
+void DryRunCopies::keep(const Rehearse& request, const Keyspace& keys) {
   copies_.erase(request.id);
   if (copies_.size() < copies_max)
     copies_.emplace(request.id, Copy{request.keep_as, request.locks, keys});
 }
 
-void TrialCopies::drop_ended(const StateData& state) {
+void DryRunCopies::drop_ended(const StateData& state) {
   std::erase_if(copies_, [&](const auto& one) { return !holds_locks(state, one.first, 0); });
 }
 

@@ -14,7 +14,7 @@
 namespace coterie::node {
 
 // Of one replica, or what a majority of a group has at least.
-struct DiskRoom {
+struct FreeSpace {
   static constexpr uint64_t plenty = UINT64_MAX;
 
   bool full = false;  // the data may not grow
@@ -23,17 +23,17 @@ struct DiskRoom {
   NodeId absent = {};          // the witness is full of the log that it keeps for this node
 
   // `log_bytes` is rounded down by less than an eighth, so that it seldom changes.
-  static DiskRoom of(bool full, uint64_t log_bytes, uint64_t segment_bytes);
+  static FreeSpace of(bool full, uint64_t log_bytes, uint64_t segment_bytes);
   // For messages: 0 for `plenty`, otherwise `log_bytes` + 1.
   uint64_t told() const { return log_bytes + 1; }
   // A version that tells no room has none when it is full.
-  static DiskRoom heard(bool full, uint64_t told, uint64_t segment_bytes);
+  static FreeSpace heard(bool full, uint64_t told, uint64_t segment_bytes);
 
   bool is_limited() const { return log_bytes != plenty; }
   // What is left is kept for deletions: the leader adds no entries of its own.
   bool is_last() const { return log_bytes < segment_bytes / 4; }
   std::string advice() const;  // how an operator gets room back
-  bool operator==(const DiskRoom&) const = default;
+  bool operator==(const FreeSpace&) const = default;
 };
 
 // In the order in which they are refused.
@@ -44,10 +44,10 @@ enum class DiskUse : uint8_t { growth, read, deletion, way_out };
 // encoded the command.
 DiskUse disk_use_of(const state::CommandView& command);
 
-bool admits(const DiskRoom& room, DiskUse use, uint64_t request_bytes);
+bool admits(const FreeSpace& space, DiskUse use, uint64_t request_bytes);
 
 // Answers the session's unsent requests with DISKFULL unless they are admitted, and lets it send only
 // a part of the room at a time. Before each flush of the session.
-void fit_into_room(Session& session, const DiskRoom& room);
+void fit_into_space(Session& session, const FreeSpace& space);
 
 }  // namespace coterie::node

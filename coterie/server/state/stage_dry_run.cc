@@ -1,5 +1,5 @@
-// See stage_trial.h.
-#include "coterie/server/state/stage_trial.h"
+// See stage_dry_run.h.
+#include "coterie/server/state/stage_dry_run.h"
 
 #include <algorithm>
 #include <iterator>
@@ -12,8 +12,8 @@
 #include "coterie/base/digest.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/current_time.h"
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
@@ -49,9 +49,9 @@ bool is_blind_write(const CommandView& view) {
 }
 
 // Takes back all that commands do during its lifetime, except to the revision and the tracking of keys.
-class TrialScope {
+class DryRunScope {
  public:
-  TrialScope(StateData& state, Executor& executor, Rehearsal& rehearsal, bool with_names)
+  DryRunScope(StateData& state, Executor& executor, Rehearsal& rehearsal, bool with_names)
       : state_(state), executor_(executor) {
     if (with_names) names_.emplace(state.once, state.fences);
     if (const Activity* activity = state.activity) {
@@ -61,9 +61,9 @@ class TrialScope {
     }
     executor.begin_undo(undo_);
     executor.try_with(&rehearsal, &*undo_);
-    if (state.observer != nullptr) state.observer->begin_trial();
+    if (state.observer != nullptr) state.observer->begin_dry_run();
   }
-  ~TrialScope() {
+  ~DryRunScope() {
     executor_.try_with(nullptr, nullptr);
     const Revision revision = state_.revision;
     Activity* activity = std::exchange(state_.activity, nullptr);  // so that its list stays
@@ -82,10 +82,10 @@ class TrialScope {
     }
     if (state_.observer == nullptr) return;
     state_.observer->clear_origin();
-    state_.observer->end_trial();
+    state_.observer->end_dry_run();
   }
-  TrialScope(const TrialScope&) = delete;
-  TrialScope& operator=(const TrialScope&) = delete;
+  DryRunScope(const DryRunScope&) = delete;
+  DryRunScope& operator=(const DryRunScope&) = delete;
 
   Undo* undo() { return &*undo_; }
   bool keeps_accesses = false;
@@ -100,10 +100,10 @@ class TrialScope {
   size_t accesses_ = 0;
 };
 
-class StageTrial final : public Rehearsal {
+class StageDryRun final : public Rehearsal {
  public:
-  StageTrial(StateData& state, Executor& executor, const Stage& stage,
-             const StageCommands& commands)
+  StageDryRun(StateData& state, Executor& executor, const Stage& stage,
+              const StageCommands& commands)
       : state_(state), executor_(executor), stage_(stage), commands_(commands) {}
 
   TriedStage run(Origin origin);
@@ -143,7 +143,7 @@ class StageTrial final : public Rehearsal {
   bool is_blind_ = false, in_script_ = false, refused_ = false, asks_time_ = false;
 };
 
-TriedStage StageTrial::run(Origin origin) {
+TriedStage StageDryRun::run(Origin origin) {
   Vote& vote = tried_.vote;
   for (const Guard& guard : commands_.guards) {
     if (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-stage-ignores-guards")) {
@@ -154,7 +154,7 @@ TriedStage StageTrial::run(Origin origin) {
   }
   vote.replies.reserve(commands_.views.size());
   tried_.steps.reserve(commands_.views.size());
-  TrialScope scope(state_, executor_, *this, commands_.has_names);
+  DryRunScope scope(state_, executor_, *this, commands_.has_names);
   undo_ = scope.undo();
   vote.outcome = run_commands(origin);
   scope.keeps_accesses = vote.outcome == Vote::Outcome::staged;
@@ -164,7 +164,7 @@ TriedStage StageTrial::run(Origin origin) {
 }
 
 // Returns the position of the first. Quotas and feeds can refuse any write, and so can a limit that is near.
-size_t StageTrial::find_blind_writes() {
+size_t StageDryRun::find_blind_writes() {
   size_t first = commands_.views.size();
   if (state_.quotas != nullptr || state_.feeds != nullptr) return first;
   const uint64_t limit = data_limit_bytes(state_);
@@ -178,10 +178,10 @@ size_t StageTrial::find_blind_writes() {
   return first;
 }
 
-Vote::Outcome StageTrial::run_commands(Origin origin) {
+Vote::Outcome StageDryRun::run_commands(Origin origin) {
   using enum Vote::Outcome;
-  const RoomUse before = room_use(state_);
-  RoomCheck room(state_, {.on_copy = true});
+  const BudgetUse before = budget_use(state_);
+  BudgetCheck room(state_, {.on_copy = true});
   std::vector<std::string_view> args;
   const size_t first_blind = find_blind_writes();
   for (size_t i = 0; i < commands_.views.size(); ++i) {
@@ -210,7 +210,7 @@ Vote::Outcome StageTrial::run_commands(Origin origin) {
   return staged;
 }
 
-void StageTrial::attribute_to(Origin origin, uint64_t position, uint32_t user) {
+void StageDryRun::attribute_to(Origin origin, uint64_t position, uint32_t user) {
   origin.number |= position << routed_position_shift;
   if (state_.activity != nullptr) state_.activity->origin = origin;
   if (Observer* observer = state_.observer) {
@@ -219,7 +219,7 @@ void StageTrial::attribute_to(Origin origin, uint64_t position, uint32_t user) {
   }
 }
 
-void StageTrial::execute(Execution& x) {
+void StageDryRun::execute(Execution& x) {
   if (is_blind_) return write_blindly(x);
   const CommandDefinition& command = x.command();
   if (command.reach == Reach::script) {
@@ -255,7 +255,7 @@ void StageTrial::execute(Execution& x) {
   }
 }
 
-void StageTrial::write_blindly(Execution& x) {
+void StageDryRun::write_blindly(Execution& x) {
   static const uint64_t hash_of_ok = hash_of(reply_ok().view());
   x.reply().simple("OK");
   note_step(x, state_.revision, hash_of_ok);
@@ -267,7 +267,7 @@ void StageTrial::write_blindly(Execution& x) {
   for (const std::string_view key : keys_) activity->list(KeyAccess::Kind::changed, key);
 }
 
-void StageTrial::look_at_keys(const Execution& x) {
+void StageDryRun::look_at_keys(const Execution& x) {
   keys_.clear();
   if (in_script_ || stage_.indivisible || !state_.waiters.empty())
     add_named_keys(x.command(), x.args(), keys_);
@@ -281,7 +281,7 @@ void StageTrial::look_at_keys(const Execution& x) {
   }
 }
 
-void StageTrial::note_deadline(uint8_t db, std::string_view key) {
+void StageDryRun::note_deadline(uint8_t db, std::string_view key) {
   if (!stage_.indivisible) return;
   const Record* record = state_.keyspace.find(db, KeyPlace(key), state_.now_ms);
   if (record == nullptr) return;
@@ -293,7 +293,7 @@ void StageTrial::note_deadline(uint8_t db, std::string_view key) {
 
 // Waiters are served only after the verdict. One server would serve them between two commands of a pipeline,
 // so a later command must not take away what an earlier one has brought.
-bool StageTrial::passes_over_waiter() {
+bool StageDryRun::passes_over_waiter() {
   for (const auto& one : std::exchange(awaited_, {})) {
     tried_.vote.is_urgent = true;
     const Record* record = state_.keyspace.find(one.first, KeyPlace(one.second), state_.now_ms);
@@ -306,7 +306,7 @@ bool StageTrial::passes_over_waiter() {
   return false;
 }
 
-void StageTrial::note_step(const Execution& x, Revision before, uint64_t reply_hash) {
+void StageDryRun::note_step(const Execution& x, Revision before, uint64_t reply_hash) {
   PayloadBuilder bytes;
   encode_command(bytes, x.command().number, x.db(), x.args());
   bytes_ += bytes.size() + bytes_of_any_staged_step;
@@ -319,7 +319,7 @@ void StageTrial::note_step(const Execution& x, Revision before, uint64_t reply_h
 TriedStage try_stage(StateData& state, Executor& executor, const Stage& stage,
                      const StageCommands& commands, Origin origin) {
   keep_up_with_told_time(state);
-  return StageTrial(state, executor, stage, commands).run(origin);
+  return StageDryRun(state, executor, stage, commands).run(origin);
 }
 
 }  // namespace coterie::state

@@ -17,31 +17,31 @@
 
 namespace coterie::node {
 
-struct CopyCount {
+struct ReplicaCount {
   bool synced_here = false;
   int64_t others = 0;
 
-  bool satisfies(const CopiesWanted& wanted) const {
+  bool satisfies(const ReplicasWanted& wanted) const {
     return (synced_here || !wanted.synced_here) && others >= wanted.others;
   }
   Reply reply(bool synced) const;  // of WAITAOF, or else of WAIT
 };
 
-class Copies {
+class PeerProgress {
  public:
   // `io` and `log` outlive it.
-  Copies(GroupIo& io, store::Log& log) : io_(io), log_(log) {}
+  PeerProgress(GroupIo& io, store::Log& log) : io_(io), log_(log) {}
 
   struct Committed {
     Index index;
     size_t majority = 1;  // so many nodes have written it, or it would not be committed
   };
-  CopyCount count(const Committed& entry, bool synced) const {
+  ReplicaCount count(const Committed& entry, bool synced) const {
     return {own_.synced >= entry.index, others_with(entry, synced)};
   }
   // Counts, and asks for what is missing. Frames get lost and nodes start again, so a caller that waits
   // repeats it.
-  CopyCount poll(const Committed& entry, const CopiesWanted& wanted);
+  ReplicaCount poll(const Committed& entry, const ReplicasWanted& wanted);
   uint64_t changes() const {
     return changes_;
   }  // rises when a count that was polled may have risen

@@ -1,5 +1,5 @@
-// See cluster_copies.h.
-#include "coterie/server/shard/groups/cluster_copies.h"
+// See replica_waits.h.
+#include "coterie/server/shard/groups/replica_waits.h"
 
 #include <algorithm>
 
@@ -12,58 +12,58 @@ namespace coterie::shard {
 
 namespace {
 
-constexpr Duration copies_pause_min = milliseconds(1), copies_pause_max = milliseconds(100);
+constexpr Duration count_pause_min = milliseconds(1), count_pause_max = milliseconds(100);
 
 // Format: docs/formats/shards.md.
-struct CopiesMessage {
+struct CountMessage {
   bool is_answer = false;
   uint64_t ticket = 0;
   int64_t began_ns = 0;  // an earlier process has used the same tickets
   GroupId group = {};
   Index index = {};  // 0: all that is applied
   bool synced = false;
-  node::CopyCount count = {};  // that is wanted, or that there is
+  node::ReplicaCount count = {};  // that is wanted, or that there is
 };
 
-node::CopyCount lower_count(const node::CopyCount& one, const node::CopyCount& other) {
+node::ReplicaCount lower_count(const node::ReplicaCount& one, const node::ReplicaCount& other) {
   return {one.synced_here && other.synced_here, std::min(one.others, other.others)};
 }
 
 // Other nodes may have a weaker --fsync than this one, so such a request counts the syncs.
-bool awaits_syncs(const node::CopiesWanted& wanted) {
+bool awaits_syncs(const node::ReplicasWanted& wanted) {
   return wanted.synced && (wanted.synced_here || wanted.others > 0);
 }
 
 }  // namespace
 
-ClusterCopies::ClusterCopies(NodeGroups& groups, node::ControlGroup& control)
+ReplicaWaits::ReplicaWaits(NodeGroups& groups, node::ControlGroup& control)
     : groups_(groups), control_(control) {
-  groups_.listen(Topic::copies,
+  groups_.listen(Topic::replica_counts,
                  [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
 }
 
-std::span<const state::GroupRecord> ClusterCopies::data_groups() const {
+std::span<const state::GroupRecord> ReplicaWaits::data_groups() const {
   if (groups_.map() == nullptr) return {};
   return std::span(groups_.map()->groups).subspan(1);
 }
 
 // A majority has written what is acknowledged. It has synced that only under --fsync always.
-node::CopyCount ClusterCopies::guaranteed(size_t others, bool synced) const {
+node::ReplicaCount ReplicaWaits::guaranteed(size_t others, bool synced) const {
   if (synced && control_.options().log.fsync != store::FsyncMode::always) return {};
   return {true, static_cast<int64_t>(others)};
 }
 
 // Peers report syncs only when they are asked, which must not hide what the data groups guarantee.
-node::CopyCount ClusterCopies::count_in_control(const node::Copies::Committed& entry,
-                                                const node::CopiesWanted& wanted) const {
+node::ReplicaCount ReplicaWaits::count_in_control(const node::PeerProgress::Committed& entry,
+                                                  const node::ReplicasWanted& wanted) const {
   if (wanted.synced && !awaits_syncs(wanted) && !data_groups().empty())
     return guaranteed(entry.majority - 1, true);
-  return control_.count_copies(entry, wanted.synced);
+  return control_.count_replicas(entry, wanted.synced);
 }
 
-Reply ClusterCopies::count(bool synced) const {
-  if (!control_.is_enrolled()) return node::no_copies(synced);
-  node::CopyCount lowest = count_in_control(control_.last_applied(), {.synced = synced});
+Reply ReplicaWaits::count(bool synced) const {
+  if (!control_.is_enrolled()) return node::no_replicas(synced);
+  node::ReplicaCount lowest = count_in_control(control_.last_applied(), {.synced = synced});
   for (const state::GroupRecord& group : data_groups()) {
     if (!group.slots.empty())
       lowest = lower_count(lowest, guaranteed(group.members.size() / 2, synced));
@@ -71,7 +71,7 @@ Reply ClusterCopies::count(bool synced) const {
   return lowest.reply(synced);
 }
 
-node::Ticket ClusterCopies::await(const node::CopiesWanted& wanted) {
+node::Ticket ReplicaWaits::await(const node::ReplicasWanted& wanted) {
   if (!control_.is_enrolled()) return 0;
   const bool asks_leaders = !data_groups().empty();
   if (asks_leaders && !control_.has(Feature::few_control_voters))
@@ -86,14 +86,14 @@ node::Ticket ClusterCopies::await(const node::CopiesWanted& wanted) {
   return ticket;
 }
 
-bool ClusterCopies::unblock(node::Ticket ticket) {
+bool ReplicaWaits::unblock(node::Ticket ticket) {
   const auto found = waits_.find(ticket);
   if (found == waits_.end()) return false;
   found->second.deadline = look_at_ = groups_.now().monotonic;
   return true;
 }
 
-void ClusterCopies::take_answers(node::Group::Answers& answers) {
+void ReplicaWaits::take_answers(node::Group::Answers& answers) {
   if (waits_.empty()) return;
   const Instant now = groups_.now().monotonic;
   const uint64_t changes = control_.consensus().progress_changes;
@@ -101,7 +101,7 @@ void ClusterCopies::take_answers(node::Group::Answers& answers) {
   look_at_ = Instant::never();
   for (auto at = waits_.begin(); at != waits_.end();) {
     Wait& wait = at->second;
-    const node::CopyCount lowest = survey(at->first, wait, now);
+    const node::ReplicaCount lowest = survey(at->first, wait, now);
     if (lowest.satisfies(wait.wanted) || now >= wait.deadline) {
       answers.emplace_back(at->first, lowest.reply(wait.wanted.synced));
       at = waits_.erase(at);
@@ -113,36 +113,36 @@ void ClusterCopies::take_answers(node::Group::Answers& answers) {
 }
 
 // Returns the lowest count so far, and asks the groups that have too few copies, if that is due.
-node::CopyCount ClusterCopies::survey(node::Ticket ticket, Wait& wait, Instant now) {
-  const node::CopiesWanted& wanted = wait.wanted;
+node::ReplicaCount ReplicaWaits::survey(node::Ticket ticket, Wait& wait, Instant now) {
+  const node::ReplicasWanted& wanted = wait.wanted;
   const bool asks = now >= wait.ask_at;
   if (asks)
-    wait.ask_at = now + std::clamp((now - wait.began_at) / 2, copies_pause_min, copies_pause_max);
-  node::CopyCount lowest = count_in_control(wait.control_entry, wanted);
-  if (asks) control_.poll_copies(wait.control_entry, wanted);
+    wait.ask_at = now + std::clamp((now - wait.began_at) / 2, count_pause_min, count_pause_max);
+  node::ReplicaCount lowest = count_in_control(wait.control_entry, wanted);
+  if (asks) control_.poll_replicas(wait.control_entry, wanted);
   for (const state::GroupRecord& group : data_groups()) {
     if (group.slots.empty() || COTERIE_MUTANT("shard-wait-asks-only-control")) continue;
     const NodeId asked = groups_.leader(group.id);
     const Heard& heard = wait.groups[group.id];
     const bool is_counted = heard.index || (awaits_syncs(wanted) && asked);
-    const node::CopyCount known =
+    const node::ReplicaCount known =
         is_counted ? heard.count : guaranteed(group.members.size() / 2, wanted.synced);
     lowest = lower_count(lowest, known);
     if (!asks || !asked || known.satisfies(wanted)) continue;
-    const CopiesMessage question{false,
-                                 ticket,
-                                 wait.began_at.ns,
-                                 group.id,
-                                 heard.index,
-                                 wanted.synced,
-                                 {wanted.synced_here, wanted.others}};
-    groups_.send(asked, Topic::copies, to_wire(question));
+    const CountMessage question{false,
+                                ticket,
+                                wait.began_at.ns,
+                                group.id,
+                                heard.index,
+                                wanted.synced,
+                                {wanted.synced_here, wanted.others}};
+    groups_.send(asked, Topic::replica_counts, to_wire(question));
   }
   return lowest;
 }
 
-void ClusterCopies::on_message(NodeId from, const Payload& bytes) {
-  Result<CopiesMessage> message = from_wire<CopiesMessage>(bytes);
+void ReplicaWaits::on_message(NodeId from, const Payload& bytes) {
+  Result<CountMessage> message = from_wire<CountMessage>(bytes);
   if (!message) return;
   if (message->is_answer) {
     const auto wait = waits_.find(message->ticket);
@@ -156,9 +156,9 @@ void ClusterCopies::on_message(NodeId from, const Payload& bytes) {
   if (!message->index) message->index = own->summary().applied;
   message->is_answer = true;
   message->count =
-      own->poll_copies({message->index, own->majority()},
-                       {message->count.others, message->synced, message->count.synced_here});
-  groups_.send(from, Topic::copies, to_wire(*message));
+      own->poll_replicas({message->index, own->majority()},
+                         {message->count.others, message->synced, message->count.synced_here});
+  groups_.send(from, Topic::replica_counts, to_wire(*message));
 }
 
 }  // namespace coterie::shard

@@ -1,5 +1,5 @@
-// See room_check.h.
-#include "coterie/server/state/data/room_check.h"
+// See budget_check.h.
+#include "coterie/server/state/data/budget_check.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,27 +10,27 @@
 
 namespace coterie::state {
 
-RoomCheck::RoomCheck(StateData& state, Options options)
+BudgetCheck::BudgetCheck(StateData& state, Options options)
     : state_(state),
-      outer_(std::exchange(state.room_check, state.room != nullptr ? this : nullptr)),
+      outer_(std::exchange(state.budget_check, state.budget != nullptr ? this : nullptr)),
       options_(options),
       began_bytes_(own_bytes(state)) {}
 
-RoomCheck::~RoomCheck() { state_.room_check = outer_; }
+BudgetCheck::~BudgetCheck() { state_.budget_check = outer_; }
 
-bool RoomCheck::doubt() {
+bool BudgetCheck::doubt() {
   in_doubt_ |= may_repeat_;
   return false;
 }
 
-void RoomCheck::rebase(uint64_t budget, int64_t grown_bytes) {
+void BudgetCheck::rebase(uint64_t budget, int64_t grown_bytes) {
   began_bytes_ = own_bytes(state_);
   grown_bytes_ = grown_bytes;
   options_.budget = budget;
 }
 
-bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
-  if (state_.room == nullptr || !may_add_data) return true;
+bool BudgetCheck::admits(bool may_add_data, uint64_t request_bytes) {
+  if (state_.budget == nullptr || !may_add_data) return true;
   // The leader of such a group holds writes back, which costs less than logging them twice.
   const auto evicts_by_itself = [&] { return eviction_mark_bytes(state_) != UINT64_MAX; };
   const bool is_full = is_out_of_memory(state_);
@@ -38,10 +38,10 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
     return doubt();
   if (is_full && !options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news")) return doubt();
   if (options_.budget || COTERIE_MUTANT("shard-grants-ignored")) return true;
-  const RoomShares& shares = state_.room->shares;
+  const BudgetShares& shares = state_.budget->shares;
   if (std::cmp_not_equal(shares.memory.limit, state_.settings.maxmemory)) return doubt();
   const uint64_t own = own_bytes(state_);
-  const auto is_used_up = [&](const RoomShare& share) {
+  const auto is_used_up = [&](const BudgetShare& share) {
     return share.limit > 0 && own > share.grant;
   };
   // In a cache, other writers could use up every new grant first.
@@ -54,9 +54,9 @@ bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
   return !in_doubt_;
 }
 
-bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
+bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
   asked_bytes_ = bytes;
-  const RoomShares& shares = state_.room->shares;
+  const BudgetShares& shares = state_.budget->shares;
   const uint64_t own = own_bytes(state_), after = own + bytes;
   if (!fits && !options_.only_budget) {
     const bool fits_after_eviction = !options_.budget && awaits_eviction(state_) &&
@@ -83,19 +83,19 @@ bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
   return doubt();
 }
 
-bool RoomCheck::allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun) {
+bool BudgetCheck::allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun) {
   if (may_repeat_ && !options_.budget && !(has_begun && options_.surveyed) &&
       !COTERIE_MUTANT("shard-grants-ignored")) {
-    const RoomShare share = share_of_quota(state_.room->shares, quota.name);
+    const BudgetShare share = share_of_quota(state_.budget->shares, quota.name);
     if (share.limit != quota.bytes_max || own_bytes(state_, quota) + bytes > share.grant)
       return doubt();
   }
   return fits || (!options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news") && doubt());
 }
 
-void RoomCheck::update_claim() {
+void BudgetCheck::update_claim() {
   if (!has_used_claim_) return;
-  GroupRoom& room = room_for_write(state_);
+  GroupBudget& room = budget_for_write(state_);
   if (in_doubt_) {
     // With the slack, for what other requests add before this one is back.
     room.claim = std::max(room.claim, began_bytes_ + wanted_bytes_ + room.shares.slack);

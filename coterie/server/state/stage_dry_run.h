@@ -28,7 +28,7 @@ struct TriedStage {
   Vote vote;  // without its clock and epoch. The other fields count only if it is `staged`
   std::vector<Step> steps;
   LockSet undeclared;  // the keys that scripts have used besides
-  RoomUse growth;
+  BudgetUse growth;
 };
 
 // The revision stays as high as the steps will leave it. The observer and the tracking of keys are told of

@@ -1,5 +1,5 @@
 // A group's side of a survey: what it tells of its memory, and how it takes its new shares
-// (data/group_room.h). The wire forms are format (docs/formats/room.md).
+// (data/group_budget.h). The wire forms are format (docs/formats/room.md).
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/base/digest.h"
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::state {
@@ -35,9 +35,9 @@ struct EvictionSample {
   uint64_t bytes = 0;
 };
 
-struct RoomReport {
+struct BudgetReport {
   uint64_t applied = 0;
-  GroupRoom room = {};
+  GroupBudget budget = {};
   uint64_t maxmemory = 0, ceiling = 0, working = 0;
   uint64_t own = 0;  // own_bytes()
   uint64_t credit = 0;
@@ -56,17 +56,17 @@ struct RoomReport {
   const QuotaReport* quota(std::string_view name) const;  // nullptr: it has no such quota
 };
 
-// Without `owned` and `samples`, which take longer. REQUIRES: state.room
-RoomReport report_room(const StateData& state);
-Payload encode(const RoomReport& report);
-std::optional<RoomReport> decode_room_report(const Payload& bytes);
+// Without `owned` and `samples`, which take longer. REQUIRES: state.budget
+BudgetReport report_budget(const StateData& state);
+Payload encode(const BudgetReport& report);
+std::optional<BudgetReport> decode_budget_report(const Payload& bytes);
 
 // Takes them unless it has some from a later survey.
-Reply set_shares(StateData& state, const RoomShares& shares);
+Reply set_shares(StateData& state, const BudgetShares& shares);
 
-// For snapshots and digests: the GroupRoom, the reservations, and the sweep of expired keys.
-void write_room(const StateData& state, snapshot::FrameWriter& frame);  // nothing without a room
-bool read_room(StateData& state, snapshot::FrameReader& in);            // false: malformed
-void add_room_to(Digest& digest, const StateData& state);
+// For snapshots and digests: the GroupBudget, the reservations, and the sweep of expired keys.
+void write_budget(const StateData& state, snapshot::FrameWriter& frame);  // nothing without a room
+bool read_budget(StateData& state, snapshot::FrameReader& in);            // false: malformed
+void add_budget_to(Digest& digest, const StateData& state);
 
 }  // namespace coterie::state

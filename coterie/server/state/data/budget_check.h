@@ -1,5 +1,5 @@
 // Watches the checks of limits during one request in a sharded cluster. A group neither grows beyond its
-// grants nor refuses a request on old news of the other groups (group_room.h). In both cases the check
+// grants nor refuses a request on old news of the other groups (group_budget.h). In both cases the check
 // fails as it does for lack of memory, which leaves no change, and the request is "in doubt". Its router
 // then surveys the groups and sends it again, so the client only waits.
 #pragma once
@@ -8,12 +8,12 @@
 #include <optional>
 #include <utility>
 
-#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::state {
 
-class RoomCheck {
+class BudgetCheck {
  public:
   struct Options {
     bool surveyed = false;  // since the request arrived, so a refusal is final
@@ -23,11 +23,11 @@ class RoomCheck {
     bool only_budget = false;  // the verdicts are left to the coordinator
   };
 
-  // It is the state's check until it is destroyed. In a state without a GroupRoom nothing is in doubt.
-  RoomCheck(StateData& state, Options options);
-  ~RoomCheck();
-  RoomCheck(const RoomCheck&) = delete;
-  RoomCheck& operator=(const RoomCheck&) = delete;
+  // It is the state's check until it is destroyed. In a state without a GroupBudget nothing is in doubt.
+  BudgetCheck(StateData& state, Options options);
+  ~BudgetCheck();
+  BudgetCheck(const BudgetCheck&) = delete;
+  BudgetCheck& operator=(const BudgetCheck&) = delete;
 
   // Before a request of this size is executed. False: it is in doubt.
   bool admits(bool may_add_data, uint64_t request_bytes);
@@ -56,7 +56,7 @@ class RoomCheck {
   bool doubt();  // returns false
 
   StateData& state_;
-  RoomCheck* const outer_;
+  BudgetCheck* const outer_;
   Options options_;
   uint64_t began_bytes_;
   uint64_t wanted_bytes_ = 0, asked_bytes_ = 0;
@@ -68,7 +68,7 @@ class RoomCheck {
 };
 
 inline bool is_in_doubt(const StateData& state) {
-  return state.room_check != nullptr && state.room_check->in_doubt();
+  return state.budget_check != nullptr && state.budget_check->in_doubt();
 }
 
 }  // namespace coterie::state

@@ -1,5 +1,5 @@
-// See copies.h.
-#include "coterie/server/node/replica/copies.h"
+// See peer_progress.h.
+#include "coterie/server/node/replica/peer_progress.h"
 
 #include <algorithm>
 
@@ -15,14 +15,14 @@ bool reaches(const LogProgress& progress, const LogProgress& wanted) {
 
 }  // namespace
 
-int64_t Copies::others_with(const Committed& entry, bool synced) const {
+int64_t PeerProgress::others_with(const Committed& entry, bool synced) const {
   const int64_t reported = std::count_if(peers_.begin(), peers_.end(), [&](const auto& peer) {
     return (synced ? peer.second.has.synced : peer.second.has.written) >= entry.index;
   });
   return synced ? reported : std::max(reported, static_cast<int64_t>(entry.majority) - 1);
 }
 
-Reply CopyCount::reply(bool synced) const {
+Reply ReplicaCount::reply(bool synced) const {
   ReplyBuilder out;
   if (synced) {
     out.array(2);
@@ -32,8 +32,8 @@ Reply CopyCount::reply(bool synced) const {
   return out.take();
 }
 
-CopyCount Copies::poll(const Committed& entry, const CopiesWanted& wanted) {
-  const CopyCount known = count(entry, wanted.synced);
+ReplicaCount PeerProgress::poll(const Committed& entry, const ReplicasWanted& wanted) {
+  const ReplicaCount known = count(entry, wanted.synced);
   if (known.satisfies(wanted)) return known;
   if (wanted.synced_here) sync_wanted_ = std::max(sync_wanted_, entry.index);
   if (known.others < wanted.others) {
@@ -46,7 +46,7 @@ CopyCount Copies::poll(const Committed& entry, const CopiesWanted& wanted) {
   return known;
 }
 
-void Copies::on_hello(const Hello& hello) {
+void PeerProgress::on_hello(const Hello& hello) {
   if (level_has(hello.feature_level, Feature::questions)) {
     peers_.try_emplace(hello.node);
   } else {
@@ -54,26 +54,26 @@ void Copies::on_hello(const Hello& hello) {
   }
 }
 
-void Copies::on_wanted(NodeId from, const ProgressWanted& wanted) {
+void PeerProgress::on_wanted(NodeId from, const ProgressWanted& wanted) {
   peers_[from].wants = wanted.progress;
   peers_[from].told.reset();
   asked_ = true;
   sync_wanted_ = std::max(sync_wanted_, wanted.progress.synced);
 }
 
-void Copies::on_progress(NodeId from, const LogProgress& progress) {
+void PeerProgress::on_progress(NodeId from, const LogProgress& progress) {
   peers_[from].has = progress;
   ++changes_;
 }
 
-void Copies::end_turn(Index written) {
+void PeerProgress::end_turn(Index written) {
   own_.written = written;
   follow_syncs();
   report();
   if (std::exchange(asks_peers_, false)) ask_peers();
 }
 
-void Copies::follow_syncs() {
+void PeerProgress::follow_syncs() {
   const Index before = own_.synced;
   const uint64_t synced_number = log_.synced_number();
   if (sync_ && sync_->write_number <= synced_number) own_.synced = std::exchange(sync_, {})->index;
@@ -86,7 +86,7 @@ void Copies::follow_syncs() {
   io_.want_turn();
 }
 
-void Copies::report() {
+void PeerProgress::report() {
   for (auto& [node, peer] : peers_) {
     if (!peer.wants || (peer.told && reaches(*peer.told, own_))) continue;
     io_.send(node, encode_frame(NodeMessage{own_}));
@@ -95,7 +95,7 @@ void Copies::report() {
   }
 }
 
-void Copies::ask_peers() {
+void PeerProgress::ask_peers() {
   for (const auto& [node, peer] : peers_) {
     if (!reaches(peer.has, wanted_))
       io_.send(node, encode_frame(NodeMessage{ProgressWanted{wanted_}}));

@@ -1,5 +1,5 @@
-// See disk_room.h.
-#include "coterie/server/node/replica/disk_room.h"
+// See free_space.h.
+#include "coterie/server/node/replica/free_space.h"
 
 #include <algorithm>
 #include <bit>
@@ -93,7 +93,7 @@ DiskUse use_of_operation(std::string_view bytes) {
 
 }  // namespace
 
-DiskRoom DiskRoom::of(bool full, uint64_t log_bytes, uint64_t segment_bytes) {
+FreeSpace FreeSpace::of(bool full, uint64_t log_bytes, uint64_t segment_bytes) {
   const uint64_t most = segment_bytes * plenty_of_segments;
   if (!full && log_bytes >= most) return {};
   log_bytes = std::min(log_bytes, most);
@@ -101,12 +101,12 @@ DiskRoom DiskRoom::of(bool full, uint64_t log_bytes, uint64_t segment_bytes) {
   return {full, log_bytes / unit * unit, segment_bytes};
 }
 
-DiskRoom DiskRoom::heard(bool full, uint64_t told, uint64_t segment_bytes) {
+FreeSpace FreeSpace::heard(bool full, uint64_t told, uint64_t segment_bytes) {
   if (!full && told == 0) return {};
   return {full, told == 0 ? 0 : told - 1, segment_bytes};
 }
 
-std::string DiskRoom::advice() const {
+std::string FreeSpace::advice() const {
   if (!absent) return "delete keys or make room";
   return fmt::format(
       "the witness keeps the log for node {0}. Start that node, or run `coterie member remove {0}`",
@@ -131,28 +131,28 @@ DiskUse disk_use_of(const state::CommandView& command) {
       state::innermost_request(state::command_table(), {definition, words}).command);
 }
 
-bool admits(const DiskRoom& room, DiskUse use, uint64_t request_bytes) {
-  if (!room.is_limited()) return true;
-  if (room.full && (use == DiskUse::growth || COTERIE_MUTANT("disk-full-refuses-deletions")))
+bool admits(const FreeSpace& space, DiskUse use, uint64_t request_bytes) {
+  if (!space.is_limited()) return true;
+  if (space.full && (use == DiskUse::growth || COTERIE_MUTANT("disk-full-refuses-deletions")))
     return false;
   // A request that does not fit into the segments at hand leaves the rest of them unused.
   const uint64_t needed =
-      request_bytes + std::min(request_bytes, room.segment_bytes * 2) + record_overhead_bytes;
-  uint64_t kept = room.segment_bytes / 4;
-  if (use == DiskUse::deletion) kept = room.segment_bytes / 16;
+      request_bytes + std::min(request_bytes, space.segment_bytes * 2) + record_overhead_bytes;
+  uint64_t kept = space.segment_bytes / 4;
+  if (use == DiskUse::deletion) kept = space.segment_bytes / 16;
   if (use == DiskUse::way_out) kept = 0;
-  return needed + kept <= room.log_bytes;
+  return needed + kept <= space.log_bytes;
 }
 
-void fit_into_room(Session& session, const DiskRoom& room) {
-  session.limit_window(room.log_bytes / windows_in_room + 1);
-  if (admits(room, DiskUse::growth, session.pending_bytes())) return;
-  const std::string error = room.absent
-                                ? "DISKFULL the disks of a majority are full: " + room.advice()
+void fit_into_space(Session& session, const FreeSpace& space) {
+  session.limit_window(space.log_bytes / windows_in_room + 1);
+  if (admits(space, DiskUse::growth, session.pending_bytes())) return;
+  const std::string error = space.absent
+                                ? "DISKFULL the disks of a majority are full: " + space.advice()
                                 : std::string(disks_full_error);
   session.refuse_unsent(error, [&](std::string_view request) {
-    return !admits(room, DiskUse::growth, request.size()) &&
-           !admits(room, disk_use_of(state::CommandView::trusted(request)), request.size());
+    return !admits(space, DiskUse::growth, request.size()) &&
+           !admits(space, disk_use_of(state::CommandView::trusted(request)), request.size());
   });
 }
 

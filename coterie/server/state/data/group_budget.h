@@ -16,7 +16,7 @@ namespace coterie::state {
 struct Quota;
 struct StateData;
 
-struct RoomShare {
+struct BudgetShare {
   uint64_t limit = 0;               // for all groups that share it; 0: there is none
   uint64_t elsewhere = 0;           // what the others used at the survey
   uint64_t base = 0;                // what this group used then
@@ -28,20 +28,20 @@ struct RoomShare {
 
 struct QuotaShare {
   std::string name = {};
-  RoomShare share = {};
+  BudgetShare share = {};
 };
 
 // The result of a survey, for one group.
-struct RoomShares {
-  uint64_t based_on = 0;  // the group's applied index in the survey; 0: there has been none
-  RoomShare memory = {};  // of maxmemory
-  RoomShare node = {};    // of the group's node with the least room
+struct BudgetShares {
+  uint64_t based_on = 0;    // the group's applied index in the survey; 0: there has been none
+  BudgetShare memory = {};  // of maxmemory
+  BudgetShare node = {};    // of the group's node with the least room
   std::vector<QuotaShare> quotas = {};         // by name
   uint64_t ceiling = 0;                        // the group's setting at the survey
   uint64_t slack = 0;                          // by how much one request may cross `node.grant`
   uint64_t claimed_elsewhere = 0;              // on that node, by claims and arriving slots
-  uint64_t claim_seen = 0, claim_granted = 0;  // of GroupRoom::claim
-  uint64_t evict_until = 0;                    // for GroupRoom::evicted
+  uint64_t claim_seen = 0, claim_granted = 0;  // of GroupBudget::claim
+  uint64_t evict_until = 0;                    // for GroupBudget::evicted
   uint64_t claims_ended = 0;                   // tells which claim those are about
   bool evictable_elsewhere = false;
   bool partial = false;  // a group did not answer, or slots were changing hands
@@ -55,20 +55,20 @@ struct QuotaBytes {
 };
 
 // What some keys take, or by how much they grow: in all, and under each quota.
-struct RoomUse {
+struct BudgetUse {
   int64_t bytes = 0;
   std::vector<QuotaBytes> quotas = {};  // by name, without zeros
 
   int64_t of_quota(std::string_view name) const;
   void add_to_quota(std::string_view name, int64_t more);
-  void add(const RoomUse& other, int64_t times = 1);
-  RoomUse gains() const;  // without what is negative
-  bool operator==(const RoomUse&) const = default;
+  void add(const BudgetUse& other, int64_t times = 1);
+  BudgetUse gains() const;  // without what is negative
+  bool operator==(const BudgetUse&) const = default;
 };
 
-struct GroupRoom {
-  RoomShares shares = {};
-  RoomUse reserved = {};  // these two are the sums of sharding/reservations.h
+struct GroupBudget {
+  BudgetShares shares = {};
+  BudgetUse reserved = {};  // these two are the sums of sharding/reservations.h
   uint64_t allowed = 0;
   uint64_t evicted = 0;  // in all
   // A request wants the group to reach this size, beyond its grant. Other groups see that before it is
@@ -88,18 +88,18 @@ constexpr uint64_t bytes_above(uint64_t bytes, uint64_t mark) {
 }
 
 // Of the state's own keys, without reservations.
-RoomUse room_use(const StateData& state);
-RoomUse growth_since(const RoomUse& before, const StateData& state);
+BudgetUse budget_use(const StateData& state);
+BudgetUse growth_since(const BudgetUse& before, const StateData& state);
 
-// With reservations. Without a GroupRoom they are counted_bytes() and used_bytes().
+// With reservations. Without a GroupBudget they are counted_bytes() and used_bytes().
 uint64_t own_bytes(const StateData& state);
 uint64_t own_bytes(const StateData& state, const Quota& quota);
 // All zeros if there is none.
-RoomShare share_of_quota(const RoomShares& shares, std::string_view name);
+BudgetShare share_of_quota(const BudgetShares& shares, std::string_view name);
 // What counts against the quota besides the state's own keys.
 uint64_t bytes_beside(const StateData& state, const Quota& quota);
 
-// Copies it first if a copy of the state shares it. REQUIRES: state.room
-GroupRoom& room_for_write(StateData& state);
+// Copies it first if a copy of the state shares it. REQUIRES: state.budget
+GroupBudget& budget_for_write(StateData& state);
 
 }  // namespace coterie::state

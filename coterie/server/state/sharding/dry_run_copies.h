@@ -15,7 +15,7 @@ namespace coterie::state {
 // replica of which that is true has the transaction's keys as the leader has them.
 bool holds_locks(const StateData& state, const TransactionId& id, uint32_t locks);
 
-class TrialCopies {
+class DryRunCopies {
  public:
   static constexpr size_t copies_max = 64;
 

@@ -32,7 +32,7 @@ class MemoryNeeds {
 std::string mebibytes_text(uint64_t bytes);
 
 // Refuses `next` if a node would exceed its ceiling, unless that node is at least as full with `map`.
-Result<void> check_room(const state::ShardMap& map, const state::ShardMap& next,
-                        const ClusterFacts& facts);
+Result<void> check_memory(const state::ShardMap& map, const state::ShardMap& next,
+                          const ClusterFacts& facts);
 
 }  // namespace coterie::shard

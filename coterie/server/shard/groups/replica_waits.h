@@ -1,6 +1,6 @@
 // WAIT and WAITAOF. A connection's writes may be in any group, so the reply is the
 // lowest count of all groups. The leader of a data group stands for "this node": it is asked again and
-// again which replicas have what it had applied at the first question (node/replica/copies.h).
+// again which replicas have what it had applied at the first question (node/replica/peer_progress.h).
 // For the control group, this node asks its own replica.
 #pragma once
 
@@ -13,13 +13,13 @@
 
 namespace coterie::shard {
 
-class ClusterCopies {
+class ReplicaWaits {
  public:
-  ClusterCopies(NodeGroups& groups, node::ControlGroup& control);  // both outlive it
+  ReplicaWaits(NodeGroups& groups, node::ControlGroup& control);  // both outlive it
 
   // As in node::Durability. Of data groups, the first tells only what holds for every acknowledged write.
   Reply count(bool synced) const;
-  node::Ticket await(const node::CopiesWanted& wanted);
+  node::Ticket await(const node::ReplicasWanted& wanted);
   // False: it does not wait here.
   bool cancel(node::Ticket ticket) { return waits_.erase(ticket) > 0; }
   bool unblock(node::Ticket ticket);
@@ -31,11 +31,11 @@ class ClusterCopies {
  private:
   struct Heard {
     Index index = {};  // 0: no answer has come yet
-    node::CopyCount count = {};
+    node::ReplicaCount count = {};
   };
   struct Wait {
-    node::CopiesWanted wanted;
-    node::Copies::Committed control_entry;
+    node::ReplicasWanted wanted;
+    node::PeerProgress::Committed control_entry;
     Instant began_at;
     Instant deadline;
     Instant ask_at;
@@ -43,10 +43,10 @@ class ClusterCopies {
   };
 
   std::span<const state::GroupRecord> data_groups() const;
-  node::CopyCount guaranteed(size_t others, bool synced) const;
-  node::CopyCount count_in_control(const node::Copies::Committed& entry,
-                                   const node::CopiesWanted& wanted) const;
-  node::CopyCount survey(node::Ticket ticket, Wait& wait, Instant now);
+  node::ReplicaCount guaranteed(size_t others, bool synced) const;
+  node::ReplicaCount count_in_control(const node::PeerProgress::Committed& entry,
+                                      const node::ReplicasWanted& wanted) const;
+  node::ReplicaCount survey(node::Ticket ticket, Wait& wait, Instant now);
   void on_message(NodeId from, const Payload& bytes);
 
   NodeGroups& groups_;
