@@ -64,8 +64,7 @@ endfunction()
 
 file(GLOB_RECURSE patches CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/mutants/patches/*.patch)  # so that a new one is noticed
 
-# coterie_plant_bugs(variable source...)   the sources with their planted bugs. A bug that is more than a condition is a patch in
-# tests/mutants/patches.
+# coterie_plant_bugs(variable source...)   the sources with their planted bugs. Most bugs are patches in tests/mutants/patches.
 function(coterie_plant_bugs variable)
   set(result)
   foreach(source ${ARGN})

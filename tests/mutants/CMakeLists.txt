@@ -1,6 +1,8 @@
 # Each planted bug must be noticed. The quick build has them all, and none is active until a test chooses it.
 coterie_tier(bugs)
 
+add_test(NAME patches_fit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/edit_bugs check WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+
 coterie_test(raft_mutants_test WITH_BUGS SOURCES raft_mutants_test.cc USES coterie_raft_cluster)
 coterie_test(mapreduce_mutants_test WITH_BUGS SOURCES mapreduce_mutants_test.cc USES coterie_raft_cluster coterie_map_reduce)
 coterie_test(pipe_mutants_test WITH_BUGS SOURCES pipe_mutants_test.cc USES coterie_pipe)

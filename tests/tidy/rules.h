@@ -29,6 +29,9 @@ std::vector<Finding> check_feature_levels(const std::vector<SourceFile>& tree);
 // In the server, outside tests: the name or the number of a command that is compared with a literal.
 std::vector<Finding> check_command_names(const std::vector<SourceFile>& tree);
 
+// Planted bugs in the sources, outside consensus, durability and commits.
+std::vector<Finding> check_hooks(const std::vector<SourceFile>& tree);
+
 // Private words for what has a name in the field, or a name of its own in docs/reference/glossary.md.
 std::vector<Finding> check_vocabulary(const std::vector<SourceFile>& tree);
 

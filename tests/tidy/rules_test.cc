@@ -79,6 +79,12 @@ TEST(FeatureLevels, AreNotComparedWithNumbers) {
     EXPECT_TRUE(check_feature_levels({make_file("coterie/a.cc", code)}).empty()) << code;
 }
 
+TEST(Hooks, StayInConsensusDurabilityAndCommits) {
+  const char* code = "if (COTERIE_MUTANT(name)) return;";
+  EXPECT_EQ(check_hooks({make_file("coterie/server/state/a.cc", code)}).size(), 1u);
+  EXPECT_TRUE(check_hooks({make_file("coterie/server/raft/a.cc", code)}).empty());
+}
+
 TEST(CommandNames, AreNotComparedWithLiterals) {
   for (const char* code :
        {"command->name == \"flushall\"", "x.command().name.starts_with(\"acl|\")",

@@ -46,6 +46,7 @@ TEST(Tidy, NoForbiddenNames) { expect_none(check_names(tree())); }
 TEST(Tidy, LocalFunctionsCannotClash) { expect_none(check_local_functions(tree())); }
 TEST(Tidy, FeaturesHaveNames) { expect_none(check_feature_levels(tree())); }
 TEST(Tidy, CommandsAreKnownByTheirTraits) { expect_none(check_command_names(tree())); }
+TEST(Tidy, MostPlantedBugsArePatches) { expect_none(check_hooks(tree())); }
 TEST(Tidy, ThingsHaveOneName) { expect_none(check_vocabulary(tree())); }
 TEST(Tidy, HeadersOpenWithTheirIdea) { expect_none(check_headers(tree())); }
 TEST(Tidy, NothingUnfinishedAndNoSleepingTests) { expect_none(check_hygiene(tree())); }

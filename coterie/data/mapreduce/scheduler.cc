@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::map_reduce {
 
 Scheduler::Scheduler(uint32_t maps, uint32_t reducers, const Policy& policy)
@@ -22,7 +20,6 @@ void Scheduler::restore(uint32_t task) {
 }
 
 bool Scheduler::can_start(uint32_t task) const {
-  if (COTERIE_MUTANT("mapreduce-reduce-starts-early")) return !has_failed_;
   return !has_failed_ && (task < maps_ || maps_done() == maps_);
 }
 
@@ -52,10 +49,9 @@ bool Scheduler::is_straggler(const Running& attempt, Instant now) {
 Scheduler::Orders Scheduler::step(Instant now, size_t slots) {
   for (auto next = running_.begin(); next != running_.end();) {
     const auto [id, attempt] = *next++;
-    const Instant since = COTERIE_MUTANT("mapreduce-timeout-from-start")
-                              ? attempt.began.value_or(now)
-                              : attempt.last_active;
-    if (policy_.timeout == Duration{} || !attempt.began || now - since < policy_.timeout) continue;
+    if (policy_.timeout == Duration{} || !attempt.began ||
+        now - attempt.last_active < policy_.timeout)
+      continue;
     orders_.stop.push_back(id);
     on_failure(id,
                {Fault::refused, fmt::format("it has not read, written or reported anything for "
@@ -92,7 +88,7 @@ bool Scheduler::on_done(uint32_t attempt, Instant now) {
   tasks_[task].is_done = true;
   tasks_[task].first_reader = next_attempt_;
   forget(attempt);
-  if (tasks_[task].copies == 0 || COTERIE_MUTANT("mapreduce-both-copies-win")) return true;
+  if (tasks_[task].copies == 0) return true;
   const uint32_t loser = std::find_if(running_.begin(), running_.end(), [task](const auto& other) {
                            return other.second.task == task;
                          })->first;
@@ -105,7 +101,7 @@ void Scheduler::count_failure(uint32_t task, Error error, bool is_final) {
   if (has_failed_) return;
   ++tasks_[task].failures;
   // A copy that still runs may succeed.
-  const bool has_hope = tasks_[task].copies > 0 || COTERIE_MUTANT("mapreduce-retries-for-ever");
+  const bool has_hope = tasks_[task].copies > 0;
   has_failed_ = is_final || (tasks_[task].failures >= policy_.attempts && !has_hope);
   orders_.failures.push_back({task, std::move(error), has_failed_});
 }
@@ -123,13 +119,12 @@ void Scheduler::on_lost_input(uint32_t attempt, std::span<const uint32_t> maps,
   forget(attempt);
   for (const uint32_t map : maps) {
     // Otherwise it has read an output that has been made again since.
-    if (attempt >= tasks_[map].first_reader || COTERIE_MUTANT("mapreduce-stale-loss-believed"))
-      on_lost_output(map, error);
+    if (attempt >= tasks_[map].first_reader) on_lost_output(map, error);
   }
 }
 
 void Scheduler::on_lost_output(uint32_t task, const Error& error) {
-  if (!tasks_[task].is_done || COTERIE_MUTANT("mapreduce-loss-ignored")) return;
+  if (!tasks_[task].is_done) return;
   tasks_[task].is_done = false;
   --phase_of(task).done;
   waiting_.insert(task);

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/system_call.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
@@ -178,7 +177,6 @@ std::filesystem::path PartNames::visible(uint64_t number) const {
 }
 
 std::filesystem::path PartNames::hidden(uint64_t number) const {
-  if (COTERIE_MUTANT("pipe-part-visible-before-commit")) return visible(number);
   return hidden_prefix.string() + visible(number).filename().string();
 }
 

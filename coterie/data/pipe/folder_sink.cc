@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/client.h"
 #include "coterie/data/pipe/csv_out.h"
@@ -46,7 +45,7 @@ class FolderSink final : public Sink {
     if (!lock) return tl::unexpected(lock.error());
     COTERIE_TRY(manifest, read_manifest());
     manifest_ = std::move(manifest);
-    if (!COTERIE_MUTANT("pipe-parts-stay-hidden")) COTERIE_CHECK(reveal_parts());
+    COTERIE_CHECK(reveal_parts());
     is_tidy_ = false;
     return manifest_.checkpoint;
   }
@@ -127,9 +126,7 @@ class FolderSink final : public Sink {
 
     COTERIE_TRY(lock, FolderDisk::lock(root_, stop_));
     COTERIE_TRY(present, read_manifest());
-    if (present.checkpoint != manifest_.checkpoint &&
-        !COTERIE_MUTANT("pipe-checkpoint-not-compared"))
-      return tl::unexpected(checkpoint_changed());
+    if (present.checkpoint != manifest_.checkpoint) return tl::unexpected(checkpoint_changed());
     open_.reset();  // the manifest may name its parts from here on, so abandon() must leave them
     COTERIE_CHECK(disk_.rename(draft, root_ / manifest_name));
     COTERIE_CHECK(disk_.sync_folder(root_));

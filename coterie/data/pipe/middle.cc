@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/json_parts.h"
@@ -170,7 +169,7 @@ Result<void> Middle::pass_last_puts(std::span<Record> changes) {
     }
   }));
   for (size_t i = 0; i < changes.size(); ++i) {
-    if (!is_unanswered[i] || COTERIE_MUTANT("pipe-filtered-key-stays")) continue;
+    if (!is_unanswered[i]) continue;
     COTERIE_CHECK(deliver({.op = Op::remove, .key = changes[i].key}));
   }
   return {};

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/restart.h"
 
@@ -107,15 +106,12 @@ class PipeRun {
     }
     stored_ = std::move(text);
     if (found.owner == options_.owner) {
-      if (!COTERIE_MUTANT("pipe-unknown-taken-for-failed") || !start_) note_committed(found);
+      note_committed(found);
       return source_.seek(state_.committed.position);
     }
     // The process before this one cannot have committed again, so a failover has lost our commits.
-    if (!found.owner.empty() && found.owner == predecessor_ &&
-        !COTERIE_MUTANT("pipe-failover-taken-for-takeover"))
-      start_.reset();
-    if (start_ && !COTERIE_MUTANT("pipe-stale-process-goes-on"))
-      return tl::unexpected(taken_over());
+    if (!found.owner.empty() && found.owner == predecessor_) start_.reset();
+    if (start_) return tl::unexpected(taken_over());
     return take_over(found);
   }
 
@@ -195,7 +191,7 @@ class PipeRun {
   bool is_due(const Batch& batch) const {
     const size_t bytes_max = sink_.transaction_bytes_max();
     if (open_->bytes >= bytes_max) return true;
-    if (!batch.ends_transaction && !COTERIE_MUTANT("pipe-commits-inside-transaction")) return false;
+    if (!batch.ends_transaction) return false;
     if (batch.is_last || open_->bytes >= bytes_max / 8) return true;
     if (batch.caught_up) return now() >= commit_at_;
     return now() - open_->began >=

@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::pipe {
 
 std::string route_of(const Origin& origin, const std::string& destination) {
@@ -42,7 +40,7 @@ Result<void> check_same_pipe(Sink& sink, const Checkpoint& stored, const Origin&
   // A pipe that has read nothing can be corrected, unless a backfill would then remove something.
   if (stored.position.empty()) {
     COTERIE_TRY(owned, sink.count_owned());
-    if (owned == 0 || COTERIE_MUTANT("pipe-adopts-foreign-keys")) return {};
+    if (owned == 0) return {};
   }
   COTERIE_TRY(effects, effects_of_restart(sink, stored, origin));
   return fail(Fault::refused, fmt::format("this pipe copies {}, and cannot continue with {}. To "

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/operate/backup/points.h"
 
 namespace coterie::backup {
@@ -145,8 +144,7 @@ void find_missing_segments(Chain& chain) {
     if (segment.first > last.next()) missing_up_to(segment.first.previous());
     last = std::max(last, segment.last);
   }
-  if (chain.head.position.index > last && !COTERIE_MUTANT("backup-lost-end-unnoticed"))
-    missing_up_to(chain.head.position.index);
+  if (chain.head.position.index > last) missing_up_to(chain.head.position.index);
   chain.reaches = first_gap.value_or(last);
 }
 

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::backup {
@@ -81,8 +80,6 @@ Result<void> GroupShipper::ship_to(NodeReader& reader, const node::Point& point,
   head_.until_ms = until_ms;
   is_reading_ = false;
   for (size_t i = 1; i < point.size(); ++i) {
-    if (COTERIE_MUTANT("shard-backup-misses-new-group") && !ends_.contains(point[i].group))
-      continue;
     COTERIE_CHECK(ship(reader, point[i], {}));
   }
   return ship(reader, point.front(), point);

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/state_checks.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -26,7 +25,7 @@ bool agrees_with(const node::StateDigest& recorded, int64_t before_ms, const sta
     for (const node::StateDigest& own : checks.work(checks.next_deadline())) {
       if (own.parts != recorded.parts) continue;
       ++compared;
-      return own.value == recorded.value || COTERIE_MUTANT("backup-digests-ignored");
+      return own.value == recorded.value;
     }
   }
   return true;
@@ -84,8 +83,7 @@ Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chai
   TimeLimit limit(store, chain, reading, moment.time_ms);
   const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
     if (until_sharded && state.data().shard != nullptr) return false;
-    const bool late =
-        limit.excludes(entry, state) && !COTERIE_MUTANT("backup-restores-past-the-time");
+    const bool late = limit.excludes(entry, state);
     if (late || (moment.index && entry.index > *moment.index)) return false;
     const int64_t before_ms = state.now_ms();
     effects.clear();

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/operate/backup/node_reader.h"
 
 namespace coterie::backup {
@@ -39,9 +38,7 @@ class SegmentWalk {
   // An entry that an earlier part has brought.
   Result<void> pass(const LogPosition& position) {
     at_ = position.index;
-    if (at_ < walk_.last.index || position.is_same_entry(walk_.last) ||
-        COTERIE_MUTANT("backup-predecessor-unchecked"))
-      return {};
+    if (at_ < walk_.last.index || position.is_same_entry(walk_.last)) return {};
     return fail(Fault::corrupt, "it follows another history than the part before it");
   }
 

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/feed_writer.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -95,8 +94,7 @@ void MergedGroups::merge(const state::StateData& data) {
   if (data.stored_values != nullptr) all.stored_values = data.stored_values;
   all.settings.tiering |= data.settings.tiering;
   all.now_ms = std::max(all.now_ms, data.now_ms);
-  if (!COTERIE_MUTANT("shard-restore-revision-of-control"))
-    all.revision = std::max(all.revision, data.revision);
+  all.revision = std::max(all.revision, data.revision);
   int64_t& lead_ms = all.settings.time_resets.revision_lead_ms;
   lead_ms = std::max(lead_ms, data.settings.time_resets.revision_lead_ms);
   if (!all.has(Feature::true_estimate) && data.has(Feature::true_estimate))

@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/log/recovery.h"
@@ -49,9 +48,8 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
                 "2088. New fencing tokens are derived from that time: set the clock first");
   }
   state::StateData data = restored.data();
-  if (!COTERIE_MUTANT("backup-tokens-go-back")) data.revision = std::max(data.revision, *floor);
+  data.revision = std::max(data.revision, *floor);
   for (const auto& [id, session] : restored.data().sessions.all()) {
-    if (COTERIE_MUTANT("backup-keeps-blocked-clients")) break;
     for (const uint64_t waiter : data.waiters.of_session(id)) data.waiters.remove(waiter);
     data.subscribers.drop(id);
     data.sessions.close(id);

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/operate/failover/attempts.h"
 
 namespace coterie::backup {
@@ -74,7 +73,7 @@ void NodeFinder::leave(RouteId route) {
 bool NodeFinder::knows(RouteId route) const { return std::ranges::count(routes(), route) > 0; }
 
 bool NodeFinder::is_stranger(const ReachedNode& node) const {
-  return node.about.cluster != cluster_ && !COTERIE_MUTANT("backup-reads-another-cluster");
+  return node.about.cluster != cluster_;
 }
 
 Error NodeFinder::stranger_error(const ReachedNode& node) const {

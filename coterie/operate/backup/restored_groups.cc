@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/operate/backup/merged_groups.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/server/state/data/feeds.h"
@@ -121,7 +120,7 @@ Result<void> RestoredGroups::take_control(const state::State& restored) {
 // At a point, every transaction has been applied in all of its groups or in none.
 Result<state::State> RestoredGroups::renewed(state::StateData data) const {
   state::ShardState& shard = state::shard_for_write(data);
-  if (!COTERIE_MUTANT("shard-restore-keeps-locks")) shard.locks = {};
+  shard.locks = {};
   shard.imports = nullptr;
   shard.view_shares.clear();
   shard.reservations.clear();

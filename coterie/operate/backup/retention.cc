@@ -5,8 +5,6 @@
 #include <span>
 #include <vector>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::backup {
 
 namespace {
@@ -37,8 +35,7 @@ class Retention {
   Result<void> remove(const Chain& chain) {
     COTERIE_CHECK(store_.remove(part_name(chain.name, PartKind::manifest)));
     for (const std::string& object : chain.objects) {
-      if (!COTERIE_MUTANT("backup-pauses-for-removals"))
-        COTERIE_CHECK(object_store::give_way(meanwhile_));
+      COTERIE_CHECK(object_store::give_way(meanwhile_));
       COTERIE_CHECK(store_.remove(object));
     }
     return {};
@@ -46,7 +43,6 @@ class Retention {
 
  private:
   Result<bool> is_good(const Chain& chain) {
-    if (COTERIE_MUTANT("backup-retention-trusts-newest")) return true;
     if (const auto known = good_.find(chain.name); known != good_.end()) return known->second;
     Result<void> checked =
         check_part(store_, part_name(chain.name, PartKind::snapshot), meanwhile_);

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/operate/backup/snapshot_reader.h"
 #include "coterie/server/node/messages/durability.h"
@@ -38,7 +37,6 @@ Result<void> Shipper::continue_chain() {
 Result<bool> Shipper::ship_log() {
   if (has_points_) return ship_point();
   UnwrittenLog log{chain_->head.position};
-  if (COTERIE_MUTANT("backup-continues-other-history")) linked_ = true;
   // The chain's last entry is read again, to see that the node has the same one.
   Result<Piece> piece = source_.now() < std::exchange(following_until_, Instant{INT64_MIN})
                             ? reader_->next()

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/admission.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
@@ -91,7 +90,7 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   // One that reads what only this node has (VIEW SCAN) cannot take the way through the log.
   const bool opens_cursor = command.has(state::trait_opens_cursor) && asks_for_cursor(args);
   const bool avoids_log = opens_cursor || command.has(state::flag_refused_in_multi);
-  if (pipeline.replies().log_under_way() > 0 && !COTERIE_MUTANT("read-overtakes-write")) {
+  if (pipeline.replies().log_under_way() > 0) {
     if (avoids_log) return Outcome::held;
     const uint64_t window_bytes = services.clients().output().window_bytes();
     return pipeline.read_through_log(command, args, window_bytes) ? Outcome::done : Outcome::held;
@@ -127,7 +126,7 @@ Outcome dispatch_write(Services& services, Client& client, const CommandDefiniti
                        Words args, bool may_wait) {
   Pipeline& pipeline = client.pipeline();
   pipeline.keep_large_reads_apart(services.clients().output().window_bytes());
-  if (pipeline.reads_under_way() && !COTERIE_MUTANT("write-overtakes-read")) return Outcome::held;
+  if (pipeline.reads_under_way()) return Outcome::held;
   if (may_wait) {
     pipeline.block_in_log(command, args);
     return Outcome::done;

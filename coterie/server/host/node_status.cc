@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/host/node.h"
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
@@ -62,7 +61,7 @@ void add_group(NodeStatus& status, const shard::GroupStatus& group) {
 
 bool Node::reaches_data_group() const {
   if (!sharding_ || !control_.is_off_the_request_path() || !control_.own_trouble().empty() ||
-      control_.freshness().users_pending || COTERIE_MUTANT("shard-ready-needs-control"))
+      control_.freshness().users_pending)
     return false;
   return std::ranges::any_of(groups_->map()->groups, [this](const state::GroupRecord& group) {
     return !group.slots.empty() && groups_->leader(group.id);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::shard {
 
@@ -18,8 +17,7 @@ constexpr Duration usual_reach_patience = seconds(5);
 
 ReachWatch::ReachWatch(NodeGroups& groups, bool was_running)
     : groups_(groups),
-      is_on_(groups.control().options().asks_for_detours &&
-             !COTERIE_MUTANT("flow-ready-out-of-reach")),
+      is_on_(groups.control().options().asks_for_detours),
       gives_way_(is_on_ && !was_running) {
   groups_.listen(Topic::reach, [this](NodeId from, const Payload& message) {
     if (const Result<Report> report = from_wire<Report>(message))
@@ -57,11 +55,10 @@ void ReachWatch::turn(Instant now, bool takes_clients) {
 }
 
 void ReachWatch::compare_with_peers(size_t missed) {
-  const bool is_behind = COTERIE_MUTANT("flow-lost-group-leaves-nobody-ready") ||
-                         std::ranges::any_of(reports_, [&](const auto& one) {
-                           const Report& report = one.second.report;
-                           return report.takes_clients && report.missed_groups < missed;
-                         });
+  const bool is_behind = std::ranges::any_of(reports_, [&](const auto& one) {
+    const Report& report = one.second.report;
+    return report.takes_clients && report.missed_groups < missed;
+  });
   const bool has_lost_more = std::exchange(missed_before_, missed) < missed;
   looks_behind_ = is_behind && !has_lost_more ? looks_behind_ + 1 : 0;
   const Duration patience =

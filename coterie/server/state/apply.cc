@@ -11,7 +11,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/containers/reclaim.h"
@@ -123,7 +122,7 @@ class Application {
 
  private:
   void remove_expired(uint64_t keys_max, uint64_t fields_max) {
-    if (import_holds_expiry(state_) && !COTERIE_MUTANT("import-loses-expired-keys")) return;
+    if (import_holds_expiry(state_)) return;
     const int64_t until_ms = removal_time_ms(state_);
     state_.keyspace.remove_expired(until_ms, keys_max, [this](uint8_t db, std::string_view key) {
       announce(db, key, Keyspace::Loss::expired_key);
@@ -151,7 +150,7 @@ class Application {
   }
 
   void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
-    if (executor_.journal() != nullptr && !COTERIE_MUTANT("feed-misses-expiry"))
+    if (executor_.journal() != nullptr)
       executor_.journal()->note_loss(db, key,
                                      loss == Keyspace::Loss::expired_key ? "expired" : "hexpired");
     if (loss == Keyspace::Loss::expired_key)
@@ -170,14 +169,12 @@ class Application {
   void request(uint64_t number, const CommandView& command) {
     if (number <= session_->last_applied) {
       COTERIE_COVERAGE_MARK("apply: a request that was applied before");
-      if (COTERIE_MUTANT("retry-applied-again") && !waits(command)) apply_again(number, command);
-      if (COTERIE_MUTANT("retry-waits-again") && waits(command)) apply_again(number, command);
       return;
     }
     if (number != session_->last_applied + 1) {
       COTERIE_COVERAGE_MARK("apply: a gap in a session's numbers");
-      stopped_ = !COTERIE_MUTANT("gap-applied");
-      if (stopped_) return;
+      stopped_ = true;
+      return;
     }
     if (session_->window_is_full(window_bytes_, state_.feature_level)) {
       COTERIE_COVERAGE_MARK("apply: a session's window is full");
@@ -222,16 +219,6 @@ class Application {
     if (!verdict || !state_.has(Feature::script_kills)) return;
     executor_.script_terms().impose(*verdict);
     effects_.verdict_for = verdict->session;
-  }
-
-  // Both for planted bugs only.
-  static bool waits(const CommandView& command) {
-    const CommandDefinition* definition = command_by_number(command.command());
-    return definition != nullptr && definition->kind == CommandClass::blocking;
-  }
-  void apply_again(uint64_t number, const CommandView& command) {
-    group_.execute(session_id_, number, command);
-    executor_.serve_waiters();
   }
 
   void without_session(const CommandView& command) {
@@ -312,10 +299,8 @@ class Application {
   }
 
   void session_closed(SessionId id) {
-    if (!COTERIE_MUTANT("closed-session-still-waits")) {
-      for (uint64_t waiter : state_.waiters.of_session(id)) executor_.remove_waiter(waiter);
-    }
-    if (!COTERIE_MUTANT("closed-session-still-subscribes")) state_.subscribers.drop(id);
+    for (uint64_t waiter : state_.waiters.of_session(id)) executor_.remove_waiter(waiter);
+    state_.subscribers.drop(id);
     effects_.closed.push_back(id);
   }
 

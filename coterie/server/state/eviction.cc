@@ -7,7 +7,6 @@
 #include <tuple>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/change_journal.h"
 #include "coterie/server/state/data/feeds.h"
@@ -68,8 +67,7 @@ bool has_locks(const StateData& state) {
 bool may_be_evicted(const StateData& state, const Candidate& candidate) {
   const std::string_view key = candidate.record->key();
   return find_feed(state, candidate.db, key) == nullptr &&
-         (state.budget == nullptr || !is_locked(state, KeyPlace(key)) ||
-          COTERIE_MUTANT("shard-locked-key-evicted"));
+         (state.budget == nullptr || !is_locked(state, KeyPlace(key)));
 }
 
 struct Choice {
@@ -148,7 +146,7 @@ bool Evictor::due(const State& state) const {
 
 uint64_t Evictor::room_bytes(const State& state, uint64_t unapplied_bytes) const {
   const uint64_t mark = eviction_mark_bytes(state.data());
-  if (mark == UINT64_MAX || COTERIE_MUTANT("flow-writes-outrun-eviction")) return UINT64_MAX;
+  if (mark == UINT64_MAX) return UINT64_MAX;
   const uint64_t allowed = mark + (state.applied() < decided_at_ ? freed_bytes_ : 0);
   const uint64_t taken = counted_bytes(state.data()) + unapplied_bytes;
   if (taken < allowed) return allowed - taken;
@@ -199,17 +197,14 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
     const KeyPlace place(command.arg(i));
     const Record* record = state.keyspace.find(db, place, before_all_deadlines);
     if (record == nullptr || find_feed(state, db, place.key) != nullptr) continue;
-    if (state.shard != nullptr && is_locked(state, place) &&
-        !COTERIE_MUTANT("shard-locked-key-evicted"))
-      continue;
+    if (state.shard != nullptr && is_locked(state, place)) continue;
     const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
-    if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
+    if (spared) continue;
     if (state.budget != nullptr)
       budget_for_write(state).evicted +=
           counted_bytes(state, *record) + state.keyspace.footprint_in_indexes(db, *record).heap;
     const bool was_live = state.keyspace.erase(db, place, state.now_ms);
-    if (journal != nullptr && !COTERIE_MUTANT("feed-misses-eviction"))
-      journal->note_loss(db, place.key, was_live ? "evicted" : "expired");
+    if (journal != nullptr) journal->note_loss(db, place.key, was_live ? "evicted" : "expired");
     if (was_live) {
       state.revision = state.revision.next();
       announce_change(state, effects, EventClass::evicted, "evicted", db, place.key);

@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
@@ -68,8 +67,7 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
   // A rehearsal does not have the large values, which stay with their owners.
-  if (x.context().rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply"))
-    return true;
+  if (x.context().rehearsal != nullptr) return true;
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
@@ -267,9 +265,7 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
   const CommandDefinition* command = known(request.command());
   if (state_.users != nullptr && command != nullptr) {
     const Caller caller = request.caller();
-    if (!COTERIE_MUTANT("acl-write-checked-by-connection-only") &&
-        refuse_request(state_, caller, *command, request.db(), args_, reply))
-      return reply.take();
+    if (refuse_request(state_, caller, *command, request.db(), args_, reply)) return reply.take();
     user_ = caller.user;
   }
   if (rehearsal_ == nullptr && !rewrites_.admits(state_, request))

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -140,14 +139,12 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
   const auto commands = imported_commands(command_table(), args.subspan(3), state_.feature_level);
   if (number < 1 || !commands || args[2].size() > ImportRecord::position_bytes_max)
     return reply.error(errors::syntax);
-  if (!import_holds_expiry(state_) ||
-      (state_.current_import->owner != args[0] && !COTERIE_MUTANT("import-old-owner-writes")))
+  if (!import_holds_expiry(state_) || state_.current_import->owner != args[0])
     return reply.error(import_lost_error);
   ImportRecord record = import_record_now(state_);
   const auto step = static_cast<uint64_t>(number);
-  if (step <= record.step && !COTERIE_MUTANT("import-step-applied-again"))
-    return reply_import_failures(record, reply);
-  if (step > record.step + 1 && !COTERIE_MUTANT("import-step-behind-gap"))
+  if (step <= record.step) return reply_import_failures(record, reply);
+  if (step > record.step + 1)
     return reply.error(fmt::format("IMPORTGAP the next step is {}", record.step + 1));
   if (refuse_import_step(state_, user_, *commands, reply)) return;
 

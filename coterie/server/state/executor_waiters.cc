@@ -4,7 +4,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/changes/feed_access.h"
@@ -92,8 +91,7 @@ void Executor::answer(const Waiter& waiter, Reply reply) {
 
 void Executor::remove_waiter(uint64_t waiter_id) {
   const Waiter& waiter = *state_.waiters.find(waiter_id);
-  if (waiter.offer && !COTERIE_MUTANT("offer-not-passed-on"))
-    pushed_.emplace_back(waiter.db, waiter.offer->key);
+  if (waiter.offer) pushed_.emplace_back(waiter.db, waiter.offer->key);
   state_.waiters.remove(waiter_id);
 }
 
@@ -115,8 +113,7 @@ void Executor::time_out(uint64_t waiter_id) {
   if (waiter.offer) {
     COTERIE_COVERAGE_MARK("waiter: an offer lapses");
     state_.waiters.set_offer(waiter_id, Offer{waiter.offer->key, waiter.offer->group});
-    if (!COTERIE_MUTANT("offer-lapses-unnoticed"))
-      pushed_.emplace_back(waiter.db, waiter.offer->key);
+    pushed_.emplace_back(waiter.db, waiter.offer->key);
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
@@ -201,9 +198,7 @@ void Executor::refuse_revoked_waiters() {
 }
 
 void Executor::serve_concerned_waiters() {
-  if (std::exchange(users_changed_, false) && state_.users != nullptr &&
-      !COTERIE_MUTANT("acl-revoked-waiter-served"))
-    refuse_revoked_waiters();
+  if (std::exchange(users_changed_, false) && state_.users != nullptr) refuse_revoked_waiters();
   if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
   if (accepted_ != 0) {
     if (state_.observer != nullptr) state_.observer->clear_origin();
@@ -251,7 +246,6 @@ void Executor::serve_key(uint8_t db, std::string_view key) {
     if (is_popped && record->value.elements() <= state_.waiters.reserved(db, key)) return;
     last_asked = next->id;
     ask_again(*next, key);
-    if (COTERIE_MUTANT("push-wakes-one-waiter")) return;
   }
 }
 
@@ -298,8 +292,7 @@ void Executor::ask_again(Waiter waiter, std::string_view key) {
         state_, waiter,
         waiter.needs_streams ? std::span<const Bytes>(waiter.keys) : std::span(&pushed, 1));
     if (supply && supply->reserved) return;
-    if (supply && waiter.session != sender_ && !COTERIE_MUTANT("offer-not-made"))
-      return offer(waiter, *supply);
+    if (supply && waiter.session != sender_) return offer(waiter, *supply);
   }
   run_waiter(waiter, key);
 }
@@ -339,7 +332,7 @@ void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string
   const auto number = named_request(args);
   if (!number) return reply.error("ERR malformed cancellation");
   // The next requests may cancel further waiters of the node, so this one vouches for none.
-  if (!COTERIE_MUTANT("offer-taken-on-cancellation")) sender_ = {};
+  sender_ = {};
   const auto id = state_.waiters.of_request(session, *number);
   if (id) {
     const Waiter waiter = *state_.waiters.find(*id);

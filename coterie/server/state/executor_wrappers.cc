@@ -5,7 +5,6 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/acl/users.h"
@@ -210,8 +209,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     }
     if (const std::string error = queued_quota_refusal(state_, *queued); !error.empty())
       return reply.error("EXECABORT Transaction discarded because of: " + error);
-    needs_undo |= !COTERIE_MUTANT("flow-set-aside-half-done") && may_be_taken_back() &&
-                  holds_a_script(*queued);
+    needs_undo |= may_be_taken_back() && holds_a_script(*queued);
     rest.remove_prefix(queued->size_bytes());
   }
   if (!guards_hold(args[0], reply)) return;
@@ -243,7 +241,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     run_queued(transaction, *queued, queued_args, counted_before, own);
     reply.raw(own.view());
     if (undo && (reply.too_large() || is_taken_back())) {
-      if (!COTERIE_MUTANT("shard-transaction-left-half-done")) roll_back(*undo);
+      roll_back(*undo);
       tables->restore(state_);
       reply.take();
       if (is_taken_back()) return reply.raw(own.view());
@@ -279,7 +277,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
     }
     if (is_taken_back() || (has_failed(own.view()) && !own.too_large())) {
       roll_back(*undo);
-      if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
+      tables.restore(state_);
       if (is_taken_back()) return reply.raw(own.view());
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
@@ -300,18 +298,16 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
     const std::string error = nesting_error(transaction, *command);
     if (!error.empty()) return reply.error(error);
   }
-  if (state_.users != nullptr && !COTERIE_MUTANT("acl-exec-not-checked-again") &&
-      refuse_command(state_, user_, *command, queued.db(), args, DeniedRequest::Context::multi,
-                     reply))
+  if (state_.users != nullptr && refuse_command(state_, user_, *command, queued.db(), args,
+                                                DeniedRequest::Context::multi, reply))
     return;
   if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before) &&
-      needs_memory(*command, args, state_.feature_level) &&
-      !COTERIE_MUTANT("transaction-grows-without-bound"))
+      needs_memory(*command, args, state_.feature_level))
     return reply.error(out_of_memory_error(state_));
   if (command->has(flag_denyoom) && rewrites_.is_outgrown(state_))
     return reply.error(rewrite_stopped_error);
   in_transaction_ = true;
-  run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
+  run(*command, queued.db(), args, reply);
   in_transaction_ = false;
   if (state_.budget_check != nullptr && command->kind != CommandClass::read)
     state_.budget_check->note_effect();
@@ -357,7 +353,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   // From feature level 5 on `reply` is this command's alone, and whatever fits there is answered.
   ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
-  if (is_taken_back() && !COTERIE_MUTANT("shard-once-keeps-refusal")) return;
+  if (is_taken_back()) return;
   if (is_in_doubt(state_)) return;
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
@@ -379,7 +375,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   const CommandDefinition* command = nested_command(fence, words, reply);
   if (command == nullptr) return;
   const FenceTable::Threshold least = state_.fences.threshold(resource);
-  if (*token < least.token && !COTERIE_MUTANT("fence-takes-stale-token")) {
+  if (*token < least.token) {
     return reply.error(
         fmt::format("STALETOKEN {} is below {}, the highest token {}", *token, least.token,
                     least.seen ? "this resource has seen"

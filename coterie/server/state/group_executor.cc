@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -221,8 +220,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   auto& [encoded, header, scope, args] = *scratch;
   scratch->decode_header(origin.request.arg(0));
   if (!header) return reply_error(malformed_routed);
-  if (state_.shard == nullptr || (state_.shard->catalog_version < header->catalog &&
-                                  !COTERIE_MUTANT("shard-catalog-version-unchecked")))
+  if (state_.shard == nullptr || state_.shard->catalog_version < header->catalog)
     return refusal_answer(Refusal::behind);
   load_scripts(*header);
   hear_told_time(state_, header->told);
@@ -338,7 +336,7 @@ Reply GroupExecutor::await(const Origin& origin, const Await& await) {
   std::vector<std::string_view> keys;
   for (const Guard& guard : *guards) {
     if (!state_.shard->owned[state_.keyspace.slot_of(guard.key)] ||
-        (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-await-misses-push")))
+        !unchanged_in_group(state_, guard))
       return reply_ok();
     keys.emplace_back(guard.key);
   }
@@ -358,7 +356,6 @@ void GroupExecutor::wake_awaiters(const LockSet& released) {
 }
 
 void GroupExecutor::interrupt_waiters_of_moved_keys() {
-  if (COTERIE_MUTANT("shard-waiters-stay-behind")) return;
   std::vector<Waiter> all;
   state_.waiters.visit(0, [&](const Waiter& waiter) {
     all.push_back(waiter);

@@ -1,5 +1,4 @@
 // See group_executor.h: the steps that concern feeds and views.
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/group_executor.h"
@@ -51,7 +50,6 @@ void GroupExecutor::run_renew_view_step(const RenewViewStep& step) {
   const ViewLease* old = find_view(state_, step.id);
   if (old == nullptr) return;
   if (step.ttl_ms == 0) return remove_view(state_, step.id);
-  if (state_.shard->map == nullptr && COTERIE_MUTANT("shard-view-renewed-in-one-group")) return;
   ViewLease lease = *old;
   lease.ttl_ms = step.ttl_ms;
   lease.deadline_ms = state_.now_ms + step.ttl_ms;

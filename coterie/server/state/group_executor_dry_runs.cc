@@ -2,7 +2,6 @@
 // on a copy. Nothing here changes the state.
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/import_record.h"
@@ -35,9 +34,8 @@ Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, Dry
   StateData copy = unobserved_copy(state);
   if (asked.continues != 0) {
     std::optional<Keyspace> kept = copies.take(asked);
-    if (!kept && !COTERIE_MUTANT("shard-trial-continues-without-copy"))
-      return encode_answer(rehearsed);
-    if (kept) copy.keyspace = *std::move(kept);
+    if (!kept) return encode_answer(rehearsed);
+    copy.keyspace = *std::move(kept);
   }
   // The coordinator judges growth, unless it is older than level 13.
   if (!asked.budget) copy.budget = nullptr;
@@ -49,8 +47,7 @@ Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, Dry
 
 Reply GroupExecutor::try_steps(const Rehearse& asked, DryRunCopies& copies, Rehearsed& rehearsed) {
   constexpr uint64_t guessed_reply_bytes_max = 4u << 20;
-  const size_t certain =
-      COTERIE_MUTANT("shard-trial-keeps-guesses") ? asked.steps.size() : asked.certain;
+  const size_t certain = asked.certain;
   auto crossing = asked.crossings.begin();
   uint64_t reply_bytes = 0;
   bool lacks_a_step = false;

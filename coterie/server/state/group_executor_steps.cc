@@ -1,7 +1,6 @@
 // See group_executor.h: the steps of a committed transaction.
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
@@ -32,9 +31,7 @@ class StepConditions {
         revision_(std::exchange(state.revision, revision)),
         maxmemory_(std::exchange(state.settings.maxmemory, 0)),
         ceiling_(std::exchange(state.settings.memory_ceiling, 0)),
-        quotas_(std::exchange(state.quotas, nullptr)) {
-    if (COTERIE_MUTANT("shard-step-at-own-time")) state.now_ms = now_ms_;
-  }
+        quotas_(std::exchange(state.quotas, nullptr)) {}
   void keep_memory_limits() {
     state_.settings.maxmemory = maxmemory_;
     state_.settings.memory_ceiling = ceiling_;
@@ -64,8 +61,7 @@ void keep_reply_of_step(StateData& state, const OnceStep& step) {
   if (state.once.ask(step.client, step.number, now_ms).fate == OnceTable::Fate::fresh) {
     state.once.keep(step.client, step.number, Payload::copy_of(step.reply.view()), now_ms,
                     retention);
-  } else if (state.has(Feature::names_in_slots) &&
-             !COTERIE_MUTANT("shard-merged-seal-beats-step")) {
+  } else if (state.has(Feature::names_in_slots)) {
     // The lock keeps seals out, but not one that comes with the tables of another group.
     state.once.merge({step.client, 0, now_ms, {{step.number, step.reply}}}, now_ms, retention);
   }
@@ -76,13 +72,10 @@ void keep_reply_of_step(StateData& state, const OnceStep& step) {
 void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
   // The client's node has counted the commands when it rehearsed them.
   if (state_.observer != nullptr) state_.observer->clear_origin();
-  if (!COTERIE_MUTANT("shard-time-not-carried"))
-    state_.now_ms = std::max(state_.now_ms, part.time_ms);
-  if (!COTERIE_MUTANT("shard-told-time-not-committed")) raise_told_time(state_, part.told_us);
-  if (!COTERIE_MUTANT("shard-revision-not-carried"))
-    state_.revision = std::max(state_.revision, part.revision);
-  if (part.clock > state_.shard->feed_clock && !COTERIE_MUTANT("shard-feed-clock-not-carried"))
-    shard_for_write(state_).feed_clock = part.clock;
+  state_.now_ms = std::max(state_.now_ms, part.time_ms);
+  raise_told_time(state_, part.told_us);
+  state_.revision = std::max(state_.revision, part.revision);
+  if (part.clock > state_.shard->feed_clock) shard_for_write(state_).feed_clock = part.clock;
   if (part.time_ms != 0) end_claim_of(state_, id);
   for (const Step& step : part.steps) {
     const Reply reply = run_step(step);
@@ -99,11 +92,10 @@ Reply GroupExecutor::run_step(const Step& step) {
   if (const auto* result = std::get_if<ResultStep>(&step)) {
     run_result_step(*result);
   } else if (const auto* once = std::get_if<OnceStep>(&step)) {
-    if (!COTERIE_MUTANT("shard-once-not-kept")) keep_reply_of_step(state_, *once);
+    keep_reply_of_step(state_, *once);
   } else if (const auto* fence = std::get_if<FenceStep>(&step)) {
     const uint64_t token = std::max(fence->token, state_.fences.threshold(fence->resource).token);
-    if (!COTERIE_MUTANT("shard-fence-not-raised"))
-      state_.fences.raise(fence->resource, token, fence_table_bytes(state_));
+    state_.fences.raise(fence->resource, token, fence_table_bytes(state_));
   } else if (const auto* leaving = std::get_if<GiveUpStep>(&step)) {
     give_up_slots(state_, slot_set_of(leaving->slots));
     shard_for_write(state_).data_groups = leaving->data_groups;
@@ -114,8 +106,7 @@ Reply GroupExecutor::run_step(const Step& step) {
   } else if (const auto* arriving = std::get_if<AdoptStep>(&step)) {
     adopt_slots(state_, arriving->import);
     claim_slots(state_, arriving->claimed);
-    if (!COTERIE_MUTANT("shard-feed-rules-stay-behind"))
-      install_feed_rules(state_, arriving->feed_rules);
+    install_feed_rules(state_, arriving->feed_rules);
     shard_for_write(state_).data_groups = arriving->data_groups;
     share_maxmemory(state_);
     shard_for_write(state_).slots_arrived = state_.revision = state_.revision.next();

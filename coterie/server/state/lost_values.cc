@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/needed_values.h"
@@ -68,7 +67,6 @@ bool meets_lost_value(const StateData& state, const CommandDefinition& command, 
 
 void ScriptCalls::stop_by(const StateData& state, const CommandView& stop_calls) {
   if (!state.has(Feature::lost_values)) return;
-  if (COTERIE_MUTANT("tiering-replay-asks-the-disk")) return probe();
   uint64_t call = 0;
   for (uint32_t i = 0; i < stop_calls.argc() && parse_unsigned(stop_calls.arg(i), call); ++i) {
     if (stopped_.empty() || call > stopped_.back()) stopped_.push_back(call);

@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/state_data.h"
@@ -64,8 +63,7 @@ std::optional<Reply> outcome_so_far(const State& state, SessionId session, uint6
   const Waiters& waiters = state.data().waiters;
   const std::optional<uint64_t> id = waiters.of_request(session, number);
   if (!id) return state.kept_reply(session, number);
-  const bool tells = waiters.find(*id)->offer && !COTERIE_MUTANT("offer-missed-in-snapshot");
-  return tells ? Payload::copy_of(offer_notice) : Reply();
+  return waiters.find(*id)->offer ? Payload::copy_of(offer_notice) : Reply();
 }
 
 }  // namespace coterie::state

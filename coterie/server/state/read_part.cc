@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/crossing.h"
@@ -63,9 +62,8 @@ class MarkComparison {
   void add(uint8_t db, const KeyPlace& place) {
     const Record* record = state_.keyspace.find(db, place, state_.now_ms);
     if (record == nullptr) {
-      changed_ |= since_.fingerprint && state_.creations.since(db, place, since_.revision) &&
-                  !COTERIE_MUTANT("shard-read-misses-what-came-and-went");
-      if (!COTERIE_MUTANT("shard-read-misses-deletion")) add_unrevised(place.hash + db);
+      changed_ |= since_.fingerprint && state_.creations.since(db, place, since_.revision);
+      add_unrevised(place.hash + db);
       return;
     }
     changed_ |= std::max(record->revision, state_.creations.last_swap(db)) > since_.revision;
@@ -82,7 +80,6 @@ class MarkComparison {
     changed_ |= state_.revision != since_.revision;
     for (uint8_t db = 0; db < databases; ++db) {
       add_unrevised(state_.keyspace.size(db, state_.now_ms));
-      if (COTERIE_MUTANT("shard-search-at-several-times")) continue;
       for (const DeadlineIndex* deadlines : state_.keyspace.due_indexes(db)) {
         if (const auto next = deadlines->first_from(state_.now_ms + 1, {}))
           next_deadline_ms_ = std::min(next_deadline_ms_, next->deadline_ms);
@@ -120,7 +117,7 @@ class MarkComparison {
 Obstacle obstacle_to_part(const StateData& state, const ReadPart& part,
                           std::span<const std::string_view> keys) {
   if (obstacle_to_keys(state, keys).refusal == Refusal::moved) return {Refusal::moved};
-  if (part.ignores_locks || COTERIE_MUTANT("shard-read-part-ignores-locks")) return {};
+  if (part.ignores_locks) return {};
   if (part.extent != ReadPart::Extent::all_keys) return obstacle_to_reading(state, keys);
   for (const auto& [id, holder] : state.shard->locks.all()) {
     if (holder.stage == GroupTransaction::Stage::holding && !holder.shared)

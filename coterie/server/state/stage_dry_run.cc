@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -38,7 +37,7 @@ bool is_usual_lifetime(std::string_view text) {
 // It answers OK and takes one revision, whatever its keys hold.
 bool is_blind_write(const CommandView& view) {
   if (view.command() == number::set) {
-    return view.argc() == 2 || COTERIE_MUTANT("shard-any-set-is-blind") ||
+    return view.argc() == 2 ||
            (view.argc() == 4 && (same_word(view.arg(2), "ex") || same_word(view.arg(2), "px")) &&
             is_usual_lifetime(view.arg(3)));
   }
@@ -69,7 +68,7 @@ class DryRunScope {
     Activity* activity = std::exchange(state_.activity, nullptr);  // so that its list stays
     executor_.roll_back(*undo_);
     state_.activity = activity;
-    if (!COTERIE_MUTANT("shard-staged-token-used-again")) state_.revision = revision;
+    state_.revision = revision;
     state_.keyspace.take_removed_streams();
     if (names_) {
       state_.once = std::move(names_->first);
@@ -146,7 +145,7 @@ class StageDryRun final : public Rehearsal {
 TriedStage StageDryRun::run(Origin origin) {
   Vote& vote = tried_.vote;
   for (const Guard& guard : commands_.guards) {
-    if (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-stage-ignores-guards")) {
+    if (!unchanged_in_group(state_, guard)) {
       vote.outcome = Vote::Outcome::guard_failed;
       return std::move(tried_);
     }
@@ -202,8 +201,7 @@ Vote::Outcome StageDryRun::run_commands(Origin origin) {
     if (asks_time_) return needs_one_clock;
     if (must_stop() || executor_.script_left_group() || room.in_doubt()) return needs_rehearsal;
     if (passes_over_waiter()) return needs_separating;
-    if (stage_.indivisible && is_error(reply) && !COTERIE_MUTANT("shard-staged-part-fails-alone"))
-      return needs_rehearsal;
+    if (stage_.indivisible && is_error(reply)) return needs_rehearsal;
   }
   tried_.growth = growth_since(before, state_).gains();
   tried_.growth.bytes += static_cast<int64_t>(blind_bytes_);
@@ -229,9 +227,7 @@ void StageDryRun::execute(Execution& x) {
     return;
   }
   // The groups work side by side, so their times would not rise in the order of the requests.
-  if (tells_time(command) && state_.has(Feature::rising_time) &&
-      !COTERIE_MUTANT("shard-stage-tells-time"))
-    asks_time_ = refused_ = true;
+  if (tells_time(command) && state_.has(Feature::rising_time)) asks_time_ = refused_ = true;
   const Revision before = state_.revision;
   if (is_publication(command)) {
     refused_ |= !stage_.may_publish;
@@ -273,7 +269,7 @@ void StageDryRun::look_at_keys(const Execution& x) {
     add_named_keys(x.command(), x.args(), keys_);
   for (const std::string_view key : keys_) {
     note_deadline(x.db(), key);
-    if (!in_script_ || COTERIE_MUTANT("shard-staged-script-keys-unlocked")) continue;
+    if (!in_script_) continue;
     const LockName name = lock_of_key(state_.keyspace, KeyPlace(key));
     if (commands_.locks.covers(name)) continue;
     tried_.undeclared.names.push_back(name);
@@ -299,8 +295,7 @@ bool StageDryRun::passes_over_waiter() {
     const Record* record = state_.keyspace.find(one.first, KeyPlace(one.second), state_.now_ms);
     if (record != nullptr) filled_.try_emplace(one, record->value.type());
     const auto filled = filled_.find(one);
-    if (filled != filled_.end() && (record == nullptr || record->value.type() != filled->second) &&
-        !COTERIE_MUTANT("shard-pipeline-passes-over-waiter"))
+    if (filled != filled_.end() && (record == nullptr || record->value.type() != filled->second))
       return true;
   }
   return false;

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/view_leases.h"
@@ -108,7 +107,7 @@ class TimeShift {
     if (keeps_deadlines_) return deadline_ms;
     if (deadline_ms <= from_ms_) return std::min(deadline_ms, to_ms_);
     const int64_t left_ms = deadline_ms - from_ms_;
-    const bool is_older = written <= before_error_ && !COTERIE_MUTANT("time-reset-cuts-old-leases");
+    const bool is_older = written <= before_error_;
     if (is_older || left_ms >= back_ms_ || deadline_ms == no_deadline) return deadline_ms;
     return to_ms_ + 2 * left_ms;
   }
@@ -264,12 +263,10 @@ void ask_time_reset(StateData& state, ReplyBuilder& reply) {
 
 bool is_time_reset_due(const StateData& state) {
   return state.settings.time_resets.pending() &&
-         (state.shard == nullptr || !state.shard->locks.holds_any() ||
-          COTERIE_MUTANT("time-reset-within-transaction"));
+         (state.shard == nullptr || !state.shard->locks.holds_any());
 }
 
 bool time_reset_bars_lock(const StateData& state, uint64_t catalog) {
-  if (COTERIE_MUTANT("time-reset-within-transaction")) return false;
   const TimeResets& resets = state.settings.time_resets;
   return resets.pending() || catalog < std::min(resets.catalog, state.shard->catalog_version);
 }
@@ -294,7 +291,7 @@ void note_time_passed(StateData& state, int64_t before_ms, Revision before) {
     resets.leaps.push_back({span_ms, before});
   }
   // The revision may have skipped to a wrong time: here, or in a group that has shared a transaction.
-  if (resets.done > 0 && !COTERIE_MUTANT("time-reset-lowers-revision-floor")) {
+  if (resets.done > 0) {
     resets.revision_lead_ms =
         std::max(resets.revision_lead_ms, time_of_revision_floor(state.revision) - state.now_ms);
   }

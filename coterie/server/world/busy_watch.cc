@@ -1,8 +1,6 @@
 // See busy_watch.h.
 #include "coterie/server/world/busy_watch.h"
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::world {
 
 BusyWatch::Finding BusyWatch::look(const Look& look, Duration limit) {
@@ -11,11 +9,10 @@ BusyWatch::Finding BusyWatch::look(const Look& look, Duration limit) {
     began_ = look.now;
     return {};
   }
-  if (look.processor == progress_.processor && !COTERIE_MUTANT("stuck-counts-as-busy")) return {};
+  if (look.processor == progress_.processor) return {};
   const Duration gap = look.now - progress_.now;
   progress_ = look;
-  return {.worked = gap <= standstill ? gap : Duration(),
-          .sign = look.now - began_ < limit || COTERIE_MUTANT("busy-without-limit")};
+  return {.worked = gap <= standstill ? gap : Duration(), .sign = look.now - began_ < limit};
 }
 
 }  // namespace coterie::world

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/access/token_logins.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/state/acl/users.h"
@@ -222,8 +221,7 @@ void Logins::follow(Client& client) {
   if (!known_users_.is_confirmed(info) && info.caller.login < account->locked_at)
     return listens(client) ? revoke(client) : log_out(client);
   if (account == info.account) return;
-  if (!may_go_on_listening(context_, client, *account) && !COTERIE_MUTANT("acl-subscriber-stays"))
-    return revoke(client);
+  if (!may_go_on_listening(context_, client, *account)) return revoke(client);
   info.account = std::move(account);
 }
 

@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::server {
 
 void OutputBudget::begin_turn(uint64_t bytes_max, node::MemoryPressure pressure, Instant now) {
@@ -15,11 +13,10 @@ void OutputBudget::begin_turn(uint64_t bytes_max, node::MemoryPressure pressure,
 }
 
 OutputBudget::Need OutputBudget::need_of(const Backlog& client) const {
-  if (!tight() || COTERIE_MUTANT("flow-reads-outrun-client")) return Need::nothing;
+  if (!tight()) return Need::nothing;
   const bool behind = client.unread_bytes + client.expected_bytes > limits_.free_bytes;
   const Duration patience = client.cannot_write ? limits_.standstill_max : limits_.pause_max;
-  const bool may_read_on = client.unread_bytes == 0 || now_ - client.read_at < patience ||
-                           COTERIE_MUTANT("flow-waits-for-writing-client");
+  const bool may_read_on = client.unread_bytes == 0 || now_ - client.read_at < patience;
   if (behind && may_read_on) return Need::own_reading;
   if (full()) return Need::budget;
   if (!behind && client.usual_reply_bytes <= limits_.free_bytes) return Need::nothing;

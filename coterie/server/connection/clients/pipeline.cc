@@ -5,7 +5,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/state/all_commands.h"
@@ -112,7 +111,6 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
 // A sharded node has no keys here, and needs no guess: its router hands writes back too.
 ReplyForecast::Guess Pipeline::guess_reply(const CommandDefinition& read, uint8_t db,
                                            Words args) const {
-  if (COTERIE_MUTANT("flow-mixed-reads-unweighed")) return {};
   const auto bytes = shared_.context.gateway().estimate_reply(read, db, args, largest_write_bytes_);
   return bytes ? shared_.requests.forecast().guess(read.number, *bytes) : ReplyForecast::Guess();
 }
@@ -142,7 +140,6 @@ void Pipeline::keep_large_reads_apart(uint64_t window_bytes) {
 }
 
 void Pipeline::recall() {
-  if (COTERIE_MUTANT("flow-nothing-recalled")) return;
   uint64_t sequence = recalled_.empty() ? replies_.end_sequence() : recalled_.back().first;
   while (sequence-- > replies_.begin_sequence()) {
     PendingReply& reply = replies_.at(sequence);

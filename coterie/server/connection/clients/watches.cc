@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/transaction.h"
 
 namespace coterie::server {
@@ -31,7 +30,6 @@ std::string Watches::encoded_guards() const {
   guards.reserve(keys_.size());
   for (const auto& [key, watch] : keys_)
     guards.push_back({key.first, std::string(key.second), watch.revision});
-  if (COTERIE_MUTANT("watch-of-first-key-only") && guards.size() > 1) guards.resize(1);
   return state::encode_guards(guards);
 }
 

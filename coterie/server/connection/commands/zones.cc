@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/commands/status_json.h"
@@ -173,7 +172,6 @@ Outcome run_coterie_readtoken(LocalCall& call) {
               {view.cluster(), view.summary().applied, call.services.gateway().group_indexes()});
   ReadToken token{view.cluster(), bounds.after};
   if (!bounds.lacks_groups) token.groups = std::move(bounds.after_in_groups);
-  if (COTERIE_MUTANT("read-token-one-short") && token.index) --token.index.value;
   call.reply.bulk(token.text());
   return Outcome::done;
 }

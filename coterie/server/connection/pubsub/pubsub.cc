@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/state.h"
@@ -86,8 +85,7 @@ void PubSub::unsubscribe(Client& client, Subscription kind, std::string_view nam
   const auto found = own.of(kind).find(name);
   if (found == own.of(kind).end()) return;
   subscriptions_.remove(kind, name, client.info().id);
-  if (!COTERIE_MUTANT("unsubscribe-not-counted"))
-    subscription_reports_.changed(kind, name, &client);
+  subscription_reports_.changed(kind, name, &client);
   own.remove(kind, found);
 }
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/resp/value.h"
 
@@ -118,7 +117,7 @@ void Tracking::take_accesses() {
       gather(key, spared, broadcasts);
     } else if (kind == Kind::all_changed) {
       invalidate_all();
-    } else if (kind == Kind::state_replaced && !COTERIE_MUTANT("snapshot-invalidates-nothing")) {
+    } else if (kind == Kind::state_replaced) {
       // Any reply that is owed may come out of the snapshot.
       for (auto& [id, client] : trackers_)
         client.executed_end = client.connection->pipeline().replies().end_sequence();

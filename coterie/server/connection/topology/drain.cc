@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/text/numbers.h"
@@ -62,8 +61,7 @@ void Drain::move_clients(Duration grace, Instant now) {
     Client& client = *clients_.find(id);
     const bool due =
         now - since >= grace || (now - since >= seconds(moving_seconds) && is_at_rest(client, now));
-    if (!due || client.ending() || COTERIE_MUTANT("drain-keeps-clients")) continue;
-    if (COTERIE_MUTANT("drain-drops-replies")) client.close_at_once();
+    if (!due || client.ending()) continue;
     // The log decides whether a blocked command is served first: then the client gets that reply.
     if (!client.closed() && client.pipeline().blocked() &&
         !client.pipeline().unblock(reply_error(drained_error)))

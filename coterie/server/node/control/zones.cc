@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::node {
@@ -104,7 +103,7 @@ std::optional<Duration> Zones::grace_of(NodeId node) const {
 Zones::Rank Zones::rank_of(NodeId node) const {
   if (is_drained(node)) return Rank::drained;
   const bool preferred = !preferred_zone_.empty() && zone_of(node) == preferred_zone_;
-  return preferred && !COTERIE_MUTANT("preferred-zone-ignored") ? Rank::preferred : Rank::ordinary;
+  return preferred ? Rank::preferred : Rank::ordinary;
 }
 
 // A node that has the log but is still applying it would hold up all writes as the leader.
@@ -163,9 +162,8 @@ void Zones::hand_over_if_due(Replica& replica, Instant now) {
   if (raft.role() != raft::Role::leader || raft.hands_over() || own == Rank::preferred ||
       now < next_attempt_at_)
     return;
-  const bool drained = own == Rank::drained && !COTERIE_MUTANT("drained-leader-stays");
-  const Duration settle_time =
-      COTERIE_MUTANT("preferred-zone-leads-at-once") ? Duration() : scaled(usual_settle_time);
+  const bool drained = own == Rank::drained;
+  const Duration settle_time = scaled(usual_settle_time);
   const NodeId to =
       drained ? successor(raft) : best_follower(raft, Rank::preferred, now - settle_time);
   if (!to) return;

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
@@ -129,8 +128,6 @@ void EventualWrites::send(Replica& replica, const Backlog::File& file) {
                   world_.now());
   }
   world_.want_turn();
-  if (COTERIE_MUTANT("eventual-dropped-when-sent"))
-    backlog_.drop_up_to(state::EventualWrite::check(args.back())->number);
 }
 
 // A node that starts while it is cut off lets nobody in until it knows the users, and it knows only

@@ -2,7 +2,6 @@
 #include "coterie/server/node/eventual/removal_notices.h"
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/eventual/eventual_writes.h"
 
 namespace coterie::node {
@@ -21,8 +20,7 @@ void RemovalNotices::on_hello(const Hello& hello) {
 void RemovalNotices::on_message(NodeId from, const RemovalNotice& message) {
   using enum RemovalNotice::Kind;
   if (message.kind == notice) {
-    if (!COTERIE_MUTANT("removal-notice-ignored"))
-      eventual_.pause_until(world_.now().monotonic + patience_ * notice_pause_length);
+    eventual_.pause_until(world_.now().monotonic + patience_ * notice_pause_length);
     const RemovalNotice answer{eventual_.backlog().empty() ? ready : delivering, message.given_ns};
     world_.network().send(from, encode_frame(NodeMessage{answer}));
     return;

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -35,8 +33,7 @@ void ApplyPace::observe(MemoryPressure pressure, Instant now) {
 
 bool ApplyPace::allows_entry() const {
   if (pressure_ == MemoryPressure::none || now_ - waiting_since_ >= longest_wait) return true;
-  const bool waits =
-      pressure_ == MemoryPressure::critical && !COTERIE_MUTANT("copy-outrun-by-writes");
+  const bool waits = pressure_ == MemoryPressure::critical;
   return std::ranges::all_of(copies_, [waits](const auto& one) {
     const Handle copy = one.lock();
     return copy == nullptr || (!waits && copy->credit_bytes_ >= 0);

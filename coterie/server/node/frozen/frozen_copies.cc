@@ -1,8 +1,6 @@
 // See frozen_copies.h.
 #include "coterie/server/node/frozen/frozen_copies.h"
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -16,9 +14,6 @@ bool is_read_through(FrozenCopies::Use use) {
 // may be using the copies that commands have made.
 bool is_dropped_at(FrozenCopies::Shortage shortage, FrozenCopies::Use use) {
   using enum FrozenCopies::Use;
-  if (use == view && COTERIE_MUTANT("copy-of-view-outlives-pressure")) return false;
-  if (use == search && COTERIE_MUTANT("copy-of-search-outlives-pressure")) return false;
-  if (use == backup && COTERIE_MUTANT("shard-backup-ignores-pressure")) return false;
   if (shortage == FrozenCopies::Shortage::between_entries) return use != snapshot;
   return is_read_through(use) || use == digest;
 }

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::node {
 
@@ -189,8 +188,7 @@ void PeerPaths::on_slow_link(NodeId from) {
   if (path == nullptr) return;
   const Instant now = world_.now().monotonic;
   path->heard = true;
-  if (!COTERIE_MUTANT("flow-sender-not-told-of-slow-link"))
-    tell(from, Purpose::slow, next_hop(from));
+  tell(from, Purpose::slow, next_hop(from));
   for (auto& [target, carried_at] : path->carried_to) {
     carried_at = now;
     links_.send(target, {header(Purpose::slow, from, target)});
@@ -223,8 +221,7 @@ void PeerPaths::tend() {
                   [&](const auto& one) { return now - one.second >= options_.silence_max; });
     if (path.via && now - path.complained_at >= options_.silence_max) end_detour(peer, path);
     if (path.via) tell(peer, Purpose::probe, peer);
-    if (hears(path, now) || !options_.asks_for_detours || COTERIE_MUTANT("flow-no-detour"))
-      continue;
+    if (hears(path, now) || !options_.asks_for_detours) continue;
     complain_to(peer, path, now);
   }
 }

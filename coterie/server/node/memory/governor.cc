@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/reclaim.h"
 
 namespace coterie::node {
@@ -107,8 +106,7 @@ bool Governor::defragment(size_t pieces) {
       return false;
     ++group;
   }
-  const bool ended =
-      group == groups_.end() || COTERIE_MUTANT("shard-only-first-group-defragmented");
+  const bool ended = group == groups_.end();
   group_in_pass_ = ended ? GroupId() : group->first;
   return ended;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/group_budget.h"
@@ -15,15 +14,13 @@ void Governor::before_write(const state::Keyspace& keys, state::UndoCopy copy) {
   using enum state::UndoCopy;
   const bool has_grown = allocator_.turnover_bytes() >= look_at_turnover_;
   if (!has_grown && copy != imminent && (!is_recovery_due_ || copy == kept)) return;
-  if (COTERIE_MUTANT("flow-writes-outrun-governor")) return;
   if (has_grown) look_within_turn();
   // Whoever tries commands on a copy may be pointing into the real state meanwhile.
   const auto is_written = [&](const Group* one) { return one->owns(keys); };
   if (std::ranges::none_of(groups_with_keys(), is_written)) return;
   // Entries wait for copies, but this one has begun.
   if (has_grown && use_.taken + 2 * gauge_.notch() >= gauge_.limit()) give_up_copies();
-  if (copy == imminent && !COTERIE_MUTANT("flow-script-freezes-scattered-keys"))
-    make_room_for_request();
+  if (copy == imminent) make_room_for_request();
   if (copy == kept || !is_recovery_due_) return;
   defragment_at_once();
   is_recovery_due_ = false;

@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 LogPosition BackupLog::position() const {
@@ -65,7 +63,7 @@ Index BackupLog::first_kept(Index needed) {
     if (io_.now().monotonic < until) first = std::min(first, index);
   }
   for (const auto& [reader, index] : readers_) {
-    if (!COTERIE_MUTANT("backup-holds-no-log")) first = std::min(first, index);
+    first = std::min(first, index);
   }
   return std::max(first, std::min(needed, std::exchange(needed_before_, needed)));
 }

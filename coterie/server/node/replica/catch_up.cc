@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::node {
 
@@ -33,8 +32,7 @@ void CatchUp::observe(const Own& own, Instant now) {
     follow(follower, peer, own, now);
     if (!follower.waited_for) continue;
     const Index needs = std::max(follower.has.next(), raft_.first_stored());
-    const bool is_spare =
-        can_spare(peer.member, own) && !COTERIE_MUTANT("flow-read-replica-holds-writers");
+    const bool is_spare = can_spare(peer.member, own);
     if (is_spare && needs < places_.first_within(kept_bytes_max)) continue;
     snapshot_is_needed_ |= peer.snapshotting && peer.snapshot.point.index;
     first_kept_ = std::min(first_kept_, needs);
@@ -116,8 +114,7 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
     follower.progress_at = Follower().progress_at;
     follower.stalled = true;
   }
-  follower.waited_for = there && (in_time || COTERIE_MUTANT("stalled-follower-holds-writers"));
-  if (COTERIE_MUTANT("catch-up-starts-over")) follower.waited_for = false;
+  follower.waited_for = there && in_time;
 }
 
 // Returns the bytes that have left the backlog.
@@ -143,7 +140,7 @@ void CatchUp::pace_writers(NodeId slowest) {
     left_bytes = measure_backlog(followers_[slowest].loads);
   }
   backlog_first_ = first_needed_;
-  slows_writers_ = backlog_bytes_ > bound_bytes_ / 2 && !COTERIE_MUTANT("writers-outrun-follower");
+  slows_writers_ = backlog_bytes_ > bound_bytes_ / 2;
   if (!slows_writers_) {
     credit_bytes_ = 0;
     return;

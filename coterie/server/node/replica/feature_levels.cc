@@ -3,16 +3,13 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
 // A wiped node is no member for a moment, unless the context keeps its place (raft/replace_replica.cc).
 bool is_or_becomes_member(const raft::Membership& membership, NodeId peer) {
   return membership.find(peer) != nullptr ||
-         (membership.context.empty() && !membership.was_removed(peer) &&
-          !COTERIE_MUTANT("disk-wiped-node-is-outvoted"));
+         (membership.context.empty() && !membership.was_removed(peer));
 }
 }  // namespace
 

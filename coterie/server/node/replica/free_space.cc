@@ -8,7 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/disks_full.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/transaction.h"
@@ -133,8 +132,7 @@ DiskUse disk_use_of(const state::CommandView& command) {
 
 bool admits(const FreeSpace& space, DiskUse use, uint64_t request_bytes) {
   if (!space.is_limited()) return true;
-  if (space.full && (use == DiskUse::growth || COTERIE_MUTANT("disk-full-refuses-deletions")))
-    return false;
+  if (space.full && use == DiskUse::growth) return false;
   // A request that does not fit into the segments at hand leaves the rest of them unused.
   const uint64_t needed =
       request_bytes + std::min(request_bytes, space.segment_bytes * 2) + record_overhead_bytes;

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 
 namespace coterie::node {
@@ -63,10 +62,6 @@ void LogWindow::unload() {
     const Index end =
         std::min({raft.durable_index().next(), raft.last_index(), first + entries_unloaded_a_turn});
     for (; first < end && bytes > (first < in_demand ? usual : limit); first = first.next()) {
-      if (COTERIE_MUTANT("needed-log-stays-in-memory") &&
-          std::ranges::any_of(raft.progress(),
-                              [&](const auto& peer) { return peer.second.match < first; }))
-        break;
       bytes -= raft.entry_at(first)->bytes.size() + bytes_beside_an_entry;
     }
     if (first > raft.first_index()) raft.unload_before(first);

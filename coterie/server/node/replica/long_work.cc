@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::node {
 
@@ -57,7 +56,7 @@ void LongWork::renew_signs(Term term, bool leads) {
   signs_are_stale_ = false;
   said_ = {.term = term, .leads = leads, .commit = {}};
   world::BusySigns signs;
-  if (!COTERIE_MUTANT("busy-node-is-silent")) signs.to.assign(peers_.begin(), peers_.end());
+  signs.to.assign(peers_.begin(), peers_.end());
   signs.interval = heartbeat_interval_ / 2;
   signs.limit = limit_;
   signs.frame = encode_frame(NodeMessage{said_}).front().text();
@@ -68,7 +67,7 @@ void LongWork::renew_signs(Term term, bool leads) {
 Duration LongWork::take_own_work() {
   const Duration total = io_.long_work();
   const Duration worked = total - std::exchange(own_work_, total);
-  if (worked.ns == 0 || COTERIE_MUTANT("own-work-counts-as-silence")) return {};
+  if (worked.ns == 0) return {};
   excused_until_ = io_.now().monotonic;
   return worked;
 }

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/format/leader_block.h"
@@ -56,9 +55,7 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
   uint64_t smallest = none;
   for (const raft::Member& member : raft.membership().members) {
     const auto known = ceilings_.find(member.node);
-    const bool ignored =
-        !bounds_the_data(member) ||
-        (COTERIE_MUTANT("ceiling-of-first-node-only") && member.node != ceilings_.begin()->first);
+    const bool ignored = !bounds_the_data(member);
     if (!ignored)
       smallest = std::min(smallest, known == ceilings_.end()
                                         ? current
@@ -84,9 +81,8 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
     all &= wants;
     any |= wants;
   }
-  const bool lasts = current && state.has(Feature::lasting_tiering) &&
-                     !COTERIE_MUTANT("tiering-ended-by-one-node");
-  const bool wanted = lasts || COTERIE_MUTANT("tiering-if-any-node-has-it") ? any : all;
+  const bool lasts = current && state.has(Feature::lasting_tiering);
+  const bool wanted = lasts ? any : all;
   return state.applied() >= proposed_at_ && wanted != current;
 }
 

@@ -7,7 +7,6 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/node/tiering/tiering.h"
@@ -247,8 +246,7 @@ bool Proposer::is_stamp_too_old(Now now) const {
 void Proposer::propose_housekeeping(Now now) {
   const int64_t due_ms = next_due_ms();
   const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
-  if ((falls_due || overdue() || is_stamp_too_old(now)) &&
-      !COTERIE_MUTANT("deadline-waits-for-a-write")) {
+  if (falls_due || overdue() || is_stamp_too_old(now)) {
     PayloadBuilder body;
     reserve_entry_header(body);
     propose(EntryKind::stamp, body);
@@ -282,9 +280,8 @@ bool Proposer::silence_is_excused(SessionId session, Instant now) const {
   const RemoteSessions* remote = core_.options.remote_sessions;
   if (remote != nullptr && remote->is_in_use(session, now)) return true;
   const auto view = core_.state.session(session);
-  return view && !COTERIE_MUTANT("busy-node-loses-session") &&
-         (long_work_.was_busy_lately(view->node, now) ||
-          long_work_.was_busy_lately(core_.options.raft.node, now));
+  return view && (long_work_.was_busy_lately(view->node, now) ||
+                  long_work_.was_busy_lately(core_.options.raft.node, now));
 }
 
 std::optional<int64_t> Proposer::leader_time_ms(Now now) const {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/snapshot_format.h"
@@ -70,7 +69,7 @@ bool Reencryption::step(Index applied, bool damaged, Instant now) {
     return false;
   }
   if (segments.keep_from) log_.compact(segments.keep_from);
-  if (has_old_segments && !COTERIE_MUTANT("old-segments-overlooked")) return false;
+  if (has_old_segments) return false;
   if (std::ranges::any_of(other_files(), [&](store::KeyId master) { return master != key_; })) {
     had_old_files_ = true;
     return false;
@@ -105,7 +104,6 @@ void Reencryption::remove_the_rest() {
 // Creating any file does that (world::Disk::remove). This one has a name that a start cleans up.
 void Reencryption::make_removals_durable() {
   if (removal_->failed) return end_removal(false);
-  if (COTERIE_MUTANT("old-files-can-come-back")) return end_removal(true);
   world::Disk& disk = io_.disk();
   store::run_steps(
       removal_,

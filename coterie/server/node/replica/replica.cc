@@ -7,7 +7,6 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/witness.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/containers/reclaim.h"
@@ -370,7 +369,6 @@ void Replica::apply(const Entry& entry) {
   for (NodeId node : applied_.unblocked) notify_follower(node);
   if (applied_.users_changed) users_changed_at_ = std::max(users_changed_at_, entry.index);
   if (!applied_.published.empty() || applied_.users_changed) notify_followers();
-  if (COTERIE_MUTANT("messages-in-reverse")) std::ranges::reverse(applied_.published);
   for (const state::Published& published : applied_.published) {
     (published.sharded ? callbacks_.shard_published : callbacks_.published)(published.channel,
                                                                             published.message);
@@ -378,7 +376,7 @@ void Replica::apply(const Entry& entry) {
 }
 
 void Replica::on_state_replaced() {
-  if (!COTERIE_MUTANT("deferred-entries-outlive-snapshot")) to_apply_.clear();
+  to_apply_.clear();
   catalogs_.state_changed();
   core_.tiering->forget_entries();
   proposer_.set_aside().clear();

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 
 namespace coterie::node {
@@ -14,7 +13,7 @@ constexpr Duration slowed_note_interval = seconds(60);
 }  // namespace
 
 void Replica::excuse_requests(Duration time, Now now) {
-  if (time.ns <= 0 || COTERIE_MUTANT("requests-time-out-while-busy")) return;
+  if (time.ns <= 0) return;
   session_.excuse(time, now);
   reads_.excuse(time, now);
 }
@@ -64,7 +63,7 @@ void Replica::watch_followers(Now now) {
        snapshotter_.disk_budget().is_tight() ? core_.log.space().segment_bytes : UINT64_MAX,
        core_.options.remote_sessions != nullptr},
       now.monotonic);
-  const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
+  const bool hurries = catch_up_.slows_writers();
   core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
   if (!catch_up_.slows_writers() || proposer_.queue().empty() || !excuse_held_writes(now)) return;
   if (now.monotonic < slowed_note_at_) return;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/requests/pipelined_reads.h"
 
@@ -17,7 +16,7 @@ void Replica::ask_for_reads(Now now) {
   if (const auto round = reads_.begin_round(now)) {
     const bool leased = level_has(core_.state.feature_level(), Feature::leases) &&
                         leases_.covers_reads(now.monotonic);
-    if (leased || (COTERIE_MUTANT("follower-reads-alone") && !proposer_.leads())) {
+    if (leased) {
       grant_read(*round, core_.raft.commit(), now);
     } else {
       core_.step(raft::ReadIndex{*round});
@@ -54,15 +53,12 @@ void Replica::grant_read(uint64_t round, Index index, Now now) {
 
 // A witness applies nothing, so only its log shows whether it has caught up after its start.
 bool Replica::is_behind_by_at_most(Duration lag) const {
-  return (core_.io.now().monotonic - reads_.caught_up_at() <= lag &&
-          core_.raft.commit() >= first_read_index_) ||
-         COTERIE_MUTANT("flow-ready-while-behind");
+  return core_.io.now().monotonic - reads_.caught_up_at() <= lag &&
+         core_.raft.commit() >= first_read_index_;
 }
 
 void Replica::watch_for_overdue_keys(Now now) {
-  if (reads_.pending_bytes() == 0 || COTERIE_MUTANT("disk-overdue-key-is-served") ||
-      COTERIE_MUTANT("deadline-waits-for-a-write"))
-    return;
+  if (reads_.pending_bytes() == 0) return;
   const FreeSpace& room = core_.majority_space;
   // Out of touch, it serves only stale reads, and has only its own clock.
   const int64_t own_ms = core_.raft.leader() && reads_.complete_at() ? 0 : now.wall.ms;
@@ -103,14 +99,12 @@ bool Replica::keeps_read_out_of_log(Ticket ticket, const state::CommandDefinitio
 state::State::BeforeRequest Replica::serving_pipelined_reads() {
   if (!reads_.has_pipelined()) return {};
   return [this](uint64_t number) {
-    if (COTERIE_MUTANT("pipelined-read-served-early")) ++number;
     reads_.serve_pipelined_before(session_.last_ticket_up_to(number), core_.state);
   };
 }
 
 // After a snapshot has replaced the state, and before the session hears of it.
 void Replica::refuse_skipped_reads() {
-  if (COTERIE_MUTANT("pipelined-read-outlives-snapshot")) return;
   const auto session = core_.state.session(session_.id());
   reads_.refuse_pipelined_before(
       session_.last_ticket_up_to(session ? session->last_applied : UINT64_MAX),

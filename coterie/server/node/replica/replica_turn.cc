@@ -18,7 +18,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
 
@@ -83,10 +82,9 @@ bool Replica::send_and_persist(Now now) {
 void Replica::answer_clients(Now now) {
   key_reports_.before_reads(core_.state, now.monotonic, proposer_.leader_time_ms(now));
   const bool loading = core_.state.keys_dropped();
-  if (loading && !COTERIE_MUTANT("copy-read-while-loading")) {
+  if (loading) {
     reads_.refuse_servable(core_.state.applied(), loading_snapshot_error);
-  } else if (!proposer_.holds_reads() && !(COTERIE_MUTANT("mixed-reads-wait-for-quiet") &&
-                                           core_.state.applied() < core_.raft.last_index())) {
+  } else if (!proposer_.holds_reads()) {
     watch_for_overdue_keys(now);
     reads_.serve(core_.state, levels_.known_to_all(), now);
   }

@@ -1,5 +1,4 @@
 // See replica.h. How the cluster's rules get to a witness (witness.h).
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/replica/witness.h"
 
@@ -12,7 +11,7 @@ uint64_t Replica::rules_digest() const {
 // Followers help a witness that has just started, so that it can be examined while nobody leads.
 void Replica::send_rules(const Hello& witness) {
   if (core_.raft.is_witness() || !core_.state.has(Feature::witnesses)) return;
-  const bool updates = proposing() && !COTERIE_MUTANT("witness-keeps-first-rules");
+  const bool updates = proposing();
   if (!updates && (witness.rules_digest != 0 || !reads_.complete_at())) return;
   if (witness.rules_digest != digest_of_rules(core_.state))
     core_.io.send(witness.node, encode_frame(NodeMessage{rules_for_witness(core_.state)}));

@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -18,7 +16,7 @@ constexpr unsigned bad_rounds_max = 3;  // the disk damages the new files too
 }  // namespace
 
 uint64_t Scrubber::demand() {
-  if (!is_on() || COTERIE_MUTANT("disk-files-trusted-unread")) return 0;
+  if (!is_on()) return 0;
   if (!is_demanded()) give_up_at_ = core_.io.now().monotonic + file_repair_patience;
   core_.io.want_turn();
   return ++demanded_;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::node {
@@ -38,7 +37,6 @@ void SetAsideRequests::applied(const Entry& entry, const state::ApplyEffects& ef
 }
 
 void SetAsideRequests::clear() {
-  if (COTERIE_MUTANT("flow-busy-outlives-leader")) return;
   dry_run_.reset();
   requests_.clear();
 }

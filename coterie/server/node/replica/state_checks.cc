@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -45,7 +43,7 @@ std::vector<StateDigest> StateChecks::work(Instant now) {
       break;
     }
     done.push_back(pending_.front().result);
-    if (!COTERIE_MUTANT("digest-left-empty")) done.back().value = *value;
+    done.back().value = *value;
     pending_.pop_front();
   }
   return done;

@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/requests/session.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
@@ -151,8 +150,6 @@ void Reads::granted(uint64_t number, Index index, Now now) {
   const auto found = rounds_.find(number);
   if (found == rounds_.end()) return;
   last_granted_ = now.monotonic;
-  if (COTERIE_MUTANT("staleness-counted-from-answer")) found->second.began = now;
-  if (COTERIE_MUTANT("staleness-ignores-applying")) complete_at_ = found->second.began;
   if (found->second.probe) {
     if (!granted_probe_) granted_probe_ = {number, index, found->second.began};
     rounds_.erase(found);
@@ -185,9 +182,7 @@ void Reads::merge(List&& earlier, List& reads) {
 // An earlier read may still wait, because its round was lost or got a higher index. It arrived
 // before `round` began, so the index of `round` is valid for it too.
 void Reads::adopt_earlier_reads(Round& round) {
-  if (round.stale || round.served > 0 || round.reads.empty() ||
-      COTERIE_MUTANT("pipelined-read-overtakes"))
-    return;
+  if (round.stale || round.served > 0 || round.reads.empty()) return;
   List earlier;
   const auto take_from = [&](List& reads, size_t served) {
     const auto first = reads.begin() + static_cast<ptrdiff_t>(served);
@@ -254,7 +249,7 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
       return answers_.back().second.size();
     }
   }
-  if (state.users() != nullptr && !COTERIE_MUTANT("acl-read-checked-by-connection-only")) {
+  if (state.users() != nullptr) {
     if (auto error =
             state::refuse_read(state, command.caller(), *read.definition, command.db(), args_)) {
       answers_.emplace_back(read.ticket, *std::move(error));
@@ -361,8 +356,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
   more_to_serve_ = false;
   for (auto it = rounds_.begin(); it != rounds_.end() && !more_to_serve_;) {
     Round& round = it->second;
-    const bool applied =
-        round.index && (*round.index <= state.applied() || COTERIE_MUTANT("read-before-applied"));
+    const bool applied = round.index && *round.index <= state.applied();
     if (!applied) {
       ++it;
       continue;

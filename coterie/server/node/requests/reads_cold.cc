@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/tiering_status.h"
 #include "coterie/server/node/requests/overdue_keys.h"
 #include "coterie/server/node/requests/reads.h"
@@ -26,7 +25,7 @@ int64_t after_grace_ms(const Reads::Overdue& overdue, int64_t time_ms) {
 OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) {
   if (time_ms == 0 || !read.wanted) return OverdueUse::none;
   const int64_t late_ms = after_grace_ms(overdue_, time_ms);
-  const bool has_grace = read.stale || COTERIE_MUTANT("flow-key-outlives-deadline");
+  const bool has_grace = read.stale;
   return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()),
                              {has_grace ? late_ms : time_ms, late_ms}, args_);
 }
@@ -34,12 +33,9 @@ OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64
 bool Reads::steps_aside(Read& read, const state::State& state) {
   const bool awaits = overdue_use(read, state, overdue_.time_ms) != OverdueUse::none;
   const auto& values = state.data().stored_values;
-  if (!read.wanted ||
-      (!awaits && cold_.empty() && (values == nullptr || values->are_all_cached())) ||
-      COTERIE_MUTANT("tiering-reads-not-prefetched"))
+  if (!read.wanted || (!awaits && cold_.empty() && (values == nullptr || values->are_all_cached())))
     return false;
-  if (!cold_connections_.contains(read.connection) ||
-      COTERIE_MUTANT("tiering-cold-read-overtaken")) {
+  if (!cold_connections_.contains(read.connection)) {
     wanted_.clear();
     state::want_values(state.data(), state::CommandView::trusted(read.command.view()), wanted_,
                        args_);

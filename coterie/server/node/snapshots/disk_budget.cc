@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -106,7 +104,7 @@ uint64_t DiskBudget::bytes_to_keep_free(uint64_t written_bytes) const {
 // While old files are being removed, the free space cannot limit the log: it would take the next
 // snapshot's room as fast as that is freed.
 uint64_t DiskBudget::log_bytes_max() const {
-  if (now_ >= settled_at_ || COTERIE_MUTANT("disk-log-takes-freed-room")) return UINT64_MAX;
+  if (now_ >= settled_at_) return UINT64_MAX;
   const uint64_t beside_snapshot =
       excess(usable_bytes() + space_.segment_bytes * 2, snapshot_bytes());
   return usable_bytes() < snapshot_bytes() ? UINT64_MAX : excess(beside_snapshot, reserve_bytes_);

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/quotas.h"
@@ -92,9 +91,7 @@ bool EntryGuard::guards_scripts(const state::State& state) const {
 }
 
 void EntryGuard::expect(const state::State& state, std::string_view blocks) {
-  if (!guards_scripts(state) || store_.values()->are_all_cached() ||
-      COTERIE_MUTANT("tiering-script-logged-unread"))
-    return;
+  if (!guards_scripts(state) || store_.values()->are_all_cached()) return;
   std::vector<std::string_view> args;
   visit_requests_with_scripts(blocks, [&](const state::CommandView& request) {
     state::want_values(state.data(), request, declared_, args);
@@ -147,7 +144,7 @@ Entry EntryGuard::amend(const state::State& state, Entry entry, bool is_only_vot
       entry.kind == EntryKind::level_raised ||
       !level_has(entry.feature_level, Feature::lost_values))
     return entry;
-  if (state.settings().tiering && !COTERIE_MUTANT("tiering-lost-hash-holds-log")) {
+  if (state.settings().tiering) {
     if (const auto hashes = readable_hashes(state, entry))
       entry = with_first_command(entry, state::expire_hashes_number, *hashes);
   }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/crc32c.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::node {
 
@@ -45,9 +44,7 @@ void FileCare::look(bool is_tight, Instant now) {
     // What could not be read of a file may be the only copy of a missing value.
     if (file.live_bytes > 0 || (file.is_damaged && !store_.damaged().empty())) continue;
     if (files.is_open(file)) files.close_file();
-    if (file.needed_until <= files.durable() ||
-        COTERIE_MUTANT("tiering-file-removed-before-copies"))
-      files.remove(file);
+    if (file.needed_until <= files.durable()) files.remove(file);
   }
   // Room is kept for moving one file. Groups that shared it would all be stuck half way.
   if (is_moving() || (is_tight && options_.memory->compactions > 0)) return;
@@ -76,7 +73,7 @@ ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
   for (auto& [number, file] : store_.files().all()) {
     if (file.live_bytes == 0 || stuck_.contains(number)) continue;
     if (file.is_damaged || (!is_tight && store_.files().cannot_get_index(file)) ||
-        (file.format.key.master() != key && !COTERIE_MUTANT("tiering-values-keep-old-key")))
+        file.format.key.master() != key)
       return &file;
     unused += records_bytes(file) - file.live_bytes;
     if (emptiest == nullptr ||
@@ -90,11 +87,11 @@ ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
     return emptiest;
   const uint64_t live = store_.counters.stored_bytes;
   const uint64_t tolerated = is_tight ? live / 32 : live / 3 * 2 + options_.file_bytes / 4;
-  return unused > tolerated && !COTERIE_MUTANT("tiering-space-never-returns") ? emptiest : nullptr;
+  return unused > tolerated ? emptiest : nullptr;
 }
 
 ValueFile* FileCare::file_to_scrub(Instant now) {
-  if (now < scrub_at_ || COTERIE_MUTANT("tiering-never-scrubs")) return nullptr;
+  if (now < scrub_at_) return nullptr;
   auto& files = store_.files().all();
   for (auto at = files.upper_bound(scrubbed_); at != files.end(); ++at) {
     scrubbed_ = at->first;

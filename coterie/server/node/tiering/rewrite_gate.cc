@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/rewrite_budget.h"
@@ -44,7 +43,7 @@ uint64_t RewriteGate::room_bytes() {
 
 bool RewriteGate::holds(const Entry& next, const state::State& state) {
   is_holding_ = false;
-  if (!state.settings().tiering || COTERIE_MUTANT("tiering-rewrites-never-wait")) return false;
+  if (!state.settings().tiering) return false;
   const state::Footprint keys = state.data().keyspace.footprint();
   if (keys.storable <= room_bytes() + options_.overflow_bytes / 4) return is_short_ = false;
   const uint64_t room = room_bytes() + part_of(options_.overflow_bytes / 4);
@@ -72,8 +71,7 @@ bool RewriteGate::holds(const Entry& next, const state::State& state) {
 
 std::optional<uint64_t> RewriteGate::limit_for_entry(const state::State& state) {
   is_scarce_ = false;
-  if (!state.settings().tiering || COTERIE_MUTANT("tiering-rewrites-unlimited"))
-    return std::nullopt;
+  if (!state.settings().tiering) return std::nullopt;
   const state::Footprint keys = state.data().keyspace.footprint();
   if (keys.storable <= room_bytes() + options_.overflow_bytes / 4) return std::nullopt;
   is_scarce_ = room_bytes() < part_of(plenty_of_value_files * options_.file_bytes);

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/leader_block.h"
@@ -261,9 +260,7 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
     return holds_entries_ = false;
   rewrites_.forget_entry();
   holds_entries_ = must_wait(state, has_peers) || rewrites_.holds(entries.front(), state);
-  if (holds_entries_ || (ahead_.empty() && values().are_all_cached()) ||
-      COTERIE_MUTANT("tiering-entries-not-prefetched"))
-    return !holds_entries_;
+  if (holds_entries_ || (ahead_.empty() && values().are_all_cached())) return !holds_entries_;
   // An earlier entry may have replaced a lost value since the first one was looked at.
   std::optional<std::deque<state::WantedValues>> outdated;
   if (!ahead_.empty() && ahead_.front().are_beyond_repair()) outdated.emplace().swap(ahead_);

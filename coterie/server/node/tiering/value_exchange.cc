@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <memory>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::node {
 
 namespace {
@@ -124,8 +122,7 @@ bool ValueExchange::ask_more(Instant now) {
   };
   const std::set<state::ValueName>& damaged = store_.damaged();
   auto next = pass.last_damaged ? damaged.upper_bound(*pass.last_damaged) : damaged.begin();
-  for (; next != damaged.end() && has_room() && !COTERIE_MUTANT("tiering-never-repairs"); ++next)
-    add(pass.last_damaged.emplace(*next));
+  for (; next != damaged.end() && has_room(); ++next) add(pass.last_damaged.emplace(*next));
   wanted.repairs = !wanted.names.empty();
   while (pass.next_awaited < store_.awaited().size() && has_room())
     add(store_.awaited()[pass.next_awaited++]);

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -19,8 +18,7 @@ bool BackupCopies::can_freeze(GroupId group, const state::TransactionId& cut) co
   if (state == nullptr || state->keys_dropped()) return false;
   if (state->data().shard == nullptr) return groups_.map() == nullptr && cut.node == groups_.self();
   const state::GroupTransaction* holder = state->data().shard->locks.find(cut);
-  return (holder != nullptr && holder->stage == state::GroupTransaction::Stage::holding) ||
-         COTERIE_MUTANT("shard-backup-without-locks");
+  return holder != nullptr && holder->stage == state::GroupTransaction::Stage::holding;
 }
 
 void BackupCopies::freeze_replica(const CopyMessage& request) {

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/tiering_status.h"
 
 namespace coterie::shard {
@@ -108,8 +107,7 @@ void ClusterBackups::on_cut_of_one_group(Reader& reader) {
   node::BackupPiece& about = reader.about;
   reader.group = state::control_group;
   about.keys = holder.keys;
-  if (!COTERIE_MUTANT("mixed-backup-stands-still") || !about.position.index)
-    about.position = holder.position;
+  about.position = holder.position;
   about.sharded = !holder.has_frozen && groups_.map() != nullptr;
   about.has_points = about.sharded && has_sharded_backups(groups_);
   if (about.sharded && reader.request.first)

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -119,7 +118,6 @@ void Cut::begin() {
   if (is_of_one_group_) {
     stage_ = Stage::catching_up;
     due_at_ = Instant::never();  // the read has a timeout of its own
-    if (COTERIE_MUTANT("backup-without-read-index")) return on_caught_up(reply_ok());
     catch_up_with(groups_, state::control_group,
                   [this, alive = std::weak_ptr(alive_)](const Response& reply) {
                     if (!alive.expired()) on_caught_up(reply);
@@ -133,13 +131,11 @@ void Cut::begin() {
     } else if (record.repair != state::GroupRecord::Repair::none) {
       return restart(record.id, patience_ / 10);  // two groups may have the same slots
     } else if (record.id == state::control_group || !record.slots.empty()) {
-      if (!groups_.leader(record.id) && !COTERIE_MUTANT("shard-point-locks-during-outage"))
-        return restart(record.id, patience_ / 10);
+      if (!groups_.leader(record.id)) return restart(record.id, patience_ / 10);
       holders_[record.id].identity = record.identity;
     }
   }
-  if (!has_sharded_backups(groups_) || COTERIE_MUTANT("shard-point-locks-during-outage"))
-    return lock({});
+  if (!has_sharded_backups(groups_)) return lock({});
   enter(Stage::probing, patience_ * 2 + groups_.slow_sync() * syncs_of_a_commit);
   probe(&Cut::on_first_probes);
 }
@@ -165,15 +161,14 @@ void Cut::on_second_probes(const Probes::Answers& probes) {
   const bool is_quiet = std::ranges::all_of(probes, [&](const auto& one) {
     return one.second.holders.empty() && one.second.index == first_probes_.at(one.first).index;
   });
-  (is_quiet || COTERIE_MUTANT("shard-point-without-locks")) ? make_point(probes) : lock(probes);
+  is_quiet ? make_point(probes) : lock(probes);
 }
 
 // It waits for a long transaction without holding locks itself. One that depends on a group which is left
 // out never ends, so its slots are copied without being locked.
 void Cut::lock(const Probes::Answers& probes) {
   std::map<GroupId, state::Lock> locks;
-  for (const auto& [group, holder] : holders_)
-    locks[group].all = !COTERIE_MUTANT("shard-backup-without-locks");
+  for (const auto& [group, holder] : holders_) locks[group].all = true;
   const Instant now = groups_.now().monotonic;
   const bool leaves_out = !request_.left_out.empty();
   GroupId busy;
@@ -216,8 +211,7 @@ void Cut::on_locked(const Attempt::LockResult& result, state::SlotSet slots) {
   }
   for (const auto& [group, locked] : result.granted) slots |= state::slot_set_of(locked.owned);
   // Slots have gone to a group that had none in this node's map.
-  if (!slots.all() && !COTERIE_MUTANT("shard-backup-without-locks"))
-    return restart(state::control_group, patience_ / 10);
+  if (!slots.all()) return restart(state::control_group, patience_ / 10);
   give_up_at_ = groups_.now().monotonic + patience_;
   freeze();
 }

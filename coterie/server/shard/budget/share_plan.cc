@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -78,7 +76,7 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
   bool all_answered = true;
   for (const auto& [group, one] : survey.groups) {
     const state::SlotSet owned = state::slot_set_of(one.report.owned);
-    if ((seen & owned).any() && !COTERIE_MUTANT("shard-moving-keys-count-twice")) {
+    if ((seen & owned).any()) {
       for (const GroupId other : all_) {
         if ((state::slot_set_of(report_of(other).owned) & owned).any())
           overlaps_.emplace_back(other, group);
@@ -265,11 +263,9 @@ void SharePlanner::evict_among(const std::vector<GroupId>& members, uint64_t exc
     excess = bytes_above(excess, to_evict_[group] + reserved);
     for (const auto& sample : report_of(group).samples) samples.emplace_back(&sample, group);
   }
-  if (!COTERIE_MUTANT("shard-evicts-in-first-group")) {
-    std::ranges::stable_sort(samples, {}, [](const auto& one) {
-      return std::tuple(one.first->frequency, one.first->time_ms, one.first->lot);
-    });
-  }
+  std::ranges::stable_sort(samples, {}, [](const auto& one) {
+    return std::tuple(one.first->frequency, one.first->time_ms, one.first->lot);
+  });
   std::map<GroupId, uint64_t> taken = to_evict_;  // for other nodes
   for (const auto& [sample, group] : samples) {
     const uint64_t bytes = std::min(excess, bytes_above(sample->bytes, taken[group]));

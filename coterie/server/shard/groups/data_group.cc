@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -31,7 +30,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
     for (const NodeId node : record->founders) options.named.try_emplace(node);
   }
   options.joins = !is_founder;
-  options.may_found = is_founder && (!record->identity || COTERIE_MUTANT("shard-ghost-group"));
+  options.may_found = is_founder && !record->identity;
   options.hello_interval = control.hello_interval;
   options.zone = control.zone;
   options.log = control.log;
@@ -48,7 +47,6 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
 
 // Any node may send requests to a group or get a replica of it, so the group waits for all of them.
 uint16_t level_of_cluster(const node::ControlGroup& control) {
-  if (COTERIE_MUTANT("shard-level-above-cluster")) return UINT16_MAX;
   return std::max(first_level_of(Feature::shards), control.agreed_level());
 }
 }  // namespace
@@ -146,7 +144,6 @@ void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no
   touch();
   if (const state::Observer* observer = host_.clients.observer())
     service_.keep_own_words_from(observer->wants_words_from());
-  stale |= COTERIE_MUTANT("shard-replica-reads-unconfirmed");
   const node::Ticket ticket =
       Group::read(*read.command, read.db, read.args, stale, read.caller, read.connection);
   local_reads_.emplace_hint(local_reads_.end(), ticket, LocalCall{call, read.ticket, !stale});
@@ -225,8 +222,7 @@ void DataGroup::end_turn(Instant now) {
     touched_ = false;
     io_.begin_turn();
     const node::Catalog* control = host_.control.catalog();
-    if (replica_ && control != nullptr && !COTERIE_MUTANT("shard-level-waits-for-lost-member"))
-      replica_->levels().follow_cluster(control->feature_level());
+    if (replica_ && control != nullptr) replica_->levels().follow_cluster(control->feature_level());
     run_replica(level_of_cluster(host_.control));
     talk_to_peers();
     on_key_accesses();

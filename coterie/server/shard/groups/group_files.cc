@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/log/disk_steps.h"
 
 namespace coterie::shard {
@@ -31,8 +30,7 @@ std::optional<std::pair<GroupId, std::string>> parse_file_of_group(std::string_v
 GroupFiles::GroupFiles(world::World& world, GroupId group, std::vector<world::FileInfo> found)
     : world_(world), group_(group), prefix_(file_of_group(group, "")), found_(std::move(found)) {
   for (const world::FileInfo& file : found_) files_.insert(full_name(file.name));
-  const bool was_removed =
-      files_.contains(full_name(removed_file)) && !COTERIE_MUTANT("shard-deletion-not-finished");
+  const bool was_removed = files_.contains(full_name(removed_file));
   if (was_removed || files_ == std::set{full_name(deleted_file)}) begin_deletion();
 }
 
@@ -134,8 +132,7 @@ world::Disk::Done GroupFiles::counted(Done done, std::string made, std::string g
 void GroupFiles::until_there_is_room(const std::function<void(Done)>& submit, Done done,
                                      const std::function<void(Done)>& again) {
   submit([this, retry = again ? again : submit, tell = std::move(done)](Result<void> result) {
-    if (result || result.error().fault != Fault::no_space || !joining_ ||
-        COTERIE_MUTANT("shard-full-disk-stops-the-node"))
+    if (result || result.error().fault != Fault::no_space || !joining_)
       return tell(std::move(result));
     warn_once("its replica waits for room: " + result.error().message);
     retries_.emplace_back([=, this] { until_there_is_room(retry, tell); });

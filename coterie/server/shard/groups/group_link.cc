@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
@@ -122,7 +121,7 @@ void GroupLink::hand_out_reads(Instant now) {
 void GroupLink::on_status(NodeId from, GroupStatus&& status, Now now) {
   touch();
   const Term term = status_ ? status_->status.term : Term();
-  if (status.term < term && !COTERIE_MUTANT("shard-link-follows-deposed-leader")) return;
+  if (status.term < term) return;
   if (status.term != term || from != leader_) open_stream(from);
   heard_at_ = now.monotonic;
   status_ = {std::move(status), now.monotonic};
@@ -282,8 +281,7 @@ void GroupLink::on_attached(const Attached& attached, Now now) {
     const auto found = kept_.find(number);
     return found == kept_.end() ? std::nullopt : std::optional(found->second);
   };
-  if (!COTERIE_MUTANT("shard-link-skips-kept-replies"))
-    session_.reconcile(attached.last_applied, kept, now);
+  session_.reconcile(attached.last_applied, kept, now);
   kept_.clear();
   session_.send_again();
   if (told_) lose_track_of_keys();
@@ -323,7 +321,7 @@ void GroupLink::tell_clients(Executed&& executed) {
   if (activity == nullptr) return;
   activity->counters.expired += executed.expired;
   activity->counters.evicted += executed.evicted;
-  if (!activity->lists_accesses || COTERIE_MUTANT("shard-tracking-hears-nothing")) return;
+  if (!activity->lists_accesses) return;
   for (Access& access : executed.accesses)
     activity->accesses.push_back({access.kind, {{}, ticket_of(access.by)}, std::move(access.key)});
 }
@@ -371,8 +369,7 @@ void GroupLink::flush(Now now) {
 
 void GroupLink::ask_follower(Instant now) {
   const Instant due = std::exchange(next_follower_at_, Instant::never());
-  if (is_reachable(now) || candidates_.empty() || COTERIE_MUTANT("shard-stale-read-needs-leader"))
-    return;
+  if (is_reachable(now) || candidates_.empty()) return;
   const bool is_silent = now >= due;
   if (is_silent) {
     ++follower_;

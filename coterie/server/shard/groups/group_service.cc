@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -53,8 +52,7 @@ uint64_t bytes_of_event(const LinkEvent& event) {
 
 bool has_catalog(const state::State& state, uint64_t catalog) {
   const auto& shard = state.data().shard;
-  return shard != nullptr &&
-         (shard->catalog_version >= catalog || COTERIE_MUTANT("shard-read-ignores-catalog"));
+  return shard != nullptr && shard->catalog_version >= catalog;
 }
 
 GroupService::GroupService(Transport& transport, const node::ControlGroup& control,
@@ -195,8 +193,7 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
     // A dry run checks its locks itself.
     const bool is_dry_run =
         state::CommandView::trusted(read.command.view()).command() == state::number::dry_run;
-    const bool stale = is_dry_run || (read.stale && keeps(*read.stale)) ||
-                       COTERIE_MUTANT("shard-leader-reads-unconfirmed");
+    const bool stale = is_dry_run || (read.stale && keeps(*read.stale));
     const node::Ticket ticket = give_to_replica(read, stale);
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
   }
@@ -214,9 +211,8 @@ node::Ticket GroupService::give_to_replica(const RemoteRead& read, bool stale) {
 }
 
 bool GroupService::keeps(const StaleBound& bound) const {
-  if (state().applied() < bound.after && !COTERIE_MUTANT("shard-token-ignores-groups"))
-    return false;
-  if (!bound.age || COTERIE_MUTANT("shard-bound-ignores-groups")) return true;
+  if (state().applied() < bound.after) return false;
+  if (!bound.age) return true;
   const std::optional<Duration> age = node::staleness_at(group_.now(), group_.freshness());
   return age && *age <= *bound.age;
 }

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 void deliver_notices(node::ClientSink& clients, const Notices& notices) {
@@ -18,13 +16,10 @@ void deliver_notices(node::ClientSink& clients, const Notices& notices) {
   }
 }
 
-bool MessageOrder::knows_users_of(const Notices& notices) const {
-  return notices.users <= users_ || COTERIE_MUTANT("shard-message-overtakes-revocation");
-}
+bool MessageOrder::knows_users_of(const Notices& notices) const { return notices.users <= users_; }
 
 bool MessageOrder::must_wait(const Notices& notices) const {
   if (!knows_users_of(notices)) return true;
-  if (COTERIE_MUTANT("shard-message-overtakes")) return false;
   return std::ranges::any_of(notices.follows, [&](const state::MessageMark& mark) {
     const auto found = sources_.find(mark.group);
     if (found == sources_.end()) return true;

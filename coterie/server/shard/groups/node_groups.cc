@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -72,7 +71,7 @@ Result<void> NodeGroups::open() {
       adopt_map(std::make_shared<const state::ShardMap>(std::move(stored->map)));
       map_is_copy_ = true;
       // Users and scripts must be known even if the control group has no majority.
-      if (!COTERIE_MUTANT("shard-restart-waits-for-control")) control_.apply_known_commits();
+      control_.apply_known_commits();
     }
   }
   follow_map();
@@ -131,9 +130,7 @@ void NodeGroups::abandon_calls(GroupId group) {
 // A recovered group has gone back in time, so this node's session and term there mean nothing any more.
 void NodeGroups::drop_outdated_link(const state::GroupRecord& record) {
   GroupLink* link = find_link(record.id);
-  if (link == nullptr || !link->identity() || link->identity() == record.identity ||
-      COTERIE_MUTANT("shard-link-outlives-recovery"))
-    return;
+  if (link == nullptr || !link->identity() || link->identity() == record.identity) return;
   withdraw_unsent_calls(*link);
   link->take_answers(answers_);
   abandon_calls(record.id);
@@ -445,9 +442,7 @@ void NodeGroups::deliver(Received&& received, Now now) {
 
 void NodeGroups::deliver_to_link(Received&& received, Now now) {
   GroupLink* link = find_link(received.group);
-  if (link == nullptr || !link->identity() ||
-      (link->identity() != received.identity && !COTERIE_MUTANT("shard-ghost-group")))
-    return;
+  if (link == nullptr || !link->identity() || link->identity() != received.identity) return;
   if (auto* segment = std::get_if<ToLink>(&received.message)) {
     link->on_segment(received.from, std::move(*segment), std::move(received.events), now);
   } else if (auto* status = std::get_if<GroupStatus>(&received.message)) {
@@ -481,7 +476,7 @@ void NodeGroups::excuse_slow_syncs() {
     send(self(), Topic::disks, *report);
   }
   const Duration extension = slow_sync() * syncs_of_a_request;
-  if (extension.ns == 0 || COTERIE_MUTANT("shard-slow-calls-time-out")) return;
+  if (extension.ns == 0) return;
   const Duration limit = control_.options().replica.request_timeout + extension;
   const Duration time = tend_interval * (extension.ns * 1'000 / limit.ns) / 1'000;
   control_.obey(node::ExcuseRequests{time});

@@ -5,7 +5,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
@@ -121,7 +120,7 @@ node::ReplicaCount ReplicaWaits::survey(node::Ticket ticket, Wait& wait, Instant
   node::ReplicaCount lowest = count_in_control(wait.control_entry, wanted);
   if (asks) control_.poll_replicas(wait.control_entry, wanted);
   for (const state::GroupRecord& group : data_groups()) {
-    if (group.slots.empty() || COTERIE_MUTANT("shard-wait-asks-only-control")) continue;
+    if (group.slots.empty()) continue;
     const NodeId asked = groups_.leader(group.id);
     const Heard& heard = wait.groups[group.id];
     const bool is_counted = heard.index || (awaits_syncs(wanted) && asked);

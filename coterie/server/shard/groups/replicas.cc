@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -77,7 +75,6 @@ const char* Replicas::reason_to_delete(GroupId group, const DataGroup& replica,
       !replica.replaces(record->identity))
     return "the group was founded or recovered without it";
   if (!fresh || belongs_here(*record)) return nullptr;
-  if (COTERIE_MUTANT("shard-replica-deleted-before-removal")) return "the map lists other nodes";
   // An empty replica has promised nothing.
   const bool is_member = std::ranges::count(record->members, host_.control.options().node) > 0;
   return !replica.belongs_to() && !is_member ? "it is not needed any more" : nullptr;

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::shard {
 
@@ -25,8 +24,7 @@ std::optional<Payload> SlowSyncs::observe(Duration own_sync, Instant now) {
   slowest_ = {};
   for (const auto& [node, report] : reports_) slowest_ = std::max(slowest_, report.sync);
   own_sync = std::min(own_sync, sync_time_max_);
-  if (own_sync < slow_sync_least || now < report_at_ || COTERIE_MUTANT("shard-slow-syncs-untold"))
-    return std::nullopt;
+  if (own_sync < slow_sync_least || now < report_at_) return std::nullopt;
   report_at_ = now + sync_report_interval;
   return to_wire(SlowSyncMessage{static_cast<uint32_t>(own_sync.ns / 1'000'000)});
 }

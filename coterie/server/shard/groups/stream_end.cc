@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -65,7 +63,6 @@ std::optional<std::vector<Payload>> StreamEnd::receive(Segment&& segment, Instan
   take_acknowledgement(segment, now);
   std::vector<Payload> messages;
   if (segment.pieces.empty()) return messages;
-  if (COTERIE_MUTANT("shard-stream-skips-gap")) received_ = std::max(received_, segment.first);
   missing_ = segment.first > received_;
   const bool is_expected = segment.first == received_;
   for (uint64_t i = received_ - segment.first; !missing_ && i < segment.pieces.size(); ++i) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/publish.h"
 #include "coterie/server/state/sharding/shard_map.h"
@@ -47,7 +46,7 @@ void SubscriberRelay::turn(Instant now) {
     return one.second.calls == 0 && map.find(one.first) == nullptr;
   });
   unsent_.clear();
-  if (!is_complete && !COTERIE_MUTANT("shard-subscription-confirmed-early")) return;
+  if (!is_complete) return;
   for (const node::Ticket ticket : std::exchange(waiting_, {}))
     answers_.emplace_back(ticket,
                           reply_integer(static_cast<int64_t>(state::relayed_session.value)));

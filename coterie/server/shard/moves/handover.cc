@@ -5,8 +5,6 @@
 #include <memory>
 #include <string>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -32,7 +30,6 @@ std::map<GroupId, state::Lock> locks_of_handover(const BatchPlan& plan, const st
   locks[plan.to].slots = state::ranges_of(plan.slots);
   locks[plan.from].slots =
       state::ranges_of(plan.from == plan.to ? plan.rehash->from | plan.slots : plan.rehash->from);
-  if (COTERIE_MUTANT("shard-rehash-without-lock")) locks[plan.from].slots.clear();
   locks[plan.from].all = !plan.work;
   for (const state::GroupRecord& group : map.groups) {
     if (!group.slots.empty()) locks[group.id];

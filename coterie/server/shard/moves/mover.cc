@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
@@ -44,8 +43,7 @@ bool is_ready_for_slots(const state::ShardMap& map, GroupId id) {
 // A batch keeps old versions of its keys alive. Small ones go on under any pressure, because moving slots
 // away is how a node gets relief.
 uint64_t spare_bytes_for_batch(const Groups& groups, const BatchLimits& limits) {
-  const bool is_short = groups.memory_pressure() == node::MemoryPressure::critical &&
-                        !COTERIE_MUTANT("shard-move-ignores-pressure");
+  const bool is_short = groups.memory_pressure() == node::MemoryPressure::critical;
   return is_short ? limits.bytes / 4 : UINT64_MAX;
 }
 

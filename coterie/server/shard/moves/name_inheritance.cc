@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -79,9 +78,7 @@ void NameInheritance::serve(const state::GroupRecord& group, const state::StateD
       if (const auto own = weak.lock())
         own->stage = !keeps ? unknown : *keeps == 1 ? served : lacking;
     };
-    send_operation(groups_, group.id,
-                   state::MergeNames{.completes = COTERIE_MUTANT("shard-old-names-not-inherited")},
-                   on_reply);
+    send_operation(groups_, group.id, state::MergeNames{}, on_reply);
   } else if (heir->stage == lacking && heir->transfer == nullptr) {
     heir->transfer = std::make_unique<NameTransfer>(groups_, group.id, piece_work_);
     heir->transfer->begin_round(control);

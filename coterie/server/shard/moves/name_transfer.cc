@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -28,7 +27,7 @@ ClusterId NameTransfer::identity_of_target() const {
 
 void NameTransfer::begin_round(const state::StateData& source) {
   if (source.shard == nullptr || !source.shard->keeps_names) return;
-  if (std::exchange(has_begun_, true) && COTERIE_MUTANT("shard-late-names-stay-behind")) return;
+  has_begun_ = true;
   sender_.begin_round(source);
 }
 

@@ -5,8 +5,6 @@
 #include <tuple>
 #include <vector>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -54,7 +52,6 @@ RepairPlan plan_slot_repair(const state::ShardMap& map, const SlotsByGroup& owne
     };
     GroupId owner = target ? target : named;
     if (!holders.empty()) owner = std::ranges::max(holders, {}, merit);
-    if (COTERIE_MUTANT("shard-repair-believes-the-map")) owner = named;
     if (std::ranges::count(holders, owner) == 0) plan.claims[owner].set(slot);
     if (owner != named) plan.reassigned[owner].set(slot);
     for (const GroupId group : holders) {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -28,7 +27,6 @@ void RuleWatch::turn(Instant now) {
 
 void RuleWatch::compare_rules(const state::StateData& control) {
   const std::map<GroupId, Difference> before = std::exchange(differing_, {});
-  if (COTERIE_MUTANT("shard-missed-rules-not-spread")) return;
   for (const GroupId group : groups_.led_here()) {
     const node::StateSnapshot replica = groups_.snapshot(group);
     if (replica == nullptr || replica->data().shard == nullptr ||

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/moves/handover.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
@@ -116,8 +115,7 @@ void SlotBatch::turn() {
     return end("a value is damaged, and no peer has it. Overwrite or delete its key");
   if (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from))
     paused_since_ = progress_at_ = now();
-  if (stage_ == Stage::catching_up && replica_has_lock())
-    COTERIE_MUTANT("shard-move-skips-last-round") ? commit() : begin_round();
+  if (stage_ == Stage::catching_up && replica_has_lock()) begin_round();
   // Clients wait during the last round, so it does not leave anything to a later turn that it can do now.
   for (size_t turns = attempt_ ? pieces_under_way_max : 1;
        turns > 0 && may_send() && send_at() <= now(); --turns)

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/router/coordinator.h"
@@ -121,7 +120,7 @@ Overdue Controller::find_overdue(const state::ShardMap& map, const ClusterFacts&
 
 // Only the group's own log can tell that no transaction is left there, and that none will begin.
 bool Controller::may_drop(const state::GroupRecord& group, Instant now) {
-  if (!group.identity || COTERIE_MUTANT("shard-dropped-with-transactions")) return true;
+  if (!group.identity) return true;
   Retirement& retirement = retirements_[group.id];
   if (retirement.call == 0 && retirement.drop_at == Instant::never()) {
     retirement.call = send_operation(

@@ -7,7 +7,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -62,7 +61,6 @@ LoadMeter::LoadMeter(Groups& groups, std::vector<uint32_t>& uses,
       own_(state::slots),
       counted_since_(groups.now().monotonic) {
   groups_.listen(Topic::loads, [this](NodeId from, const Payload& message) {
-    if (from != groups_.self() && COTERIE_MUTANT("shard-load-of-one-node")) return;
     if (Result<LoadReport> report = from_wire<LoadReport>(message))
       heard_[from] = {*std::move(report), groups_.now().monotonic};
   });

@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/placement/replica_plan.h"
 #include "coterie/server/shard/placement/slot_plan.h"
@@ -144,7 +143,7 @@ Repairs plan_repairs(const state::ShardMap& map, const ClusterFacts& facts,
         return leads_outside_preferred_zone(group, facts);
       }))
     ReplicaPlan(repairs.map, facts).spread_leaders();
-  if (!COTERIE_MUTANT("shard-late-batch-stays")) repairs.map.moves = moves_left(repairs.map);
+  repairs.map.moves = moves_left(repairs.map);
   repairs.map.slots_planned = std::max(map.slots_planned, count_moving_slots(repairs.map.moves));
   if (!map.cause.empty() && pending_work(repairs.map, facts).empty()) {
     repairs.map.cause.clear();

@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -19,8 +17,7 @@ bool lists_node(const std::vector<NodeId>& nodes, NodeId node) {
 }  // namespace
 
 bool allows_zone(const state::GroupRecord& group, const NodeFacts& node) {
-  return group.zones.empty() || std::ranges::count(group.zones, node.zone) > 0 ||
-         COTERIE_MUTANT("shard-zone-rule-ignored");
+  return group.zones.empty() || std::ranges::count(group.zones, node.zone) > 0;
 }
 
 ReplicaPlan::ReplicaPlan(state::ShardMap& map, const ClusterFacts& facts)

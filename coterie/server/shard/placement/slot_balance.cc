@@ -8,7 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/groups/group_status.h"
 
 namespace coterie::shard {
@@ -153,10 +152,9 @@ class SlotBalance {
     SlotOwners even = even_owners(map_);
     if (!weights_.has_data && !weights_.has_requests) return even;
     // Two groups that are a tenth above and below the mean cost 0.02 more than equal ones.
-    const bool is_calm = !COTERIE_MUTANT("shard-balance-follows-noise");
-    const double tolerance = is_calm ? 0.02 + 0.002 * weights_.groups() : 0;
+    const double tolerance = 0.02 + 0.002 * weights_.groups();
     // It takes a larger difference between groups to start a rebalance than a rebalance leaves.
-    const double noticed_difference = is_calm ? 0.12 : 0, removed_difference = 0.02;
+    const double noticed_difference = 0.12, removed_difference = 0.02;
     SlotOwners kept = present_;
     for (size_t slot = 0; slot < state::slots; ++slot) {
       if (weights_.pinned[slot] || !std::ranges::binary_search(weights_.takers, kept[slot]))

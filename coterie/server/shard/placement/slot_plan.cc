@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <string>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -82,7 +80,6 @@ SlotOwners even_owners(const state::ShardMap& map) {
 SlotOwners even_owners(const state::ShardMap& map, SlotOwners owners) {
   state::SlotSet pinned;
   for (const state::Pin& pin : map.pins) {
-    if (COTERIE_MUTANT("shard-rebalance-ignores-pins")) break;
     pinned[slot_of_tag(pin.tag)] = true;
     owners[slot_of_tag(pin.tag)] = pin.group;
   }

@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -48,9 +47,7 @@ Reply refusal_of_dry_run(Pass& pass, const Call& call, GroupId group, uint64_t h
   if (pass.ledger() == nullptr || tried == pass.known().tried_growth.end()) return {};
   ReplyBuilder reply;
   state::Execution x(pass.context_of(call), call.command, call.db, call.args, reply);
-  if (tried->second.asked_bytes > 0 && !COTERIE_MUTANT("shard-trial-not-judged") &&
-      !x.may_grow(tried->second.asked_bytes))
-    return reply.take();
+  if (tried->second.asked_bytes > 0 && !x.may_grow(tried->second.asked_bytes)) return reply.take();
   if (!tried->second.over_budget) return {};
   pass.ledger()->want(group, tried->second.asked_bytes);
   pass.stop();

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/budget_checks.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
@@ -131,7 +130,7 @@ void gather_destination(Pass& pass, const Call& call, std::string_view key, stat
     if (const state::Record* record =
             pass.scratch().keyspace.find(db, place, expiry_ms(pass, call)))
       deadline_ms = record->deadline_ms();
-  } else if (!COTERIE_MUTANT("shard-large-destination-seems-absent")) {
+  } else {
     const Call question{call.outer, *state::find_command("pexpiretime"), {&key, 1}, 0, db};
     deadline_ms = leading_number(pass.read_at_owner(question, pass.about(key).group));
   }

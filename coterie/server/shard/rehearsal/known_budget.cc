@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::shard {
 
 namespace {
@@ -60,7 +58,7 @@ void KnownBudget::take(GroupId group, const state::BudgetOffer& offer) {
 
 // A group that has made no offer is still below level 13.
 bool KnownBudget::covers(GroupId group, const state::BudgetUse& growth) const {
-  if (!allowed.contains(group) || COTERIE_MUTANT("shard-commits-without-room")) return true;
+  if (!allowed.contains(group)) return true;
   const auto most = static_cast<int64_t>(allowed.at(group));
   state::BudgetUse beyond = growth;
   beyond.add(reserved_in(*this, group), -1);

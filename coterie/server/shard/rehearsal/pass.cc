@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -68,8 +67,7 @@ void Pass::adopt_arrivals() {
   for (const std::string& key :
        std::span(known_.arrivals).subspan(first_arrival_ + adopted_at_.size())) {
     adopted_at_.push_back(log_.size());
-    if (changed_all_keys_ && !COTERIE_MUTANT("shard-late-key-misses-flush"))
-      changed_at_owner_.insert(key);
+    if (changed_all_keys_) changed_at_owner_.insert(key);
     if (!is_remote(key)) state::copy_key(known_.values, key, scratch_.keyspace);
   }
 }
@@ -229,7 +227,6 @@ void Pass::note_control_step(state::Step step) {
 void Pass::keep_steps(size_t count) {
   if (!is_certain()) return;
   log_.keep(count);
-  if (COTERIE_MUTANT("shard-undo-loses-late-key")) return;
   // The scratch state may have gone back to before these keys arrived. No step that is left has
   // changed them.
   for (size_t i = adopted_at_.size(); i > 0 && adopted_at_[i - 1] >= count; --i) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -89,9 +88,7 @@ bool ResumableRehearsal::decide_to_wait(const state::StateData& control, bool fo
                       ++lock_waits_ <= lock_waits_max
                 : !can_replay_ || wasted_work_ + rehearser_->pass().meter().work() > affordable;
   if (for_locks) wasted_work_ = 0;  // those rounds are few, and pay for themselves
-  if (!pays || COTERIE_MUTANT("shard-script-always-restarts") ||
-      !parked_.park(heap_bytes_, state::working_bytes(control)))
-    return false;
+  if (!pays || !parked_.park(heap_bytes_, state::working_bytes(control))) return false;
   parked_bytes_ = heap_bytes_;
   return true;
 }
@@ -105,9 +102,7 @@ void ResumableRehearsal::abandon() {
 }
 
 void ResumableRehearsal::note_later_time() {
-  if (is_suspended() && rehearser_->pass().depends_on_time() &&
-      !COTERIE_MUTANT("shard-script-sees-two-times"))
-    abandon();
+  if (is_suspended() && rehearser_->pass().depends_on_time()) abandon();
 }
 
 }  // namespace coterie::shard

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
@@ -217,9 +216,7 @@ int64_t blocking_timeout_ms(const CommandDefinition& command, Args args) {
 
 std::vector<std::string> with_fixed_stream_ids(const CommandDefinition& command, Args args,
                                                const RunPart& run) {
-  if (command.split != Split::streams || command.has(state::flag_write) ||
-      COTERIE_MUTANT("shard-xread-forgets-its-place"))
-    return {};
+  if (command.split != Split::streams || command.has(state::flag_write)) return {};
   const KeyRun keys{command, args};
   std::vector<std::string> fixed;
   for (size_t i = 0; i < keys.run.count; ++i) {

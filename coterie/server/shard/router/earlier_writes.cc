@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/state/all_commands.h"
 
@@ -36,8 +35,7 @@ void EarlierWrites::on_answer(Question question, const Response& reply) {
     return end(not_executed_because_of(reply));
   const state::Rehearsed answer = got.answer.value_or(state::Rehearsed());
   const uint64_t arrival = question.clock.value_or(answer.clock);
-  if (answer.oldest_lock == 0 || answer.oldest_lock > arrival ||
-      COTERIE_MUTANT("shard-scan-misses-acknowledged-write")) {
+  if (answer.oldest_lock == 0 || answer.oldest_lock > arrival) {
     if (--wait.missing == 0) end(reply_ok());
     return;
   }

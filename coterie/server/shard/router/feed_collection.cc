@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/feed_merge.h"
 #include "coterie/server/state/sharding/feed_outbox.h"
 
@@ -48,11 +47,9 @@ FeedCollection plan_collection(const state::FeedName& feed,
       if (chunk.clock > lost_until && chunk.clock <= reached) step.chunks.push_back(chunk);
     }
   }
-  if (!COTERIE_MUTANT("shard-feed-ordered-by-group")) {
-    std::stable_sort(step.chunks.begin(), step.chunks.end(), [](const auto& a, const auto& b) {
-      return std::tie(a.clock, a.origin) < std::tie(b.clock, b.origin);
-    });
-  }
+  std::stable_sort(step.chunks.begin(), step.chunks.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.clock, a.origin) < std::tie(b.clock, b.origin);
+  });
   reached = fit_into_step(step, reached);
   collection.is_complete = reached >= until.value_or(UINT64_MAX);
   for (const auto& [group, locked] : granted) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/state.h"
 
@@ -70,7 +69,7 @@ Reply ImportTotals::with_totals(const Probes::Answers& probes) const {
   for (const auto& [group, one] : probes) {
     target.keys += one.keys;
     target.used_bytes += one.used_bytes;
-    target.shared |= one.shared && !COTERIE_MUTANT("shard-import-misses-other-writers");
+    target.shared |= one.shared;
   }
   if (const auto maxmemory = static_cast<uint64_t>(control.settings.maxmemory); maxmemory > 0)
     target.limit_bytes =

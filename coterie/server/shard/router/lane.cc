@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/router/choose_run.h"
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/shard/router/view_route.h"
@@ -144,7 +143,7 @@ void Lane::turn(Instant now) {
   if (open_ > 0) return look_at_overdue(now);
   while (open_ == 0 && !is_streaming()) {
     note_progress(now);
-    drop_finished(now);
+    drop_finished();
     if (queue_.empty()) return;
     begin_round(now);
   }
@@ -183,11 +182,9 @@ void Lane::look_at_overdue(Instant now) {
 }
 
 // They lie within the reach of the last round, unless the client has left.
-void Lane::drop_finished(Instant now) {
+void Lane::drop_finished() {
   const auto is_finished = [&](const Request& request) {
     if (request.answered || request.wanted) return request.answered;
-    if (COTERIE_MUTANT("shard-old-writes-dropped-singly"))
-      return now >= request.arrived + routing_.options.patience;
     return request.blocking || request.past_log || abandoned_;
   };
   do {

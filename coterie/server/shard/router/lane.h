@@ -84,7 +84,7 @@ class Lane {
   Instant too_stale_at(const Request& request) const;  // if its group has no leader then
   void note_progress(Instant now);
   void look_at_overdue(Instant now);
-  void drop_finished(Instant now);
+  void drop_finished();
   void begin_round(Instant now);
   bool prepare_scripts(Request& request);
   void await_feeds(Request& request);

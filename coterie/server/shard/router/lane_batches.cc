@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/router/lane.h"
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/state/all_commands.h"
@@ -28,9 +27,7 @@ void Lane::gather_batches() {
       // What the control group executes, such as FUNCTION LOAD, concerns all groups.
       const bool may_overtake =
           first.order_per_group && request.order_per_group && !first.control && !request.control;
-      if (group != batches_[0].group && !may_overtake &&
-          !COTERIE_MUTANT("shard-pipeline-overtakes"))
-        return;
+      if (group != batches_[0].group && !may_overtake) return;
       if (!request.knows_scripts(routing_)) return;
     }
     auto batch = std::ranges::find(batches_, group, &Batch::group);
@@ -104,8 +101,7 @@ void Lane::on_routed(Batch& batch, RoutedReply reply) {
 // A change of users, functions or settings is acknowledged when every group that can be reached has it.
 void Lane::answer_after_catalog(uint64_t catalog_before,
                                 std::vector<std::pair<Request*, Response>> replies) {
-  if (catalog_before == UINT64_MAX || routing_.coordinator.catalog() <= catalog_before ||
-      COTERIE_MUTANT("shard-catalog-not-spread")) {
+  if (catalog_before == UINT64_MAX || routing_.coordinator.catalog() <= catalog_before) {
     for (auto& [request, reply] : replies) answer(*request, std::move(reply));
     return;
   }

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
@@ -30,9 +29,7 @@ Request request_of(const node::GroupRequest& asked, const node::Asker& asker) {
 
 // This node may not have heard of a new feed yet, so the commands of FEED do not depend on that.
 bool Lanes::names_a_feed(const Request& request) const {
-  if (request.stale || scope_.all_groups || scope_.keys.empty() ||
-      COTERIE_MUTANT("shard-feed-read-without-collecting"))
-    return false;
+  if (request.stale || scope_.all_groups || scope_.keys.empty()) return false;
   if (request.command->has(state::trait_of_feeds)) return true;
   const node::Catalog* control = routing_.groups.catalog();
   return control != nullptr && control->data().feeds != nullptr &&
@@ -236,9 +233,7 @@ void Lanes::await_reports(node::Ticket ticket) {
     if (--*missing == 0) answer(ticket, reply_ok());
   };
   for (const GroupId group : routing_.founded_groups()) {
-    if (group == state::control_group || !routing_.groups.leader(group) ||
-        COTERIE_MUTANT("shard-broadcast-begins-late"))
-      continue;
+    if (group == state::control_group || !routing_.groups.leader(group)) continue;
     ++*missing;
     catch_up_with(routing_.groups, group, count);
   }

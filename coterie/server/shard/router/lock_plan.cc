@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/router/owner_queries.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -129,7 +128,7 @@ bool LockPlan::has_missed_a_group(const Attempt::LockResult& result) const {
 bool LockPlan::owns_all_slots() const {
   state::SlotSet slots;
   for (const auto& [group, ranges] : known_.whole_groups) slots |= state::slot_set_of(ranges);
-  return slots.all() || !plan_.shown.empty() || COTERIE_MUTANT("shard-flush-misses-moved-slots");
+  return slots.all() || !plan_.shown.empty();
 }
 
 std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {

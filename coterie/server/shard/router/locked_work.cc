@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/disks_full.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -34,7 +33,7 @@ Run::Outcome too_large_outcome(std::string_view verb, uint64_t bytes_max) {
 LockPlan::Locks LockedWork::begin_attempt() {
   COTERIE_ASSERT(!rehearsal_);
   KnownBudget budget = known_.budget.for_next_attempt();
-  if (!COTERIE_MUTANT("shard-restart-keeps-values")) known_ = {};
+  known_ = {};
   known_.budget = std::move(budget);
   known_.whole_groups.clear();
   known_.has_control = false;
@@ -125,8 +124,7 @@ void LockedWork::choose_time(Attempt& attempt) {
   const bool is_told = attempt.told_us() >= state::next_time_us(known_.time_ms, known_.told_us);
   const int64_t behind_ms = std::max<int64_t>(attempt.time_ms() - known_.time_ms, is_told ? 1 : 0);
   const bool is_early = locks_.round() <= timed_rounds_max;
-  if (locks_.round() == 1 ||
-      (behind_ms > 0 && !COTERIE_MUTANT("shard-late-key-seen-at-old-time"))) {
+  if (locks_.round() == 1 || behind_ms > 0) {
     const Duration lead = std::min(milliseconds(is_early ? 0 : 2 * behind_ms), time_lead_max);
     known_.time_ms = attempt.time_ms() + lead.ms();
     known_.told_us = attempt.told_us();

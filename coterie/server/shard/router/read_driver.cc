@@ -5,7 +5,6 @@
 #include <span>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -90,8 +89,7 @@ void ReadDriver::follow(ReadStep step) {
 
 void ReadDriver::perform(read_step::AskGroups step) {
   // Replicas that lag by different amounts could show a part of a transaction.
-  const bool spans_groups = step.moment == Moment::common_with_time && step.parts.size() > 1 &&
-                            !COTERIE_MUTANT("shard-stale-read-torn");
+  const bool spans_groups = step.moment == Moment::common_with_time && step.parts.size() > 1;
   if (step.parts.empty()) step.parts[routing_.owner_of(0)];
   for (auto& [group, part] : step.parts) part.request.since = routing_.mark_of(group);
   rounds_ = ReadRounds(std::move(step.parts), step.moment);
@@ -208,7 +206,7 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
   COTERIE_ASSERT(phase_ == Phase::asking);
   calls_.answered(group);
   if (std::optional<state::PartAnswer>& answer = reply.answer) {
-    if (!stale_ && (!answer->has_locks || COTERIE_MUTANT("shard-read-mark-under-lock")))
+    if (!stale_ && !answer->has_locks)
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
     rounds_.take(group, *std::move(answer));
   } else {
@@ -257,8 +255,7 @@ void ReadDriver::escape_writers() {
   rounds_.ask_all();
   ignores_locks_ = stale_ && plan_.bounds == nullptr;
   stale_ = ignores_locks_;
-  if (ignores_locks_ || group_without_leader() || COTERIE_MUTANT("shard-read-starves"))
-    return pause(Phase::pausing);
+  if (ignores_locks_ || group_without_leader()) return pause(Phase::pausing);
   enter(Phase::locking);
   ++routing_.counters.locking_reads;
   unlock_at_ = routing_.groups.now().monotonic + routing_.options.patience * ++lockings_;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::shard {
 
@@ -64,7 +63,7 @@ ReadRounds::Verdict ReadRounds::end_round(bool stale) {
     return Verdict::refused;
   }
   if (stale || moment_ == Moment::of_each_group || parts_.size() == 1 ||
-      (is_decisive_ && changed == 0) || COTERIE_MUTANT("shard-read-not-validated"))
+      (is_decisive_ && changed == 0))
     return Verdict::valid;
   if (++conflicts_ >= read_conflicts_max) return Verdict::overtaken;
   ask_all_but(pivot);
@@ -89,9 +88,7 @@ uint64_t ReadRounds::newest_catalog() const {
 }
 
 bool ReadRounds::covers_all_slots() const {
-  if (parts_.begin()->second.request.extent == state::ReadPart::Extent::keys ||
-      COTERIE_MUTANT("shard-census-misses-moved-slots"))
-    return true;
+  if (parts_.begin()->second.request.extent == state::ReadPart::Extent::keys) return true;
   state::SlotSet all;
   for (const auto& [group, part] : parts_) {
     const state::SlotSet own = state::slot_set_of(part.answer.owned);
@@ -103,8 +100,7 @@ bool ReadRounds::covers_all_slots() const {
 }
 
 bool ReadRounds::has_overdue_keys() const {
-  if (moment_ != Moment::common_with_time || COTERIE_MUTANT("shard-read-at-several-times"))
-    return false;
+  if (moment_ != Moment::common_with_time) return false;
   int64_t time_ms = 0, deadline_ms = INT64_MAX;
   for (const auto& [group, part] : parts_) {
     time_ms = std::max(time_ms, part.answer.time_ms);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/owner_queries.h"
@@ -176,9 +175,7 @@ ReadStep RehearsedRead::continue_rehearsal() {
   do {
     rehearsed = rehearsal_->advance(routing_.control());
     if (rehearsal_->is_computing() || !note_missing(rehearsed)) return Outcome::with_locks();
-    if (rehearsed.is_complete())
-      return explores_ && !COTERIE_MUTANT("shard-read-trusts-exploration") ? take_snapshot()
-                                                                           : finish(rehearsed);
+    if (rehearsed.is_complete()) return explores_ ? take_snapshot() : finish(rehearsed);
   } while (!rehearsed.dry_runs.empty() && missing_.questions.empty());
   const bool guesses = snapshots_ <= guessing_snapshots || rehearsed.needs_all;
   if (rehearsal_->is_suspended() &&

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
@@ -99,8 +98,7 @@ const std::vector<GroupId>& Routing::leaderless() {
   if (leaderless_) return *leaderless_;
   leaderless_.emplace();
   for (const state::GroupRecord& group : groups.map()->groups) {
-    if (!groups.leader(group.id) && !COTERIE_MUTANT("shard-run-ignores-lost-group"))
-      leaderless_->push_back(group.id);
+    if (!groups.leader(group.id)) leaderless_->push_back(group.id);
   }
   return *leaderless_;
 }
@@ -157,7 +155,6 @@ Reporting Routing::reporting(bool with_reads) const {
 Payload Routing::encoded(const state::RoutedHeader& header) {
   if (!header.scripts.empty() || header.scripts_complete || header.surveyed || header.deadline_ms)
     return state::encode(header);
-  if (COTERIE_MUTANT("shard-header-names-old-catalog")) catalog_of_header_ = header.catalog;
   if (std::exchange(told_of_header_, header.told) != header.told) usual_header_ = {};
   if (std::exchange(catalog_of_header_, header.catalog) != header.catalog || usual_header_.empty())
     usual_header_ = state::encode(header);

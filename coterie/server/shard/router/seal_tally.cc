@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/name_knowledge.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/requests/name_records.h"
@@ -41,7 +40,6 @@ void SealTally::take_sealed(const GroupReply<state::Sealed>& reply) {
   const std::optional<state::Sealed>& sealed = reply.answer;
   if (!sealed || sealed->replies.size() != replies_.size()) return;
   sealed_ |= state::slot_set_of(sealed->slots);
-  if (COTERIE_MUTANT("shard-seal-hears-one-group")) sealed_.set();
   for (size_t i = 0; i < replies_.size(); ++i) {
     if (weight_of_sealed(sealed->replies[i]) >= weight_of_sealed(replies_[i]))
       replies_[i] = sealed->replies[i];

@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
@@ -40,8 +39,6 @@ ViewRoute route_to_view(const Groups& groups, const Request& request) {
       route.position = i;
   }
   route.group = (*shares)[route.position].group;
-  if (!is_scan && COTERIE_MUTANT("shard-view-follows-the-map"))
-    route.group = state::slot_owners(*groups.map())[state::key_slot(args[1])];
   route.args[cursor_at] = fmt::format("{}{}", state::cursor_of_share, cursor);
   if (groups.map()->find(route.group) == nullptr) {
     route.error = reply_error(

@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -26,9 +25,9 @@ auto place_of_name(Accounts& by_name, std::string_view name) {
 // Whether somebody who could log in before cannot any more.
 bool locks_out(const acl::User& before, const acl::User& after) {
   if (!before.on) return false;
-  if (!after.on && !COTERIE_MUTANT("login-outlasts-off")) return true;
+  if (!after.on) return true;
   if (after.nopass) return false;
-  if (before.nopass) return !COTERIE_MUTANT("login-outlasts-nopass");
+  if (before.nopass) return true;
   return std::ranges::any_of(before.passwords, [&](const std::string& hash) {
     return std::ranges::find(after.passwords, hash) == after.passwords.end();
   });

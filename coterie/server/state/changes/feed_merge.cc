@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/format/batch.h"
 
 namespace coterie::state {
@@ -30,7 +29,7 @@ std::vector<EntryWords> entries_of_transaction(std::span<const FeedChunk> chunks
       entry->args(words);
       const bool is_flush = words[op_word] == "flush";
       if (is_flush) flushed_slots += chunk.slots;
-      if ((!is_flush && words[op_word] != "reset") || COTERIE_MUTANT("shard-feed-flush-repeated")) {
+      if (!is_flush && words[op_word] != "reset") {
         entries.push_back(std::move(words));
       } else if (for_all_keys.empty() || !is_flush) {
         for_all_keys = std::move(words);
@@ -50,7 +49,7 @@ void visit_merged_entries(std::span<const FeedChunk> chunks,
   while (!chunks.empty()) {
     size_t count = 1;
     while (count < chunks.size() && chunks[count].clock == chunks[0].clock &&
-           chunks[count].origin == chunks[0].origin && !COTERIE_MUTANT("shard-feed-ends-in-halves"))
+           chunks[count].origin == chunks[0].origin)
       ++count;
     std::vector<EntryWords> entries = entries_of_transaction(chunks.first(count));
     for (EntryWords& words : entries) {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/errors.h"
@@ -70,8 +69,6 @@ FollowedCopy FollowerMarks::at_offset(std::string_view history, uint64_t offset)
   const auto own = histories_.find(history);
   if (own == histories_.end()) return nullptr;
   const auto& copies = own->second.by_offset;
-  if (!copies.empty() && COTERIE_MUTANT("replicaof-resumes-from-newest"))
-    return copies.rbegin()->second;
   auto found = copies.find(offset);
   if (found == copies.end()) found = copies.find(offset - acknowledgement_request.size());
   return found != copies.end() ? found->second : nullptr;

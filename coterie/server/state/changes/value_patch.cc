@@ -8,7 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/string_handlers.h"
 #include "coterie/server/state/containers/tree_difference.h"
 #include "coterie/server/state/json/difference.h"
@@ -37,9 +36,7 @@ class ChangedNames {
   uint64_t bytes_ = 0, room_;
 };
 
-void add_removed_name(RecordFields& fields, std::string_view name) {
-  if (!COTERIE_MUTANT("feed-patch-misses-removal")) fields.add_removed(name);
-}
+void add_removed_name(RecordFields& fields, std::string_view name) { fields.add_removed(name); }
 
 // Calls add(name) for each. False: `fields` has exceeded the limit.
 template <class Add>

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/changes/view_sharing.h"
 #include "coterie/server/state/data/feeds.h"
@@ -51,7 +50,7 @@ void ViewCopies::add(const StateData& state, const ViewLease& lease) {
   copy.line = {lease.db, state.creations.last_swap(lease.db)};
   copy.revision = lease.revision;
   copy.keys = state.keyspace.records_of(lease.db);
-  if (state.feeds != nullptr && !COTERIE_MUTANT("view-has-feed")) {
+  if (state.feeds != nullptr) {
     for (const Feed& feed : state.feeds->all) {
       if (feed.db == lease.db) copy.keys.erase(feed.db, KeyPlace(feed.name), state.now_ms);
     }

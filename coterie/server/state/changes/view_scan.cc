@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/record_fields.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/values/stream.h"
@@ -196,7 +195,6 @@ void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyB
   const uint64_t records = read.keys.records(db);
   const uint64_t first = records * part.index / part.count;
   uint64_t end = records * (part.index + 1) / part.count;
-  if (COTERIE_MUTANT("view-parts-overlap")) end = std::min(end + 1, records);
   std::optional<ViewCursor> at = parse_view_cursor(read.cursor);
   if (read.cursor == "0") {
     at->rank = first;

@@ -3,7 +3,6 @@
 // when one of its keys has been added to.
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/keywords.h"
@@ -121,10 +120,7 @@ void take_one(Execution& x, ValueType type, PopEnd end) {
 }
 void blpop(Execution& x) { take_one(x, ValueType::list, PopEnd::first); }
 void brpop(Execution& x) { take_one(x, ValueType::list, PopEnd::last); }
-void bzpopmin(Execution& x) {
-  take_one(x, ValueType::sorted_set,
-           COTERIE_MUTANT("bzpopmin-takes-highest") ? PopEnd::last : PopEnd::first);
-}
+void bzpopmin(Execution& x) { take_one(x, ValueType::sorted_set, PopEnd::first); }
 void bzpopmax(Execution& x) { take_one(x, ValueType::sorted_set, PopEnd::last); }
 
 std::optional<PopEnd> parse_end(std::string_view word, std::string_view first,

@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/handlers.h"
@@ -46,10 +45,10 @@ void move_key(Execution& x, std::string_view from, std::string_view to) {
   const bool string = value.is(ValueType::string);
   x.erase(from);
   if (x.peek(to) != nullptr) x.notify(EventClass::new_key, "new", to);  // as if it had been deleted
-  x.put(to, std::move(value), COTERIE_MUTANT("rename-drops-deadline") ? no_deadline : deadline);
+  x.put(to, std::move(value), deadline);
   x.notify(EventClass::generic, "rename_from", from);
   x.notify(EventClass::generic, "rename_to", to);
-  if (!string && !COTERIE_MUTANT("rename-wakes-nobody")) x.pushed(to);
+  if (!string) x.pushed(to);
 }
 
 // A longer name takes memory, although Redis does not count these commands among those that do.
@@ -230,8 +229,7 @@ uint64_t scan_under_rules(Execution& x, uint64_t cursor, const ScanOptions& opti
   const uint64_t moves = rules != nullptr ? rules->scan_epoch : 0;
   std::optional<StampedCursor> from =
       x.has(Feature::prefix_rules) ? decode_stamped(cursor) : std::nullopt;
-  if ((moves == 0 && !from) || COTERIE_MUTANT("shard-scan-misses-rehash"))
-    return scan_from(x, cursor, cursor_form, options, found);
+  if (moves == 0 && !from) return scan_from(x, cursor, cursor_form, options, found);
   const StampedCursor start{.epoch = moves % StampedCursor::epochs};
   if (cursor == 0) from = start;
   if (!from || from->epoch != start.epoch) return encode_stamped(start);

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -237,7 +236,7 @@ void linsert(Execution& x) {
   const auto pivot = positions(x, edit.record().value.list(), x.arg(2), {});
   if (pivot.empty()) return x.reply().integer(-1);
   ListValue& list = edit.change().list();
-  list.insert(pivot[0] + (before || COTERIE_MUTANT("linsert-always-before") ? 0 : 1), x.arg(3));
+  list.insert(pivot[0] + (before ? 0 : 1), x.arg(3));
   x.reply().integer(static_cast<int64_t>(list.size()));
   edit.notify("linsert");
 }

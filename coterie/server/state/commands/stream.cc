@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/commands/stream_references.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -197,7 +196,7 @@ Result<void> xadd(Execution& x) {
       request.message = {content_name.data(), content_name.size()};
     }
     const auto known = before.producers.find(request.producer, request.message, x.now_ms());
-    if (known && !COTERIE_MUTANT("idmp-adds-again")) {
+    if (known) {
       ++edit.change_unwatched().stream().change().producers.duplicates;
       write_id(x.reply(), *known);
       return {};

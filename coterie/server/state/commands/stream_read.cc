@@ -8,7 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
@@ -167,7 +166,7 @@ void resolve_last_ids(Execution& x, const ReadRequest& request) {
   for (size_t i = 0; i < ids.size(); ++i) {
     if (ids[i] != "$" && ids[i] != "+") continue;
     const Stream* stream = *find_stream(x, request.keys[i]);
-    const bool from_start = stream == nullptr || COTERIE_MUTANT("xread-waits-from-start");
+    const bool from_start = stream == nullptr;
     const StreamId last = from_start ? StreamId{} : stream->last_id;
     ids[i] = fmt::format("{}-{}", last.ms, last.sequence);
   }
@@ -276,9 +275,7 @@ void deliver_idle(Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
     const PendingEntry& pending = *edit.group().pending().find(id);
     write_claimed(reply, entry, ms_since(std::max<int64_t>(pending.delivered_ms, 0), x.now_ms()),
                   pending.deliveries);
-    const bool stays_idle = COTERIE_MUTANT("claimed-entry-stays-idle");
-    edit.group().assign(id, consumer, stays_idle ? pending.delivered_ms : x.now_ms(),
-                        one_more_delivery(x, pending.deliveries));
+    edit.group().assign(id, consumer, x.now_ms(), one_more_delivery(x, pending.deliveries));
     consumer.active_ms = x.now_ms();
   }
 }
@@ -400,8 +397,6 @@ Result<void> xreadgroup(Execution& x) {
       parts.array(idle.size() + count);
       deliver_idle(x, edit, consumer, idle, parts);
       deliver_new(x, request, edit, consumer, count, parts);
-      if (COTERIE_MUTANT("woken-group-stays") && x.serving_key())
-        edit.group().last_delivered = *unread.first.previous();
     } else {
       deliver_again(x, edit, consumer, *ids[i].next(), request.count, parts);
     }

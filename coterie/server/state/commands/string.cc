@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/hash_pieces.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/commands/string_handlers.h"
@@ -269,8 +268,7 @@ void strlen(Execution& x) {
 void delifeq(Execution& x) {
   const auto record = find_string(x, x.arg(0));
   if (!record) return;
-  const bool equal = *record != nullptr &&
-                     (StringText(*record) == x.arg(1) || COTERIE_MUTANT("delifeq-any-owner"));
+  const bool equal = *record != nullptr && StringText(*record) == x.arg(1);
   if (equal) x.delete_key(x.arg(0));
   x.reply().integer(equal ? 1 : 0);
 }

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/size_class.h"
@@ -50,7 +49,7 @@ Bytes Bytes::with_room_for(size_t bytes) {
 }
 
 size_t Bytes::own_room() const {
-  if (slab()->references > 1 && !COTERIE_MUTANT("shared-string-overwritten")) return 0;
+  if (slab()->references > 1) return 0;
   return slab()->capacity_bytes - (is_framed() ? first_line_room + line_end.size() : 0);
 }
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 
@@ -36,8 +35,8 @@ bool BudgetCheck::admits(bool may_add_data, uint64_t request_bytes) {
   const bool is_full = is_out_of_memory(state_);
   if (awaits_eviction(state_) && (is_full || options_.budget || !evicts_by_itself()))
     return doubt();
-  if (is_full && !options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news")) return doubt();
-  if (options_.budget || COTERIE_MUTANT("shard-grants-ignored")) return true;
+  if (is_full && !options_.surveyed) return doubt();
+  if (options_.budget) return true;
   const BudgetShares& shares = state_.budget->shares;
   if (std::cmp_not_equal(shares.memory.limit, state_.settings.maxmemory)) return doubt();
   const uint64_t own = own_bytes(state_);
@@ -69,9 +68,7 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
     return is_within;
   }
   const uint64_t slack = may_repeat_ ? shares.slack : working_bytes(state_);
-  if (shares.node.limit == 0 || after <= share_of_node(state_).grant + slack ||
-      COTERIE_MUTANT("shard-grows-without-claim"))
-    return true;
+  if (shares.node.limit == 0 || after <= share_of_node(state_).grant + slack) return true;
   has_used_claim_ = true;
   if (after <= shares.claim_granted) return true;
   // A cache evicts only after it has grown, so it admits one request that has waited for its claim.
@@ -84,13 +81,12 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
 }
 
 bool BudgetCheck::allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun) {
-  if (may_repeat_ && !options_.budget && !(has_begun && options_.surveyed) &&
-      !COTERIE_MUTANT("shard-grants-ignored")) {
+  if (may_repeat_ && !options_.budget && !(has_begun && options_.surveyed)) {
     const BudgetShare share = share_of_quota(state_.budget->shares, quota.name);
     if (share.limit != quota.bytes_max || own_bytes(state_, quota) + bytes > share.grant)
       return doubt();
   }
-  return fits || (!options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news") && doubt());
+  return fits || (!options_.surveyed && doubt());
 }
 
 void BudgetCheck::update_claim() {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/values/stored_values.h"
@@ -141,7 +140,7 @@ void ChangeJournal::before_change(uint8_t db, const KeyPlace& place,
 // A transaction can copy from more stored values than fit into memory.
 void ChangeJournal::store_if_short(Value& before) {
   StoredValues* values = state_.stored_values.get();
-  if (values == nullptr || COTERIE_MUTANT("tiering-journal-fills-memory")) return;
+  if (values == nullptr) return;
   const uint64_t bytes = before.footprint().unstored;
   copied_bytes_ += bytes;
   if (bytes == 0 || copied_bytes_ <= values->limits.changing_bytes_max) return;

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/numbers.h"
@@ -98,7 +97,7 @@ uint64_t next_feed_epoch(StateData& state) {
 }
 
 void begin_feed_epochs(StateData& state) {
-  if (state.feeds == nullptr || COTERIE_MUTANT("feed-repeats-ids-after-restore")) return;
+  if (state.feeds == nullptr) return;
   std::vector<Feed> all = copy_of_feeds(state);
   const uint64_t epoch = next_feed_epoch(state);
   for (Feed& feed : all) feed.epoch = epoch;
@@ -171,7 +170,7 @@ StreamId first_feed_position(const Stream& stream) {
 }
 
 bool can_continue_from(const Stream& stream, StreamId id) {
-  if (id == stream.last_id || COTERIE_MUTANT("feed-hides-overtaking")) return true;
+  if (id == stream.last_id) return true;
   const StreamId first = first_feed_position(stream);
   // The same place, as it was called before the first entry began a new epoch.
   if (id.ms != 0 && id == stream.highest_deleted && id.sequence == first.sequence) return true;

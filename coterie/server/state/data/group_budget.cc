@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 
@@ -83,7 +82,7 @@ BudgetShare share_of_quota(const BudgetShares& shares, std::string_view name) {
 }
 
 uint64_t bytes_beside(const StateData& state, const Quota& quota) {
-  if (state.budget == nullptr || COTERIE_MUTANT("shard-quota-for-each-group")) return 0;
+  if (state.budget == nullptr) return 0;
   return reserved_of_quota(state, quota) +
          share_of_quota(state.budget->shares, quota.name).elsewhere;
 }

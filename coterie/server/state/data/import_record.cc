@@ -5,8 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::state {
 
 uint64_t keys_of_all_databases(const StateData& state) {
@@ -44,7 +42,7 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
 
 void follow_import(StateData& state, std::string_view owner, std::string_view source) {
   const std::shared_ptr<const ImportRecord> old = std::exchange(state.current_import, nullptr);
-  if (owner.empty() || COTERIE_MUTANT("shard-import-loses-expired-keys")) return;
+  if (owner.empty()) return;
   ImportRecord copy;
   copy.owner = owner;
   copy.source = source;
@@ -99,7 +97,7 @@ void add_import_to(Digest& digest, const StateData& state) {
 }
 
 void write_import(const StateData& state, snapshot::FrameWriter& frame) {
-  if (state.current_import == nullptr || COTERIE_MUTANT("snapshot-without-import")) return;
+  if (state.current_import == nullptr) return;
   const ImportRecord& record = *state.current_import;
   frame.begin(snapshot::FrameKind::current_import);
   frame.put(record.step);

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -86,8 +85,7 @@ void publish_event(int64_t classes, std::string_view event, uint8_t db, std::str
 
 void announce_change(const StateData& state, ApplyEffects& effects, EventClass event_class,
                      std::string_view event, uint8_t db, std::string_view key) {
-  if (state.activity != nullptr && !COTERIE_MUTANT("expiry-invalidates-nothing"))
-    state.activity->changed_unasked(key, event_class);
+  if (state.activity != nullptr) state.activity->changed_unasked(key, event_class);
   const int64_t classes = state.settings.notify_keyspace_events;
   if (includes(classes, event_class)) publish_event(classes, event, db, key, effects.published);
 }

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
@@ -94,8 +93,7 @@ uint64_t kept_bytes_max(const StateData& state) {
 }  // namespace
 
 bool has_two_limits(const StateData& state) {
-  return is_maxmemory_for_disk(state.settings) && state.has(Feature::eviction_at_ceiling) &&
-         !COTERIE_MUTANT("tiering-cache-never-evicts");
+  return is_maxmemory_for_disk(state.settings) && state.has(Feature::eviction_at_ceiling);
 }
 
 uint64_t bytes_beside_ceiling(const StateData& state) {
@@ -265,12 +263,11 @@ uint64_t eviction_mark_bytes(const StateData& state) {
 bool awaits_eviction(const StateData& state) {
   return state.settings.maxmemory > 0 && state.has(Feature::postponed_writes) &&
          bytes_on_node(state) > higher_limit_bytes(state) + eviction_margin_bytes(state) &&
-         can_evict(state) && !COTERIE_MUTANT("flow-full-cache-refuses");
+         can_evict(state);
 }
 
 bool is_out_of_memory(const StateData& state) {
-  if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
-    return state.settings.out_of_memory;
+  if (!checks_at_apply(state)) return state.settings.out_of_memory;
   if (are_keys_above_ceiling(state)) return true;
   const uint64_t limit = state.budget == nullptr && !state.settings.tiering
                              ? data_limit_bytes(state)

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -173,7 +172,7 @@ bool delete_quota(StateData& state, std::string_view name) {
 }
 
 void write_quotas(const StateData& state, snapshot::FrameWriter& frame) {
-  if (state.quotas == nullptr || COTERIE_MUTANT("quota-left-out-of-snapshot")) return;
+  if (state.quotas == nullptr) return;
   const PrefixMeter* meter = state.keyspace.meter();
   const PrefixMeter::Pass pass = meter != nullptr ? meter->pass() : PrefixMeter::Pass{};
   frame.begin(snapshot::FrameKind::quotas);

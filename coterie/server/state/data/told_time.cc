@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::state {
@@ -22,15 +21,13 @@ ToldTime told_time(const StateData& state) {
 }
 
 void raise_told_time(StateData& state, int64_t us) {
-  if (!state.has(Feature::rising_time) || COTERIE_MUTANT("shard-time-not-carried")) return;
+  if (!state.has(Feature::rising_time)) return;
   state.told_us = std::max(state.told_us, std::min(us, in_microseconds(INT64_MAX)));
   keep_up_with_told_time(state);
 }
 
 void hear_told_time(StateData& state, const ToldTime& told) {
-  if (told.resets == state.settings.time_resets.done ||
-      COTERIE_MUTANT("shard-told-time-outlives-reset"))
-    raise_told_time(state, told.us);
+  if (told.resets == state.settings.time_resets.done) raise_told_time(state, told.us);
 }
 
 void keep_up_with_told_time(StateData& state) {

@@ -5,7 +5,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 
 namespace coterie::state {
@@ -34,12 +33,10 @@ bool unchanged(const StateData& state, const Guard& guard) {
   if (record != nullptr && record->has_expired_fields(state.now_ms)) return false;
   const uint64_t now = last_change(state, guard.db, record).value;
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
-  if (was_absent && COTERIE_MUTANT("watch-misses-creation")) return true;
   if (!state.has(Feature::creations) || !was_absent) return now == guard.seen;
   if (now != 0) return false;
   // One seen at level 1 says no revision: it counts as seen before all.
-  return COTERIE_MUTANT("watch-misses-what-came-and-went") ||
-         !state.creations.since(guard.db, place, Revision(guard.seen & ~seen_absent));
+  return !state.creations.since(guard.db, place, Revision(guard.seen & ~seen_absent));
 }
 
 std::string encode_guards(const std::vector<Guard>& guards) {

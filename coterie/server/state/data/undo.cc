@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 
@@ -123,8 +122,7 @@ void Undo::restore_bytes() {
   // The oldest first, so that each string is cut once.
   for (const SavedBytes& saved : saved_bytes_) {
     Record& record = record_of(saved);
-    if (record.value.string_size() <= saved.size || COTERIE_MUTANT("undo-keeps-appended-bytes"))
-      continue;
+    if (record.value.string_size() <= saved.size) continue;
     const Footprint bytes_before = Keyspace::footprint_of(record);
     record.value = Value(record.value.string().substr(0, saved.size));
     state_.keyspace.update_size(saved.db, record, bytes_before);
@@ -140,7 +138,7 @@ void Undo::restore_members() {
     record.revision = saved->revision;
     if (saved->score) {
       record.value.sorted_set().set(saved->member.view(), *saved->score);
-    } else if (!COTERIE_MUTANT("undo-keeps-added-member")) {
+    } else {
       record.value.sorted_set().erase(saved->member.view());
     }
     state_.keyspace.update_size(saved->db, record, bytes_before);
@@ -159,8 +157,7 @@ void Undo::roll_back() {
     state_.keyspace.erase(saved.db, place, state_.now_ms);
     if (!saved.existed) continue;
     const Record* restored = nullptr;
-    state_.keyspace.put(saved.db, place, record.value, record.revision,
-                        COTERIE_MUTANT("undo-drops-deadline") ? no_deadline : record.deadline_ms(),
+    state_.keyspace.put(saved.db, place, record.value, record.revision, record.deadline_ms(),
                         &restored);
     restored->usage = record.usage;
   }
@@ -168,9 +165,9 @@ void Undo::roll_back() {
   restore_bytes();
   restore_members();
   state_.revision = revision_;
-  if (!COTERIE_MUTANT("undo-keeps-messages")) effects_.published.resize(published_count_);
+  effects_.published.resize(published_count_);
   pushed_.resize(pushed_count_);
-  if (!COTERIE_MUTANT("feed-records-undone-work")) journal_.return_to(journal_mark_);
+  journal_.return_to(journal_mark_);
   if (state_.activity != nullptr) state_.activity->accesses.resize(accesses_count_);
 }
 

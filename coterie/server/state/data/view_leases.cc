@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -126,7 +125,7 @@ void add_views_to(Digest& digest, const StateData& state) {
 }
 
 void write_views(const StateData& state, snapshot::FrameWriter& frame) {
-  if (state.views == nullptr || COTERIE_MUTANT("view-left-out-of-snapshot")) return;
+  if (state.views == nullptr) return;
   frame.begin(snapshot::FrameKind::views);
   write_leases(*state.views, frame);
   frame.end();

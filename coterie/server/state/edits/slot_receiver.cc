@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/edits/value_edits.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
@@ -119,10 +118,8 @@ bool SlotReceiver::close_key(int64_t now_ms) {
 
 void SlotReceiver::store_if_short() {
   const uint64_t first_block = std::exchange(open_->blocks_done, blocks_in(open_->value));
-  if (values_ != nullptr &&
-      footprint().unstored >
-          std::min(values_->limits.unstored_bytes_max, arriving_unstored_bytes_max) &&
-      !COTERIE_MUTANT("tiering-slot-fills-memory"))
+  if (values_ != nullptr && footprint().unstored > std::min(values_->limits.unstored_bytes_max,
+                                                            arriving_unstored_bytes_max))
     ValueSweep(*values_, ValueSweep::Goal::store).move_whole(open_->value, first_block);
 }
 

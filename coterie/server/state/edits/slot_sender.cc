@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/edits/slot_receiver.h"
 #include "coterie/server/state/values/value_content.h"
 
@@ -67,8 +66,6 @@ void SlotSender::begin_round(const Keyspace& keyspace) {
       if (old != sent.end() && old->db == db && old->slot == slot)
         table.before = std::move(old++->after);
       table.after = frozen_table(keyspace, db, slot);
-      if (keyspace.records(db) == 0 && COTERIE_MUTANT("shard-move-misses-flush"))
-        table.after = table.before;
       keys_ += table.after.size();
       if (!table.before.empty() || !table.after.empty()) tables_.push_back(std::move(table));
     }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -95,7 +94,7 @@ uint64_t eventual_failed(const StateData& state, NodeId node) {
 }
 
 void write_eventual_marks(const StateData& state, snapshot::FrameWriter& frame) {
-  if (state.eventual == nullptr || COTERIE_MUTANT("eventual-snapshot-without-marks")) return;
+  if (state.eventual == nullptr) return;
   frame.begin(snapshot::FrameKind::eventual_marks);
   frame.put(static_cast<uint32_t>(state.eventual->marks.size()));
   for (const EventualMark& mark : state.eventual->marks) {

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -127,7 +126,7 @@ void Executor::run_eventual(const CommandDefinition& request,
     return reply.error(malformed);
   if (request.number == mark_eventual_number) {
     if (!progress.read(args.subspan(2))) return reply.error(malformed);
-    if (!COTERIE_MUTANT("shard-eventual-not-marked")) progress.store(state_);
+    progress.store(state_);
     return reply.simple("OK");
   }
   if (state_.shard != nullptr && rehearsal_ == nullptr && state_.has(Feature::sharded_eventual))
@@ -145,7 +144,7 @@ void Executor::run_eventual(const CommandDefinition& request,
   const uint64_t applied_before = eventual_applied(state_, progress.node, progress.stream);
   progress.applied = applied_before;
   for (const EventualWrite& write : writes) {
-    if (write.number <= progress.applied && !COTERIE_MUTANT("eventual-applied-again")) continue;
+    if (write.number <= progress.applied) continue;
     const CommandDefinition* command = known(write.command.command());
     if (const std::string reason = reason_to_wait(state_, script_budget_, command, write);
         !reason.empty()) {

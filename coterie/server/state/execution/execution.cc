@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/change_journal.h"
 #include "coterie/server/state/data/feeds.h"
@@ -316,9 +315,8 @@ void Execution::flush(uint8_t db) {
   // As in Redis, the indexes go too. In a sharded cluster, the catalog sees to that.
   if (db == 0 && !keyspace().indexes().empty() && state().shard == nullptr)
     writable().set_indexes({});
-  if (context_.journal != nullptr && !COTERIE_MUTANT("feed-misses-flush"))
-    context_.journal->note_all_keys(db, ChangeNote::Kind::flush);
-  if (!COTERIE_MUTANT("flush-invalidates-nothing")) changed_all_keys();
+  if (context_.journal != nullptr) context_.journal->note_all_keys(db, ChangeNote::Kind::flush);
+  changed_all_keys();
 }
 
 void Execution::swap_databases(uint8_t db, uint8_t other) {

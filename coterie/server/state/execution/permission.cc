@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/missing_commands.h"
 #include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -102,7 +101,6 @@ Permission check_permission(const acl::User& user, const CommandTable& commands,
     if (inner == nullptr || !is_known_at(*inner, feature_level) ||
         !nesting_error(*current, *inner).empty())
       return permission;
-    if (COTERIE_MUTANT("acl-inner-command-unchecked")) return permission;
     current = inner;
     args = words.subspan(inner->name_words);
   }

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
@@ -144,7 +143,7 @@ std::string quota_refusal_of_move(const StateData& state, const CommandDefinitio
                                   QuotaMargin margin) {
   const bool same_key = command.quota == QuotaUse::moved_key;
   const std::optional<uint8_t> to_db = same_key ? database_named(args[1]) : db;
-  if (!to_db || COTERIE_MUTANT("quota-ignored-by-moves")) return {};
+  if (!to_db) return {};
   const uint64_t bytes = command.quota == QuotaUse::moved_member ? args[2].size() : source_bytes;
   return refusal_of_key(state, *to_db, args[same_key ? 0 : 1],
                         [&](const Quota& quota, uint64_t used) {

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/edits/tree_changes.h"
 #include "coterie/server/state/follow/value_commands.h"
 #include "coterie/server/state/values/value_content.h"
@@ -29,9 +28,8 @@ bool is_same_block(const StreamBlock& a, const StreamBlock& b) {
 }
 
 bool is_same_delivery(const PendingEntry& a, const PendingEntry& b) {
-  return a.id == b.id && ((a.delivered_ms == b.delivered_ms && a.deliveries == b.deliveries &&
-                           same_bytes(a.consumer, b.consumer)) ||
-                          COTERIE_MUTANT("replicaof-misses-claims"));
+  return a.id == b.id && a.delivered_ms == b.delivered_ms && a.deliveries == b.deliveries &&
+         same_bytes(a.consumer, b.consumer);
 }
 
 // Each private function returns false to pause or to give up.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::state::follow {
 
@@ -122,8 +121,7 @@ bool Translation::write_key(CommandWriter& out, const Record* old, const Record*
   value_ = nullptr;
   if (now->deadline_ms() != no_deadline) {
     out.command("PEXPIREAT", key, now->deadline_ms());
-  } else if (old != nullptr && old->deadline_ms() != no_deadline &&
-             !COTERIE_MUTANT("replicaof-keeps-deadline")) {
+  } else if (old != nullptr && old->deadline_ms() != no_deadline) {
     out.command("PERSIST", key);
   }
   return true;

@@ -11,7 +11,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/cow_tree.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/containers/from_malloc.h"
@@ -98,9 +97,7 @@ struct NameTraits {
   static uint64_t place(Probe name) { return hash_of(name) >> 32; }
 };
 
-bool Node::must_be_copied(uint32_t references) {
-  return references > 1 && !COTERIE_MUTANT("json-shared-node-overwritten");
-}
+bool Node::must_be_copied(uint32_t references) { return references > 1; }
 
 struct Node::Container : FromMalloc {
   uint32_t references = 1;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
@@ -84,9 +83,6 @@ bool Creations::restore(const CreationBucket& bucket) {
   for (unsigned i = 0; i < bucket.named; ++i) {
     const Creation& one = bucket.creations[i];
     if (bucket_of(one.hash) != bucket.number) return false;
-    if (COTERIE_MUTANT("shard-snapshot-wants-rising-revisions") && i > 0 &&
-        one.revision < bucket.creations[i - 1].revision)
-      return false;
   }
   return buckets_.insert(bucket).second;
 }

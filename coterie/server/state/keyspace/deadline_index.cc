@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/slot.h"
 
@@ -46,8 +45,7 @@ void DeadlineIndex::erase(int64_t deadline_ms, const Record& record) {
   if (Tree* own = own_tree_of(record.key())) {
     const bool is_first = !own->empty() && *own->at(0) == &record;
     if (!own->erase(probe) || !is_first) return;
-    if (!own->empty() && !COTERIE_MUTANT("shard-crowded-slot-never-expires"))
-      common_.insert(*own->at(0), own->place_at(0));
+    if (!own->empty()) common_.insert(*own->at(0), own->place_at(0));
   }
   common_.erase(probe);
 }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 #include "coterie/server/state/keyspace/prefix_meter.h"
@@ -17,17 +16,8 @@ namespace {
 RecordTraits::Probe probe_of(const KeyPlace& place) { return {place.key}; }
 uint64_t place_in_table(const KeyPlace& place) { return RecordTraits::place_of_hash(place.hash); }
 
-// A planted bug that leaves an entry in the index must keep its record alive, or it would only crash.
-bool leaves_entry(bool is_planted, const Record& record) {
-  if (!is_planted || record.deadline_ms() == no_deadline) return false;
-  alignas(SharedRecord) char never_destroyed[sizeof(SharedRecord)];
-  new (never_destroyed) SharedRecord(&record);
-  return true;
-}
-
 bool replaces_deadline(const Record& old, int64_t deadline_ms) {
-  return old.deadline_ms() != deadline_ms &&
-         !leaves_entry(COTERIE_MUTANT("old-deadline-stays"), old);
+  return old.deadline_ms() != deadline_ms;
 }
 
 }  // namespace
@@ -146,7 +136,7 @@ SharedRecord* Keyspace::find_stored_for_write(uint8_t db, const KeyPlace& place)
   SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
   SharedRecord* record = table.find_for_write(probe_of(place), place_in_table(place));
   if (record == nullptr) return nullptr;
-  if (!COTERIE_MUTANT("increment-misses-edit")) note_change(place, record->get());
+  note_change(place, record->get());
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, record->get());
   return record;
@@ -256,8 +246,7 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
 }
 
 void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
-  Footprint growth = footprint_of(record) - before;
-  if (COTERIE_MUTANT("estimate-misses-edit")) growth.heap = 0;
+  const Footprint growth = footprint_of(record) - before;
   if (!growth.is_zero()) resize(db, slot_of(record.key()), record.key(), growth);
   if (may_be_indexed(db, record)) [[unlikely]]
     update_indexes(record.key(), &record);
@@ -268,14 +257,13 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   if (record == nullptr) return false;
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, record);
-  if (!COTERIE_MUTANT("increment-misses-deletion")) note_change(place, record);
+  note_change(place, record);
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
   const uint16_t slot = slot_of(place);
   Page& page = page_for_write(db, slot);
   resize(db, slot, record->key(), Footprint() - footprint_of(*record));
-  if (!leaves_entry(COTERIE_MUTANT("deleted-key-leaves-deadline"), *record))
-    forget_deadline(db, *record);
+  forget_deadline(db, *record);
   forget_fields(db, *record);
   if (may_be_indexed(db, *record)) [[unlikely]]
     update_indexes(place.key, nullptr);
@@ -313,7 +301,7 @@ void Keyspace::swap(uint8_t db, uint8_t other) {
 void Keyspace::flush(uint8_t db) {
   if (watcher_ != nullptr && records(db) > 0) watcher_->flushing(db);
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
-  if (records(db) > 0 && !COTERIE_MUTANT("increment-misses-flush")) changes_ = nullptr;
+  if (records(db) > 0) changes_ = nullptr;
   release(databases_[db].directory);
   footprint_ -= databases_[db].footprint;
   databases_[db] = Database{};

@@ -1,5 +1,4 @@
 // Moving the records of a Keyspace (keyspace.h) without changing them: the walk of a Mover, and change_form().
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 
@@ -48,7 +47,7 @@ bool Keyspace::defragment_record(Mover& mover, uint8_t db, SharedRecord& record)
   const auto address = DeadlineIndex::address_of(record.get());
   const bool is_done = record.defragment(mover);
   if (DeadlineIndex::address_of(record.get()) == address) return is_done;
-  if (!COTERIE_MUTANT("defragmenter-forgets-deadline")) follow_in_indexes(db, *record, address);
+  follow_in_indexes(db, *record, address);
   if (record->deadline_ms() != no_deadline) mover.count(pieces_of_search);
   if (record->has_field_deadlines()) mover.count(2 * pieces_of_search);
   return is_done;

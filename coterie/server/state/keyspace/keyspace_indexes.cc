@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 #include "coterie/server/state/search/index.h"
@@ -124,8 +123,7 @@ void Keyspace::update_indexes(std::string_view key, const Record* record) {
     const uint16_t slot = slot_of(key);
     if (!index.backlog.empty() && index.backlog.has(slot, RecordTraits::place({key}))) continue;
     if (record == nullptr || !index.is_about(*record)) {
-      if (record == nullptr || !COTERIE_MUTANT("search-keeps-overwritten-key"))
-        set_document(i, slot, key, nullptr);
+      set_document(i, slot, key, nullptr);
     } else {
       const auto document = search::Document::of(*index.schema, key, record->value, INT64_MIN);
       set_document(i, slot, key, &document);
@@ -163,7 +161,7 @@ Footprint Keyspace::footprint_in_indexes(uint8_t db, const Record& record) const
 }
 
 void Keyspace::add_to_backlogs(const std::bitset<slots>& arrived) {
-  if (arrived.none() || COTERIE_MUTANT("search-misses-arriving-slots")) return;
+  if (arrived.none()) return;
   for (size_t i = 0; i < indexes().size(); ++i) {
     search::Backlog& backlog = index_for_write(i).backlog;
     backlog.slots = std::make_shared<const search::Backlog::Slots>(

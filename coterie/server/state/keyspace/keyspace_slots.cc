@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 #include "coterie/server/state/keyspace/prefix_meter.h"
@@ -61,7 +60,6 @@ void Keyspace::rehash(const Rehash& rehash, const std::bitset<slots>& kept) {
                         [&](const SharedRecord& record) { moving.emplace_back(db, record); });
     }
   }
-  if (COTERIE_MUTANT("shard-rehash-leaves-keys")) moving.clear();
   const size_t removed_before = removed_streams_.size();
   for (const auto& [db, record] : moving) erase(db, KeyPlace(record->key()), INT64_MIN);
   removed_streams_.resize(removed_before);  // their consumers must not take them for deleted
@@ -93,7 +91,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
   if (version_of(arrived.rules_) != version_of(rules_)) {
     if (memory_bytes() > 0 || version_of(arrived.rules_) < version_of(rules_))
       return take_keys(arrived);
-    if (!COTERIE_MUTANT("shard-prefix-rules-stay-behind")) set_prefix_rules(arrived.rules_);
+    set_prefix_rules(arrived.rules_);
   }
   for (uint8_t db = 0; db < databases; ++db) {
     if (arrived.records(db) == 0) continue;
@@ -107,7 +105,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
     }
     Database& own = databases_[db];
     const Database& other = arrived.databases_[db];
-    if (!COTERIE_MUTANT("shard-adopted-keys-never-removed")) own.deadlines.merge(other.deadlines);
+    own.deadlines.merge(other.deadlines);
     own.hashes.by_only_time.merge(other.hashes.by_only_time);
     own.hashes.by_first_field.merge(other.hashes.by_first_field);
     own.hashes.by_last_field.merge(other.hashes.by_last_field);

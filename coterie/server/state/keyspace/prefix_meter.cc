@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
@@ -66,17 +65,14 @@ Footprint& PrefixMeter::counter(size_t number, uint8_t db) {
 }
 
 void PrefixMeter::change(uint8_t db, uint16_t slot, std::string_view key, Footprint growth) {
-  const bool passed = counting_ && (position_of_key(slot, key) < pass_.position ||
-                                    COTERIE_MUTANT("quota-counts-key-twice"));
+  const bool passed = counting_ && position_of_key(slot, key) < pass_.position;
   each_prefix_of(key, [&](size_t i) {
     const Phase phase = prefix(i).phase;
     if (phase == Phase::counted || (phase == Phase::counting && passed)) counter(i, db) += growth;
   });
 }
 
-void PrefixMeter::swap(uint8_t db, uint8_t other) {
-  if (!COTERIE_MUTANT("quota-misses-swap")) bytes_[db].swap(bytes_[other]);
-}
+void PrefixMeter::swap(uint8_t db, uint8_t other) { bytes_[db].swap(bytes_[other]); }
 
 void PrefixMeter::count(uint8_t db, std::string_view key, Footprint bytes) {
   each_prefix_of(key, [&](size_t i) {

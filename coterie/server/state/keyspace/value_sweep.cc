@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/values/stream.h"
 #include "coterie/server/state/values/value_content.h"
 
@@ -133,7 +132,7 @@ void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank
 
 void make_room_between_keys(StoredValues* values, Keyspace* changing) {
   constexpr uint64_t step_bytes = 1u << 20;
-  if (values == nullptr || COTERIE_MUTANT("tiering-script-fills-memory")) return;
+  if (values == nullptr) return;
   values->changing_bytes = 0;
   if (changing != nullptr) shrink_cache_for(changing->footprint().unstored, values->limits);
   if (values->cache.bytes() > values->limits.cache_bytes_max) values->trim();

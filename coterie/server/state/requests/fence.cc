@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -106,8 +105,7 @@ void FenceTable::drop(const FingerprintRecord& record) {
   } else {
     const auto lowest = std::ranges::min_element(highest, {}, &FenceFamily::Dropped::token);
     if (lowest->token < dropped.token) std::swap(*lowest, dropped);
-    if (!COTERIE_MUTANT("replay-of-dropped-token-runs"))
-      family->floor = std::max(family->floor, dropped.token);
+    family->floor = std::max(family->floor, dropped.token);
   }
 }
 

@@ -3,7 +3,6 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/requests/name_records.h"
 
 namespace coterie::state {
@@ -59,8 +58,7 @@ void FenceTable::merge(const FamilyRecord& record, uint64_t table_bytes) {
   }
   for (const uint32_t id : concerned) {
     FenceFamily& family = raise_floor(id, record.floor);
-    if (!COTERIE_MUTANT("shard-old-fence-hides-floor"))
-      family.merged_floor = std::max(family.merged_floor, record.floor);
+    family.merged_floor = std::max(family.merged_floor, record.floor);
     for (const FenceFamily::Dropped& one : record.highest) drop({one.fingerprint, id, one.token});
   }
   for (const FenceFamily::Dropped& one : record.highest) {

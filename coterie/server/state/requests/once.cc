@@ -11,7 +11,6 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/log_time.h"
@@ -31,7 +30,7 @@ uint64_t user_of_client(std::string_view name) {
 }
 
 bool has_shares(const std::optional<OnceRetention>& retention) {
-  return retention && retention->reserved_names > 0 && !COTERIE_MUTANT("tenant-once-has-no-shares");
+  return retention && retention->reserved_names > 0;
 }
 
 // Of equal ones the first. REQUIRES: there is one
@@ -53,7 +52,6 @@ std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t f
   if (user == 0 &&
       (!level_has(feature_level, Feature::users) || !client.starts_with(once_user_mark)))
     return client;
-  if (COTERIE_MUTANT("acl-once-shared-by-users")) return client;
   room = fmt::format("{}{}:{}", once_user_mark, user, client);
   return room;
 }
@@ -129,7 +127,7 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   if (client == nullptr) {
     OnceClient made;
     made.name = Bytes(name);
-    if (!COTERIE_MUTANT("replay-of-returned-name-runs")) made.expired_below = retired_below(name);
+    made.expired_below = retired_below(name);
     make_room_for_one(now_ms, retention);
     name_bytes_ += name.size();
     client = clients_.insert(std::move(made)).first;
@@ -223,7 +221,7 @@ void OnceTable::forget_replies(OnceClient& client) {
 void OnceTable::drop_lowest_reply(OnceClient& client) {
   if (client.kept.size() == 1) return forget_replies(client);
   const OnceReply lowest = client.kept.erase_at(0);
-  const uint64_t next = lowest.number + (COTERIE_MUTANT("replay-of-dropped-number-runs") ? 0 : 1);
+  const uint64_t next = lowest.number + 1;
   client.expired_below = std::max(client.expired_below, next);
   client.bytes -= lowest.reply.size();
   bytes_ -= lowest.reply.size();

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/requests/name_records.h"
 
@@ -24,9 +23,7 @@ void merge_replies(OnceClient& client, const ClientRecord& record) {
   client.expired_below = std::max(client.expired_below, record.expired_below);
   for (const OnceReply& one : record.replies) {
     const OnceReply* known = client.kept.find(one.number);
-    if (known != nullptr &&
-        (!is_reply_of_seal(known->reply) || COTERIE_MUTANT("shard-seal-hides-reply")))
-      continue;
+    if (known != nullptr && !is_reply_of_seal(known->reply)) continue;
     client.kept.insert({one.number, {}}).first->reply = Payload::copy_of(one.reply.view());
   }
   while (client.kept.size() > Limits::once_replies_max)
@@ -83,7 +80,7 @@ void OnceTable::merge_retired(std::span<const FingerprintRecord> records, int64_
     for (uint64_t rank = clients_.rank_of_place(record.fingerprint);
          rank < clients_.size() && clients_.place_at(rank) == record.fingerprint; ++rank) {
       const OnceClient& client = *clients_.at(rank);
-      if (client.expired_below < record.number && !COTERIE_MUTANT("shard-retired-number-runs"))
+      if (client.expired_below < record.number)
         merge({std::string(client.name.view()), record.number, client.used_ms}, now_ms, retention);
     }
   }

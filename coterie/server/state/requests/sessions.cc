@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/log_time.h"
 
@@ -26,10 +25,9 @@ void Session::acknowledge(uint64_t number) {
     acknowledged = number;
   }
   if (late.empty()) return;
-  const uint64_t heard = acknowledged + (COTERIE_MUTANT("late-reply-dropped-early") ? 1 : 0);
   std::vector<uint64_t> seen;
   late.visit(0, [&](const LateReply& reply) {
-    if (reply.given_after < heard) seen.push_back(reply.number);
+    if (reply.given_after < acknowledged) seen.push_back(reply.number);
     return true;
   });
   for (uint64_t each : seen) drop_late(each);
@@ -76,8 +74,7 @@ Sessions::Opened Sessions::open(NodeId node, const ReplicaId& replica, uint64_t 
   Opened opened;
   for (const auto& [id, session] : sessions_) {
     if (session.node != node) continue;
-    const bool same_process = session.nonce == nonce || COTERIE_MUTANT("session-outlives-process");
-    if (session.replica == replica && same_process) {
+    if (session.replica == replica && session.nonce == nonce) {
       COTERIE_COVERAGE_MARK("session: asked twice to be opened");
       opened.id = id;
       return opened;

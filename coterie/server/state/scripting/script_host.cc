@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/access.h"
@@ -75,8 +74,6 @@ const Account* restricted_account(const StateData& state, uint32_t user) {
   const Account* account = state.users == nullptr ? nullptr : state.users->find(user);
   return account == nullptr || account->unrestricted() ? nullptr : account;
 }
-
-bool is_unchecked() { return COTERIE_MUTANT("acl-script-calls-unchecked"); }
 
 class StateHost final : public script::Host {
  public:
@@ -217,7 +214,7 @@ class StateHost final : public script::Host {
       return false;
     const Permission permission = permission_for(*command, words);
     steps = permission.steps;
-    if (permission.allowed() || is_unchecked()) return false;
+    if (permission.allowed()) return false;
     const DeniedRequest denied =
         denied_request(permission, *account_, *command, DeniedRequest::Context::lua);
     reply.error(denied.error);
@@ -245,7 +242,7 @@ class StateHost final : public script::Host {
   }
 
   std::string refusal_by_quota(const CommandDefinition& command, Words words) const {
-    if (state_.quotas == nullptr || COTERIE_MUTANT("quota-ignored-by-scripts")) return {};
+    if (state_.quotas == nullptr) return {};
     return quota_refusal(state_, command, db_, words.subspan(command.name_words),
                          may_grow_ ? QuotaMargin::allowance : QuotaMargin::none);
   }
@@ -481,7 +478,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
-  if ((exceeded || refused) && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  if (exceeded || refused) host.roll_back();
   host.finish_accesses(invocation.keys);
   if (refused) {
     x.reply().take();

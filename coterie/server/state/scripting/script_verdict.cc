@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <string>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
@@ -36,7 +35,7 @@ auto ScriptTerms::grant(uint64_t budget, uint64_t at_once) -> Grant {
     const bool sets_aside = may_set_aside_ && at_once < budget;
     return {.steps = sets_aside ? at_once : budget, .sets_aside = sets_aside};
   }
-  if (position == verdict_->stopped && !COTERIE_MUTANT("flow-killed-script-runs"))
+  if (position == verdict_->stopped)
     return {.steps = verdict_->steps_max, .stopped = true, .killed = verdict_->killed};
   const bool was_tried = verdict_->stopped == 0 || position <= verdict_->stopped;
   return {.steps = std::min(budget, was_tried ? verdict_->steps_max : at_once)};

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/geohash.h"
@@ -147,8 +146,7 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
   if (old != nullptr) before = terms_of(schema, *old);
   if (document != nullptr) after = terms_of(schema, *document);
   if (before != after) change_terms(id, before, after);
-  if (old == nullptr || document == nullptr || !COTERIE_MUTANT("search-keeps-old-number"))
-    change_numbers(schema, id, old, document);
+  change_numbers(schema, id, old, document);
   change_sketches(schema, id, old, document);
   if (old != nullptr) count(*old, -1);
   if (document == nullptr) {

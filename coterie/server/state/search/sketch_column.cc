@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::state::search {
 
 uint32_t SketchBlock::possibly_within(const Probe& probe, double distance) const {
@@ -26,8 +24,7 @@ void set_sketches(SketchColumn& column, size_t dimensions, uint32_t id, std::str
              has_one = sketches.size() == sizeof(uint32_t) + each;
   const std::string_view sketch = has_one ? sketches.substr(sizeof(uint32_t)) : "";
   if (had_one && has_one) {
-    if (!COTERIE_MUTANT("search-keeps-old-sketch"))
-      std::ranges::copy(sketch, block.sketches.mutable_data() + at);
+    std::ranges::copy(sketch, block.sketches.mutable_data() + at);
   } else if (at == block.sketches.size()) {
     if (has_one) block.sketches.append(sketch);
   } else {

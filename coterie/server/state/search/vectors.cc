@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/search/dot_product.h"
 
 namespace coterie::state::search {
@@ -188,7 +187,7 @@ int64_t Probe::product_of_codes(const char* sketch) const {
 float Probe::distance_least(const char* sketch, int64_t codes) const {
   constexpr double slack = 1e-9;  // for the rounding of doubles
   const double scale = double_at(sketch), length = double_at(&sketch[16]);
-  const double error = COTERIE_MUTANT("search-trusts-sketch") ? 0 : double_at(&sketch[8]);
+  const double error = double_at(&sketch[8]);
   const double product_most = scale_ * scale * static_cast<double>(codes) +
                               length_ * (error + slack * length) + error_ * (length + error);
   if (metric_ != Metric::l2) return nearest_float(distance_by(product_most, length));

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/data/activity.h"
@@ -15,8 +14,7 @@ Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_vi
   const ShardState& shard = *state.shard;
   Obstacle obstacle;
   for (const std::string_view key : keys) {
-    if (!shard.owned[state.keyspace.slot_of(key)] && !COTERIE_MUTANT("shard-ownership-unchecked"))
-      return {Refusal::moved};
+    if (!shard.owned[state.keyspace.slot_of(key)]) return {Refusal::moved};
     if (obstacle || !shard.locks.holds_any()) continue;
     if (const GroupTransaction* holder =
             shard.locks.holder_of(lock_of_key(state.keyspace, KeyPlace(key))))
@@ -66,9 +64,7 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
   if (obstacle.refusal == Refusal::locked && command.reach != Reach::script)
     obstacle = obstacle_to_reading(state, scope.keys);
   Refusal& refusal = obstacle.refusal;
-  if (refusal == Refusal::locked &&
-      (command.number == number::key_usage || COTERIE_MUTANT("shard-read-ignores-locks")))
-    return std::nullopt;
+  if (refusal == Refusal::locked && command.number == number::key_usage) return std::nullopt;
   if (state.shard->map == nullptr)
     return refusal == Refusal::none ? std::nullopt : std::optional(refusal_of_read(obstacle));
   // Nodes ask the control group for the revision of any key in order to catch up with it.
@@ -81,7 +77,6 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
 
 bool script_may_call(const StateData& state, const CommandDefinition& command,
                      std::span<const std::string_view> args) {
-  if (COTERIE_MUTANT("shard-script-calls-unchecked")) return true;
   if (is_publication(command) && state.shard->keeps_names) return true;
   if (command.reach == Reach::control) return state.shard->map != nullptr;
   if (command.reach != Reach::keys || looks_keys_up(command, args)) return false;
@@ -92,9 +87,7 @@ bool script_may_call(const StateData& state, const CommandDefinition& command,
 
 bool unchanged_in_group(const StateData& state, const Guard& guard) {
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
-  if (was_absent && Revision(guard.seen & ~seen_absent) < state.shard->slots_arrived &&
-      !COTERIE_MUTANT("shard-watch-misses-move"))
-    return false;
+  if (was_absent && Revision(guard.seen & ~seen_absent) < state.shard->slots_arrived) return false;
   return unchanged(state, guard);
 }
 
@@ -107,9 +100,7 @@ bool guards_hold_in_group(const StateData& state, std::string_view guards) {
 }
 
 void note_uses(const StateData& state, std::span<const std::string> keys) {
-  if (state.activity == nullptr || !state.activity->touches() ||
-      COTERIE_MUTANT("shard-fetch-is-no-use"))
-    return;
+  if (state.activity == nullptr || !state.activity->touches()) return;
   for (uint8_t db = 0; db < databases; ++db) {
     if (state.keyspace.records(db) == 0) continue;
     for (const std::string& key : keys) {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/format/log_time.h"
@@ -29,7 +28,7 @@ constexpr CommandDefinition after_loss_definitions[] = {
 
 std::vector<uint64_t> imports_within(const ShardState& shard, const SlotSet& within) {
   std::vector<uint64_t> found;
-  if (shard.imports == nullptr || COTERIE_MUTANT("shard-claim-ignores-import")) return found;
+  if (shard.imports == nullptr) return found;
   for (const auto& [from, source] : shard.imports->sources) {
     if (source.current != nullptr && !source.current->failed &&
         (slot_set_of(source.current->slots) & ~within).none())
@@ -54,7 +53,7 @@ void note_control_recovered(StateData& state, const CommandView& command) {
   map.groups[0].repair = GroupRecord::Repair::recovered;
   raise(map.version);
   shard.map = std::make_shared<const ShardMap>(std::move(map));
-  if (!COTERIE_MUTANT("shard-recovered-catalog-stays-behind")) raise(shard.catalog_version);
+  raise(shard.catalog_version);
   raise(shard.feeds_version);
 }
 
@@ -65,8 +64,7 @@ void claim_slots(StateData& state, const SlotRanges& claimed) {
   shard_for_write(state).owned |= arriving;
   const auto floor =
       revision_floor_at(add_ms(state.now_ms, state.settings.time_resets.revision_lead_ms));
-  if (floor && !COTERIE_MUTANT("shard-claimed-slots-repeat-tokens"))
-    state.revision = std::max(state.revision, *floor);
+  if (floor) state.revision = std::max(state.revision, *floor);
   begin_feed_epochs(state);
 }
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -106,7 +105,6 @@ bool read_budget(StateData& state, snapshot::FrameReader& in) {
   if (!stored || state.shard == nullptr || state.budget != nullptr ||
       !state.has(Feature::memory_by_need))
     return false;
-  if (COTERIE_MUTANT("shard-snapshot-without-shares")) stored->budget.shares = {};
   state.budget = std::make_shared<GroupBudget>(std::move(stored->budget));
   state.shard->sweep = std::move(stored->sweep);
   for (StoredReservation& one : stored->reservations)

@@ -1,8 +1,6 @@
 // See dry_run_copies.h.
 #include "coterie/server/state/sharding/dry_run_copies.h"
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::state {
 
 bool holds_locks(const StateData& state, const TransactionId& id, uint32_t locks) {
@@ -15,8 +13,7 @@ std::optional<Keyspace> DryRunCopies::take(const Rehearse& request) {
   const auto found = copies_.extract(request.id);
   if (!found || found.mapped().name != request.continues) return std::nullopt;
   // A key that was locked later may have changed since the copy was made.
-  if (found.mapped().locks != request.locks && !COTERIE_MUTANT("shard-trial-copy-older-than-lock"))
-    return std::nullopt;
+  if (found.mapped().locks != request.locks) return std::nullopt;
   return std::move(found.mapped().keys);
 }
 

@@ -3,7 +3,6 @@
 
 #include <optional>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -21,8 +20,7 @@ struct SweptKey {
 
 bool needs_sweep(const StateData& state) {
   return state.budget != nullptr && state.keyspace.next_deadline_ms() <= state.now_ms &&
-         removal_time_ms(state) <= state.now_ms - sweep_after_ms &&
-         !COTERIE_MUTANT("shard-lock-stops-all-expiry");
+         removal_time_ms(state) <= state.now_ms - sweep_after_ms;
 }
 
 // The first that is due from the sweep's place on, in the order of deadline, index and key.
@@ -62,7 +60,7 @@ void sweep_expired(StateData& state, uint64_t most, const Keyspace::Lost& on_los
     place.deadline_ms = next->entry.deadline_ms;
     place.index = next->index;
     place.key = next->entry.record->key();
-    if (is_locked(state, KeyPlace(place.key)) && !COTERIE_MUTANT("shard-sweep-takes-locked-key")) {
+    if (is_locked(state, KeyPlace(place.key))) {
       place.key.push_back('\0');  // the next possible key
       place.restart_at_ms = add_ms(place.restart_at_ms, 1);
       --most;

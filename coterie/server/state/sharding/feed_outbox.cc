@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stream.h"
@@ -23,7 +22,7 @@ struct FeedRules {
 uint64_t feed_horizon(const ShardState& shard, const Lock& lock) {
   uint64_t horizon = shard.feed_clock - 1;
   // Whoever holds other locks besides those of all slots changes no key here.
-  if (lock.all || COTERIE_MUTANT("shard-feed-passes-open-transaction")) return horizon;
+  if (lock.all) return horizon;
   for (const auto& [id, transaction] : shard.locks.all()) {
     if (transaction.stage == GroupTransaction::Stage::holding)
       horizon = std::min(horizon, transaction.clock - 1);
@@ -51,7 +50,7 @@ uint64_t tick_feed_clock(StateData& state, uint64_t least) {
 
 uint64_t clock_of_locked_key(const StateData& state, std::string_view key) {
   const LockTable& locks = state.shard->locks;
-  if (!locks.holds_any() || COTERIE_MUTANT("shard-feed-expiry-after-holder")) return 0;
+  if (!locks.holds_any()) return 0;
   const GroupTransaction* holder = locks.holder_of(lock_of_key(state.keyspace, KeyPlace(key)));
   return holder == nullptr ? 0 : holder->clock;
 }
@@ -64,7 +63,7 @@ void add_to_outbox(StateData& state, const FeedName& feed, FeedChunk chunk, uint
       outbox.bytes + bytes <= std::max(limit_bytes, FeedOutbox::chunk_bytes_max))
     return outbox.insert(std::move(chunk));
   outbox = {};
-  if (!COTERIE_MUTANT("shard-feed-loses-silently")) outbox.lost_until = shard.feed_clock;
+  outbox.lost_until = shard.feed_clock;
 }
 
 std::vector<WaitingEntries> waiting_entries(const StateData& state) {

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
@@ -115,8 +114,8 @@ uint64_t LockTable::oldest_acknowledged() const {
     if (one.stage != GroupTransaction::Stage::holding || one.is_home) continue;
     const bool has_keys = !one.locks.names.empty() && one.locks.names[0] >> slot_shift < slots;
     // The new owner of a slot takes writes before the old one learns that the move has committed.
-    const bool has_slots = !one.locks.slots.empty() && one.locks.slots[0].first < slots &&
-                           !one.shared && !COTERIE_MUTANT("shard-scan-reads-departed-slot");
+    const bool has_slots =
+        !one.locks.slots.empty() && one.locks.slots[0].first < slots && !one.shared;
     if ((has_keys || has_slots) &&
         !(one.is_staged() && decode_staged_part(one.parts).steps.empty()))
       oldest = oldest == 0 ? one.clock : std::min(oldest, one.clock);
@@ -145,7 +144,6 @@ std::vector<TransactionId> LockTable::waiting() const {
 
 int64_t LockTable::expiry_horizon_ms() const {
   int64_t horizon_ms = INT64_MAX;
-  if (COTERIE_MUTANT("shard-locked-key-expires")) return horizon_ms;
   for (const auto& [id, transaction] : transactions_) {
     if (transaction.stage == GroupTransaction::Stage::holding)
       horizon_ms = std::min(horizon_ms, transaction.since_ms);

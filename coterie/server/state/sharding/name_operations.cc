@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/sharding/name_sender.h"
@@ -69,8 +68,7 @@ bool may_seal(const ShardState& shard, const Seal& seal) {
            nullptr;
   };
   return shard.keeps_names && std::ranges::none_of(shard.locks.all(), holds_slots) &&
-         (std::ranges::none_of(seal.numbers, is_held) ||
-          COTERIE_MUTANT("shard-seal-ignores-locks"));
+         std::ranges::none_of(seal.numbers, is_held);
 }
 
 Reply run_seal(StateData& state, const Seal& seal) {
@@ -122,8 +120,7 @@ Reply run_void(StateData& state, const VoidNumbers& request) {
 }
 
 Reply run_heard(StateData& state, const Heard& news) {
-  if (!COTERIE_MUTANT("shard-tokens-drift-apart"))
-    state.revision = std::max(state.revision, news.revision);
+  state.revision = std::max(state.revision, news.revision);
   for (const MessageMark& message : news.messages) {
     std::vector<MessageMark>& heard = shard_for_write(state).messages_heard;
     auto known = std::ranges::lower_bound(heard, message.group, {}, &MessageMark::group);
@@ -186,7 +183,6 @@ void assume_verdict(StateData& scratch, const NameQuestion& question, const Name
 bool install_voided_numbers(StateData& state, const Payload& voided) {
   const auto clients = decode_voided(voided);
   if (!clients) return false;
-  if (COTERIE_MUTANT("shard-voided-number-runs")) return true;
   std::vector<FingerprintRecord> floors;
   for (const ClientRecord& client : *clients) {
     floors.push_back({FingerprintTable::fingerprint_of(client.name),

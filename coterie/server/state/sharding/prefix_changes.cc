@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -139,13 +138,12 @@ void apply_rehash(StateData& state, const RehashStep& step) {
     state.activity->list(KeyAccess::Kind::all_changed);
   if (step.import == 0) return;
   adopt_keys(state, step.import);
-  if (!COTERIE_MUTANT("shard-watch-misses-rehash"))
-    shard_for_write(state).slots_arrived = state.revision = state.revision.next();
+  shard_for_write(state).slots_arrived = state.revision = state.revision.next();
 }
 
 void write_prefixes(const StateData& state, snapshot::FrameWriter& frame) {
   const Payload bytes = stored_prefixes(state);
-  if (bytes.empty() || COTERIE_MUTANT("shard-snapshot-without-prefixes")) return;
+  if (bytes.empty()) return;
   frame.begin(snapshot::FrameKind::prefixes);
   frame.put_bytes(bytes.view());
   frame.end();

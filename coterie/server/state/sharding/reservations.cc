@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
@@ -68,17 +67,13 @@ bool may_add_data(const CommandDefinition& command, std::span<const std::string_
 
 void reserve_budget(StateData& state, const TransactionId& id, const BudgetUse& growth) {
   const BudgetUse gains = growth.gains();
-  if (state.budget == nullptr || (gains.bytes == 0 && gains.quotas.empty()) ||
-      COTERIE_MUTANT("shard-growth-not-reserved"))
-    return;
+  if (state.budget == nullptr || (gains.bytes == 0 && gains.quotas.empty())) return;
   shard_for_write(state).reservations[id].reserved.add(gains);
   budget_for_write(state).reserved.add(gains);
 }
 
 void release_budget(StateData& state, const TransactionId& id) {
-  if (state.budget == nullptr || !state.shard->reservations.contains(id) ||
-      COTERIE_MUTANT("shard-reservation-stays"))
-    return;
+  if (state.budget == nullptr || !state.shard->reservations.contains(id)) return;
   const auto released = shard_for_write(state).reservations.extract(id);
   GroupBudget& budget = budget_for_write(state);
   budget.reserved.add(released.mapped().reserved, -1);

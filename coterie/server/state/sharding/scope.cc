@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -188,8 +187,7 @@ void Scope::add_for_all_groups(const CommandDefinition& command,
 
 void Scope::add_backlog(const CommandTable& table, std::span<const std::string_view> args) {
   control = needs_transaction = true;
-  if (!COTERIE_MUTANT("shard-eventual-without-lock"))
-    names.push_back(fmt::format("eventual {}", args[0]));
+  names.push_back(fmt::format("eventual {}", args[0]));
   if (!args[2].empty()) return;
   std::vector<std::string_view> own_args;
   for (const std::string_view bytes : args.subspan(words_before_delivered_writes)) {
@@ -206,7 +204,7 @@ void Scope::add_import(const CommandTable& table, std::span<const std::string_vi
   control = true;
   if (same_word(args[0], "status")) return;
   needs_transaction = true;
-  if (!COTERIE_MUTANT("shard-import-step-without-lock")) names.emplace_back("import");
+  names.emplace_back("import");
   if (!same_word(args[0], "step") || args.size() < words_before_commands) return;
   const auto commands = imported_commands(table, args.subspan(words_before_commands), UINT16_MAX);
   for (size_t i = 0; commands && i < commands->size(); ++i) {

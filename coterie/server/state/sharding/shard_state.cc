@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -105,7 +104,6 @@ void visit_stored_forms(const ShardState& shard, const Visit& visit) {
 bool read_outbox(ShardState& shard, snapshot::FrameReader& in) {
   auto stored = from_wire<StoredOutbox>(Payload::copy_of(in.get_bytes()));
   if (!stored || stored->feed.db >= databases) return false;
-  if (COTERIE_MUTANT("shard-feed-outboxes-not-in-snapshot")) return true;
   FeedOutbox& outbox = shard.outboxes[stored->feed];
   outbox.lost_until = std::max(outbox.lost_until, stored->lost_until);
   if (stored->chunk) outbox.insert(*std::move(stored->chunk));
@@ -191,7 +189,6 @@ bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
     if (one.shares.empty()) return false;
     shard.view_shares[one.view] = std::move(one.shares);
   }
-  if (COTERIE_MUTANT("shard-snapshot-without-locks")) stored->transactions.clear();
   for (GroupTransaction& transaction : stored->transactions) {
     if (!shard.locks.restore(std::move(transaction))) return false;
   }

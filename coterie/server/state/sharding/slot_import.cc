@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::state {
@@ -57,7 +56,6 @@ const SlotImports::Source* find_import_source(const StateData& state, GroupId so
 
 // The Lock of an import names no other slots.
 bool is_import_locked(const StateData& state, const SlotImport& import) {
-  if (COTERIE_MUTANT("shard-locked-import-replaced")) return false;
   return std::ranges::any_of(state.shard->locks.all(), [&](const auto& entry) {
     const GroupTransaction& transaction = entry.second;
     return transaction.stage != GroupTransaction::Stage::committed &&
@@ -163,7 +161,6 @@ Reply import_records(StateData& state, const ImportRecords& records) {
     import.receiver = SlotReceiver(slot_set_of(import.slots));
     return reply_error("ERR malformed records in an import of slots");
   }
-  if (COTERIE_MUTANT("shard-imported-keys-visible")) show_imported_keys(state, import);
   return reply_integer(static_cast<int64_t>(import.receiver.digest()));
 }
 
@@ -186,8 +183,7 @@ void adopt_slots(StateData& state, uint64_t import) {
   const auto arrived = std::exchange(import_source_for_write(state, found.source).current, nullptr);
   show_imported_keys(state, *arrived);
   shard_for_write(state).owned |= slot_set_of(arrived->slots);
-  if (!COTERIE_MUTANT("shard-key-revision-above-counter"))
-    state.revision = std::max(state.revision, arrived->receiver.highest_revision());
+  state.revision = std::max(state.revision, arrived->receiver.highest_revision());
 }
 
 void adopt_keys(StateData& state, uint64_t import) {
@@ -199,7 +195,7 @@ void adopt_keys(StateData& state, uint64_t import) {
 }
 
 void give_up_slots(StateData& state, const SlotSet& given) {
-  if (!COTERIE_MUTANT("shard-source-keeps-keys")) drop_keys_of(state.keyspace, given);
+  drop_keys_of(state.keyspace, given);
   shard_for_write(state).owned &= ~given;
 }
 
@@ -232,8 +228,7 @@ void add_imports_to(Digest& digest, const StateData& state) {
 }
 
 ImportFrames::ImportFrames(const StateData& frozen) {
-  if (frozen.shard != nullptr && !COTERIE_MUTANT("shard-snapshot-without-imports"))
-    imports_ = frozen.shard->imports;
+  if (frozen.shard != nullptr) imports_ = frozen.shard->imports;
 }
 
 bool ImportFrames::write_next(snapshot::FrameWriter& frame) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::state {
 
@@ -27,7 +26,7 @@ Verdict verdict_of(const TransactionId& id, std::span<const Terms> votes) {
     all.clock = std::max(all.clock, one.clock);
     all.before_ms = std::min(all.before_ms, one.before_ms);
   }
-  return {id, all.time_ms < all.before_ms || COTERIE_MUTANT("shard-vote-outlives-deadline"), all};
+  return {id, all.time_ms < all.before_ms, all};
 }
 
 Part part_of(const StagedPart& staged, const Verdict& verdict) {
@@ -36,7 +35,7 @@ Part part_of(const StagedPart& staged, const Verdict& verdict) {
       .group = {}, .time_ms = terms.time_ms, .revision = terms.revision, .clock = terms.clock};
   if (auto kept = decode_parts(staged.steps); kept && !kept->empty())
     part.steps = std::move(kept->front().steps);
-  if (!staged.indivisible || COTERIE_MUTANT("shard-staged-at-several-times")) return part;
+  if (!staged.indivisible) return part;
   for (Step& step : part.steps) {
     if (auto* command = std::get_if<CommandStep>(&step)) command->time_ms = terms.time_ms;
   }

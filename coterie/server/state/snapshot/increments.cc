@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::state {
 
 namespace {
@@ -87,7 +85,6 @@ bool SnapshotParts::counts(snapshot::FrameKind kind, snapshot::FrameReader in, s
 void SnapshotParts::end_part() {
   awaited_ = std::exchange(since_, {});
   if (!awaited_) return;
-  if (COTERIE_MUTANT("increment-hides-only-next-part")) newer_.clear();
   newer_.try_emplace(own_.bits(), own_.bits()).first->second.add(own_);
   own_ = PlaceRanges();
 }

@@ -5,7 +5,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/crc32c.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
@@ -275,7 +274,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   write_feeds(state, frame);
   write_views(state, frame);
   write_shard_state(state, frame);
-  if (state.users != nullptr && !COTERIE_MUTANT("acl-snapshot-without-users")) {
+  if (state.users != nullptr) {
     frame.begin(FrameKind::users);
     const Payload users = Payload::copy_of(state.users->encode());
     if (frame.put_bytes_or_tail(users.view())) keep_tail(users);
@@ -320,7 +319,7 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
 bool SnapshotSource::Impl::pass_over(const Record& record) {
   constexpr uint64_t work_of_key = 8, work_of_name = 32;
   passed_bytes += work_of_key;
-  if (state.stored_values == nullptr || COTERIE_MUTANT("increment-keeps-no-values")) return true;
+  if (state.stored_values == nullptr) return true;
   passed_bytes += work_of_name * keep_stored(record.value, part, checkpoint);
   return part == 0;
 }
@@ -333,7 +332,7 @@ void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) 
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));
   frame.put(record.revision.value);
-  frame.put(COTERIE_MUTANT("snapshot-without-deadlines") ? no_deadline : record.deadline_ms());
+  frame.put(record.deadline_ms());
   frame.put(record.value.elements());
   frame.put_bytes(record.key());
   element = 0;
@@ -364,8 +363,7 @@ void SnapshotSource::Impl::put_sessions(FrameWriter& frame) {
   const auto& all = state.sessions.all();
   if (in_session != 0) return put_session_replies(frame, all.at(SessionId(in_session)));
   const auto next = all.lower_bound(SessionId(next_session));
-  if (next == all.end() || COTERIE_MUTANT("snapshot-without-sessions"))
-    return go_on(Stage::waiters);
+  if (next == all.end()) return go_on(Stage::waiters);
   const auto& [id, session] = *next;
   frame.begin(FrameKind::session);
   frame.put(id.value);
@@ -407,9 +405,7 @@ void SnapshotSource::Impl::put_session_replies(FrameWriter& frame, const Session
 }
 
 void SnapshotSource::Impl::put_waiter(FrameWriter& frame) {
-  if (rank == state.waiters.size() || COTERIE_MUTANT("snapshot-without-waiters") ||
-      COTERIE_MUTANT("snapshot-without-sessions"))
-    return go_on(Stage::once);
+  if (rank == state.waiters.size()) return go_on(Stage::once);
   state.waiters.visit(rank++, [&](const Waiter& waiter) {
     if (waiter.offer) {
       frame.begin(FrameKind::offer);
@@ -432,8 +428,7 @@ void SnapshotSource::Impl::put_waiter(FrameWriter& frame) {
 }
 
 void SnapshotSource::Impl::put_once(FrameWriter& frame) {
-  if (rank == state.once.clients() || COTERIE_MUTANT("snapshot-without-once"))
-    return go_on(Stage::once_retired);
+  if (rank == state.once.clients()) return go_on(Stage::once_retired);
   state.once.visit(rank, [&](const OnceClient& client) {
     if (part == 0) {
       frame.begin(FrameKind::once_client);
@@ -471,8 +466,7 @@ void SnapshotSource::Impl::put_fence(FrameWriter& frame) {
 }
 
 void SnapshotSource::Impl::put_script(FrameWriter& frame) {
-  if (rank < state.scripts.size() && !COTERIE_MUTANT("snapshot-without-scripts"))
-    return state.scripts.write(rank++, frame);
+  if (rank < state.scripts.size()) return state.scripts.write(rank++, frame);
   if (part < state.libraries.size()) return state.libraries.write(part++, frame);
   go_on(Stage::creations);
 }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/values/stream.h"
@@ -39,8 +38,7 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
   frame.begin(snapshot::FrameKind::stored_record);
   frame.put(db);
   frame.put(record.revision.value);
-  frame.put(COTERIE_MUTANT("tiering-checkpoint-without-deadlines") ? no_deadline
-                                                                   : record.deadline_ms());
+  frame.put(record.deadline_ms());
   frame.put_bytes(record.key());
   write_name(frame, record.value.stored(), checkpoint);
   for (const auto& index : indexes) {

@@ -8,7 +8,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/portable_math.h"
 #include "coterie/base/random.h"
 
@@ -78,7 +77,6 @@ bool BloomFilter::contains(const HashValue& fields, std::string_view item) const
       has_all = (block->view()[bit / 8] >> bit % 8 & 1) != 0;
     }
     if (has_all) return true;
-    if (COTERIE_MUTANT("search-filter-forgets-layers")) break;
   }
   return false;
 }

@@ -1,7 +1,6 @@
 // See values/hash.h.
 #include "coterie/server/state/values/hash.h"
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
@@ -180,8 +179,6 @@ HashValue HashValue::sorted_by_place() const {
 
 bool HashValue::set(std::string_view field, std::string_view value, int64_t deadline_ms,
                     FieldOrder order) {
-  if (COTERIE_MUTANT("hset-keeps-field-deadline") && deadline_ms == no_deadline)
-    deadline_ms = this->deadline_ms(field);
   if (is_packed()) {
     if (const auto is_new = form_.packed().set(field, value, deadline_ms, order)) return *is_new;
   }

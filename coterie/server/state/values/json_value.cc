@@ -9,7 +9,6 @@
 #include <optional>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/text/utf8.h"
 #include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/node.h"
@@ -119,10 +118,6 @@ bool read_stored_subtree(snapshot::FrameReader& in, uint64_t& left, StoredNode& 
       return false;
   }
   out.node = children.finish();
-  if (COTERIE_MUTANT("json-snapshot-loses-order") && is_object && out.node.size() > 1) {
-    Bytes first(out.node.name_at(0));
-    out.node.set(std::move(first), out.node.erase(0));
-  }
   return true;
 }
 

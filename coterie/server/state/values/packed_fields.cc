@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/values/deadlines.h"
 
 namespace coterie::state {
@@ -154,7 +153,7 @@ bool PackedFields::store_deadline(size_t index, int64_t deadline_ms) {
 
 void PackedFields::erase(Pairs::Cursor field) {
   if (has_deadlines()) store_deadline(index_of(field), no_deadline);
-  if (!COTERIE_MUTANT("packed-deadline-changes-field")) shift_indexes(index_of(field), -1);
+  shift_indexes(index_of(field), -1);
   pairs_.erase(field);
 }
 

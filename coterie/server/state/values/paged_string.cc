@@ -7,7 +7,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
@@ -39,7 +38,6 @@ void PagedString::overwrite(uint64_t offset, std::string_view bytes) {
       if (page.empty()) page = Bytes(zero_page);
       std::memcpy(page.mutable_data() + within, part.data(), part.size());
     }
-    if (COTERIE_MUTANT("paged-write-ends-with-page")) return;
     offset += part.size();
     bytes.remove_prefix(part.size());
   }

@@ -6,7 +6,6 @@
 #include <new>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/size_class.h"
@@ -48,9 +47,7 @@ size_t room_for(const Value& value, size_t others) {
                                      : room_for(Value::class_bytes(value.type()), others);
 }
 
-bool is_shared(uint32_t references) {
-  return references > 1 && !COTERIE_MUTANT("shared-record-overwritten");
-}
+bool is_shared(uint32_t references) { return references > 1; }
 
 // Null while it is empty. It has no destructor, since records are still released when a thread ends.
 thread_local std::map<const Record*, uint64_t>* excess_references = nullptr;

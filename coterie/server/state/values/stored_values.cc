@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/reclaim.h"
@@ -36,7 +35,7 @@ bool StoredValue::is_cached() const { return cached != nullptr && cached->is_loa
 const Value& StoredValue::content() {
   if (!is_cached()) {
     COTERIE_ASSERT(table->storage() != nullptr);
-    if (!COTERIE_MUTANT("tiering-load-evicts-nothing")) table->make_room_for(heap);
+    table->make_room_for(heap);
     table->storage()->load(*this);
   } else if (!cached->is_fetched || cached->holds == 0) {  // the first use earns no second chance
     cached->is_used = true;
@@ -145,7 +144,7 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
 
 StoredRef StoredValues::store(const Value& value) {
   const uint64_t count = value.is(ValueType::string) ? value.string_size() : value.elements();
-  return store({.digest = value.digest() + (COTERIE_MUTANT("tiering-changes-digest") ? 1 : 0),
+  return store({.digest = value.digest(),
                 .count = static_cast<uint32_t>(count),
                 .type = static_cast<uint8_t>(value.type())},
                value);
@@ -183,8 +182,7 @@ bool StoredValues::fill(StoredValue& value, std::string_view content) {
 void StoredValues::release(StoredValue& value) {
   cache.drop(value);
   if (value.is_retired) return;
-  if (value.checkpoint >= oldest_checkpoint_ && storage_ != nullptr &&
-      !COTERIE_MUTANT("tiering-checkpoint-keeps-nothing")) {
+  if (value.checkpoint >= oldest_checkpoint_ && storage_ != nullptr) {
     value.is_retired = true;
     retired_.push_back(&value);
     retired_bytes_ += value.nominal;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/from_malloc.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/values/stream_value.h"
@@ -130,7 +129,6 @@ StreamId read_id(FrameReader& in) { return {in.get<uint64_t>(), in.get<uint64_t>
 bool read_counters(FrameReader& in, Stream& stream) {
   stream.last_id = read_id(in);
   stream.highest_deleted = read_id(in);
-  if (COTERIE_MUTANT("snapshot-without-highest-deleted")) stream.highest_deleted = {};
   stream.entries_added = in.get<uint64_t>();
   const StreamProducers::Retention retention{in.get<uint32_t>(), in.get<uint32_t>()};
   stream.producers.set_retention(retention);
@@ -147,7 +145,6 @@ bool read_block(FrameReader& in, Stream& stream) {
   block.last_added = read_id(in);
   block.entries = in.get<uint32_t>();
   block.added = in.get<uint32_t>();
-  if (COTERIE_MUTANT("snapshot-without-trimmed")) block.added = block.entries;
   block.redis_bytes = in.get<uint32_t>();
   block.packed = BlockBytes(in.get_bytes());
   return block.count(StreamRange::after(stream.last_id)) == 0 &&
@@ -192,7 +189,6 @@ bool read_pending(FrameReader& in, StreamGroup& group) {
   if (group.pending().find(id) != nullptr) return false;
   if (delivered_ms < 0) return group.restore_released(id, delivered_ms, deliveries), rank == 0;
   if (rank >= group.consumers().size()) return false;
-  if (COTERIE_MUTANT("snapshot-without-pending")) return true;
   const Bytes consumer = group.consumers().at(rank)->name;
   group.assign(id, group.consumer(consumer.view()), delivered_ms, deliveries);
   return true;

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/values/stored_values.h"
 
@@ -152,9 +151,7 @@ void StreamEntries::change_form(uint64_t rank, BlockBytes packed) {
 
 void StreamEntries::count_change(StoredValues& values, uint64_t bytes) {
   values.changing_bytes += bytes;
-  if (values.changing_bytes <= values.limits.changing_bytes_max ||
-      COTERIE_MUTANT("tiering-changed-blocks-stay"))
-    return;
+  if (values.changing_bytes <= values.limits.changing_bytes_max) return;
   const uint64_t kept_bytes =
       unstored_bytes_ - std::min(unstored_bytes_, std::exchange(values.changing_bytes, 0));
   for (uint64_t rank = 0; unstored_bytes_ > kept_bytes; ++rank) {

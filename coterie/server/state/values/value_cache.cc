@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/mover.h"
 
 namespace coterie::state {
@@ -63,7 +62,6 @@ void ValueCache::drop(StoredValue& stored) {
 void ValueCache::trim(uint64_t bytes_max) {
   // If all have been used, a whole round would take long.
   constexpr unsigned chances_in_a_row_max = 64;
-  if (COTERIE_MUTANT("tiering-cache-never-trimmed")) return;
   for (unsigned chances = 0; bytes_ > bytes_max && ring_.newer != &ring_;) {
     CachedValue& oldest = *ring_.newer;
     unlink(oldest);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/state_data.h"
@@ -35,8 +34,7 @@ bool may_use_all_keys(const StateData& state, uint32_t user) {
 
 Denial denial_of_feed(const StateData& state, uint32_t user, const CommandDefinition& command,
                       const Feed& feed) {
-  if (!may_read_prefixes(state, user, feed) && !COTERIE_MUTANT("tenant-feed-read-unchecked"))
-    return Denial::feed_prefixes;
+  if (!may_read_prefixes(state, user, feed)) return Denial::feed_prefixes;
   const bool removes = command.has(trait_shortens_feed);
   return removes && !may_manage_feed(state, user, feed) ? Denial::feed_owner : Denial::none;
 }

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/changes/view_scan.h"
@@ -160,7 +159,7 @@ Result<void> view_renew(Execution& x) {
   COTERIE_TRY(old, require_lease(x));
   ViewLease lease = *old;
   lease.ttl_ms = ttl_ms.value_or(lease.ttl_ms);
-  if (!COTERIE_MUTANT("view-renewal-ignored")) lease.deadline_ms = x.now_ms() + lease.ttl_ms;
+  lease.deadline_ms = x.now_ms() + lease.ttl_ms;
   store_view(x.state_for_write(), std::move(lease));
   x.reply().simple("OK");
   return {};
@@ -217,9 +216,7 @@ Result<ViewRead> begin_read(Execution& x, std::string_view cursor) {
         "VIEWLOST this node has no copy of the view: it has restarted or loaded a snapshot, or "
         "views have pinned more than view-memory or than the node could spare");
   }
-  if (COTERIE_MUTANT("view-reads-live-keys")) keys = &x.state().keyspace;
   ViewRead read{*lease, *keys, lease->time_ms, nullptr, cursor};
-  if (COTERIE_MUTANT("view-expires-by-present")) read.time_ms = x.now_ms();
   if (const acl::User* user = restrictions_of(x)) read.may_read = KeyReader(*user, x.command());
   return read;
 }

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
@@ -168,7 +167,6 @@ std::vector<size_t> in_order_of_change(const std::vector<Match>& matches) {
   const auto is_same = [&](size_t a, size_t b) {
     return matches[a].location == matches[b].location;
   };
-  if (COTERIE_MUTANT("json-repeated-match-changed-twice")) return order;
   order.erase(std::unique(order.begin(), order.end(), is_same), order.end());
   return order;
 }

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/json/request.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -21,7 +20,7 @@ void merge_patch(Node& target, const Node& patch) {
     target = patch;
     return;
   }
-  if (!target.is(Kind::object) || COTERIE_MUTANT("json-merge-replaces")) target = Node::object();
+  if (!target.is(Kind::object)) target = Node::object();
   patch.visit(0, [&](uint32_t, const std::string_view* name, const Node& value) {
     const std::optional<uint32_t> rank = target.rank_of(*name);
     if (value.is(Kind::null)) {
@@ -180,10 +179,8 @@ Result<void> json_del(Request& request) {
     Node& changed = edit.change().json().root();
     for (const size_t i : order) {
       const std::span<const uint32_t> location = matches[i].location;
-      changed.change(location.first(location.size() - 1), [&](Node& parent) {
-        const bool shifted = COTERIE_MUTANT("json-delete-shifts-indexes") && i != order.back();
-        parent.erase(shifted ? std::min(location.back() + 1, parent.size() - 1) : location.back());
-      });
+      changed.change(location.first(location.size() - 1),
+                     [&](Node& parent) { parent.erase(location.back()); });
     }
     edit.notify(event);
   }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -147,11 +146,10 @@ Result<void> search_copy(Execution& x) {
   const SearchCopies::Copy* copy =
       copies != nullptr ? copies->find(question.search, applied) : nullptr;
   Scan::Setting setting = setting_of(x, request);
-  if (copy != nullptr && copy->values == setting.values &&
-      !COTERIE_MUTANT("search-forgets-its-moment")) {
+  if (copy != nullptr && copy->values == setting.values) {
     setting = {copy->keys, copy->keys.index_with(request.schema), copy->values, copy->now_ms,
                setting.bytes_max};
-  } else if (x.state().applied != applied && !COTERIE_MUTANT("search-forgets-its-moment")) {
+  } else if (x.state().applied != applied) {
     return x.reply().null(), Result<void>();
   }
   setting.of_all = question.statistics;
@@ -262,7 +260,7 @@ bool Gathering::take(std::span<const Reply> answers) {
         from_wire<Findings>(answer.slice(begin, std::max(answer.size(), begin + 2) - begin - 2));
     if (!findings)
       return end_with(reply_error("ERR a group has sent a malformed part of the result"));
-    if (all.empty() || !COTERIE_MUTANT("search-scores-by-one-group")) sum.add(findings->statistics);
+    sum.add(findings->statistics);
     all.push_back(*std::move(findings));
   }
   if (std::exchange(impl_->question.statistics, sum) != sum) return false;

@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/search/vector_sets.h"
 #include "coterie/server/state/json/text.h"
@@ -94,7 +93,6 @@ class ElementScan final : public LargeReply {
     if (best_.size() > choice_.count) best_.erase(std::prev(best_.end()));
     if (best_.size() < choice_.count) return;
     choice_.distance_most = best_.rbegin()->first;
-    if (COTERIE_MUTANT("search-bounds-by-nearest")) choice_.distance_most = best_.begin()->first;
   }
 
   void write_best(ReplyBuilder& reply) const {

@@ -9,7 +9,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/json/path/characters.h"
 #include "coterie/server/state/json/path/path.h"
 #include "coterie/server/state/json/path/pattern.h"
@@ -217,7 +216,6 @@ class PathEvaluator {
     if (operand.form == Form::several) {
       std::deque<NodeRef>& nodes = side.several.emplace();
       Selection selection{.nodes = &nodes};
-      if (COTERIE_MUTANT("json-filter-compares-first-only")) selection.wanted = 1;
       select(operand.from_root ? root_ : current, operand.query, selection);
       if (nodes.empty()) side.several.reset();
     } else {

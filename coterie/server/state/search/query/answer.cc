@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::state::search {
@@ -32,9 +31,7 @@ bool Answer::merge(int64_t& work) {
       Row& row = findings_[i].rows[merged_[i]];
       const int order =
           best == nullptr ? -1 : compare(row.rank, best->rank, request_.is_rank_descending());
-      if (order < 0 ||
-          (order == 0 && row.key < best->key && !COTERIE_MUTANT("search-ties-by-group")))
-        best = &row, from = i;
+      if (order < 0 || (order == 0 && row.key < best->key)) best = &row, from = i;
     }
     if (best == nullptr) break;
     rows_.push_back(std::move(*best));

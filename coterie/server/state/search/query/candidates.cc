@@ -5,8 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "coterie/base/mutant.h"
-
 namespace coterie::state::search {
 
 Candidates::Candidates(const Postings& postings, const Query& query)
@@ -66,8 +64,8 @@ auto Candidates::ranges_for(const Condition& condition) -> Ranges {
   } else if (condition.kind == any_of) {
     for (const Condition& part : condition.parts) {
       const Ranges more = ranges_for(part);
-      if (!more && !COTERIE_MUTANT("search-union-drops-negation")) return std::nullopt;
-      if (more) found->insert(found->end(), more->begin(), more->end());
+      if (!more) return std::nullopt;
+      found->insert(found->end(), more->begin(), more->end());
     }
   } else if (condition.kind != stop_word) {
     found.reset();

@@ -1,7 +1,6 @@
 // See unindexed.h.
 #include "coterie/server/state/search/query/unindexed.h"
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state::search {
@@ -25,8 +24,7 @@ void Unindexed::examine(const Record& record, const NumberedDocument* outdated, 
 
 bool Unindexed::advance(int64_t& work, const Visit& visit) {
   const auto lists = keys_.due_indexes(0);
-  for (; list_ < lists.size() && !COTERIE_MUTANT("search-finds-expired-keys");
-       ++list_, next_ms_ = INT64_MIN) {
+  for (; list_ < lists.size(); ++list_, next_ms_ = INT64_MIN) {
     while (const auto due = lists[list_]->first_from(next_ms_, next_key_)) {
       if (due->deadline_ms > now_ms_) break;
       if (work <= 0) return false;
@@ -39,7 +37,7 @@ bool Unindexed::advance(int64_t& work, const Visit& visit) {
         examine(record, outdated, work, visit);
     }
   }
-  if (index_.backlog.empty() || COTERIE_MUTANT("search-ignores-backlog")) return true;
+  if (index_.backlog.empty()) return true;
   for (; slot_ < slots; slot_ = keys_.next_used_slot(0, slot_), rank_ = 0) {
     const Keyspace::SlotTable* table =
         (*index_.backlog.slots)[slot_] ? keys_.slot_table(0, slot_) : nullptr;
