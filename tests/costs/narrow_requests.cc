@@ -211,7 +211,7 @@ const std::vector<Family>& families() {
 
 bool works_on(const state::CommandDefinition& command, const Family& family) {
   const auto has_group = [&](const Family& one) {
-    return std::ranges::count(split(std::string(one.groups)), command.group) > 0;
+    return std::ranges::count(split(std::string(one.groups)), name_of(command.family)) > 0;
   };
   if (std::ranges::any_of(families(), has_group)) return has_group(family);
   return !command.keys.empty() || command.nested_at != 0 || family.has_many_keys;

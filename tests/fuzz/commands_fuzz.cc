@@ -17,7 +17,7 @@ bool is_data_command(const LogDriver::Words& words) {
   const std::vector<std::string_view> views(words.begin(), words.end());
   const CommandDefinition* command = command_table().find(views);
   return command != nullptr && command->kind != CommandClass::internal &&
-         command->group != "scripting";
+         name_of(command->family) != "scripting";
 }
 
 void check(const std::string& text) {

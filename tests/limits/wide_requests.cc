@@ -215,7 +215,7 @@ std::vector<Words> requests_to_fill(const Family& family) {
 
 bool works_on(const CommandDefinition& command, const Family& family) {
   const auto has_group = [&](const Family& one) {
-    return std::ranges::count(split(std::string(one.groups)), command.group) > 0;
+    return std::ranges::count(split(std::string(one.groups)), name_of(command.family)) > 0;
   };
   return has_group(family) || std::ranges::none_of(families(), has_group);
 }

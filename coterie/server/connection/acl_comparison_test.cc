@@ -228,7 +228,9 @@ TEST(AclCategories, AreTheSameInBothTables) {
   for (const CommandDefinition* command : commands_and_subcommands()) {
     const CommandDefinition* of_state = state::command_by_number(command->number);
     if (of_state == nullptr) continue;
-    if (of_state->kind == state::CommandClass::connection && of_state->group.empty()) continue;
+    if (of_state->kind == state::CommandClass::connection &&
+        of_state->family == state::Family::none)
+      continue;
     EXPECT_EQ(command_table().categories_of(*command),
               state::command_table().categories_of(*of_state))
         << command->name;

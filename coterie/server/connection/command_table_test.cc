@@ -124,11 +124,12 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
                                               "client|capa",       "client|maint_notifications",
                                               "cluster|myshardid", "script|show"};
   for (const CommandDefinition* command : command_table().all()) {
-    if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;
+    if (command->kind == state::CommandClass::internal || name_of(command->family) == "coterie")
+      continue;
     if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
-    if (command->group == "search") continue;                                 // of a module
+    if (name_of(command->family) == "search") continue;                       // of a module
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
-    if (command->group == "hash" && command->feature_level >= 4) continue;
+    if (name_of(command->family) == "hash" && command->feature_level >= 4) continue;
     if (command->exact_arity_below != 0) continue;
     if (command->name == "xcfgset" || command->name == "hotkeys") continue;  // of Redis 8.6
     if (command->feature_level >= 5) continue;                               // of Redis 8.2 to 8.8

@@ -93,7 +93,8 @@ std::string page() {
     text +=
         fmt::format("\n## {}\n\n| command | what it does | class |\n|---|---|---|\n", group.title);
     for (const CommandDefinition* command : command_table().all()) {
-      if (command->kind == CommandClass::internal || command->group != group.name) continue;
+      if (command->kind == CommandClass::internal || name_of(command->family) != group.name)
+        continue;
       const std::string arguments =
           command->arguments.empty() ? "" : " " + cell(command->arguments);
       text += fmt::format("| `{}{}` | {} | {} |\n", upper_of(command->name), arguments,

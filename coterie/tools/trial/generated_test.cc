@@ -61,7 +61,8 @@ TEST(GeneratedCommands, EveryDataCommandSucceedsAndIsJudged) {
 TEST(GeneratedCommands, EveryJsonCommandSucceedsAndIsJudged) {
   Names unjudged;
   for (const state::CommandDefinition* command : state::all_commands()) {
-    if (command->group == "json" && is_data_command(*command)) unjudged.emplace(command->name);
+    if (name_of(command->family) == "json" && is_data_command(*command))
+      unjudged.emplace(command->name);
   }
   ASSERT_GT(unjudged.size(), 20u);
   for (uint64_t seed = 1; seed <= 3; ++seed) {

@@ -116,7 +116,7 @@ std::vector<const CommandDefinition*> commands_and_subcommands() {
 }
 
 std::string_view group_of(const CommandDefinition& command) {
-  return command_table().outer_of(command).group;
+  return name_of(command_table().outer_of(command).family);
 }
 
 std::span<const std::string_view> acl_categories() { return state::acl::category_names; }

@@ -107,8 +107,7 @@ struct CommandDefinition {
   // Of an internal command: what a client sends to cause it, and needs permission for. If this names
   // no subcommand, the first argument does.
   std::string_view sent_as = {};
-  Family family = Family::none;
-  std::string_view group = name_of(family);  // where the documentation lists it
+  Family family = Family::none;  // also where the documentation lists it
   // AclCategory, besides those that follow from the flags. 0: the one of its family;
   // for a subcommand, those of its command.
   uint32_t categories = 0;

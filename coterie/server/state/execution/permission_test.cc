@@ -123,7 +123,7 @@ TEST(Permissions, CategoriesAndKeysOfCommandsNeverChange) {
   for (uint32_t number = 1; number <= UINT16_MAX; ++number) {
     const CommandDefinition* command = command_by_number(static_cast<uint16_t>(number));
     if (command == nullptr || command->kind == CommandClass::internal ||
-        (command->kind == CommandClass::connection && command->group.empty()))
+        (command->kind == CommandClass::connection && command->family == Family::none))
       continue;
     rows[std::string(command->name)] = row_of(*command);
   }

@@ -25,9 +25,9 @@ std::span<const workload::CommandSyntax> data_commands() {
           {command.name, group, command.arguments, command.kind == state::CommandClass::read});
     };
     for (const state::CommandDefinition* command : state::all_commands()) {
-      add(*command, command->group);
+      add(*command, name_of(command->family));
       for (const state::CommandDefinition& subcommand : command->subcommands)
-        add(subcommand, command->group);
+        add(subcommand, name_of(command->family));
     }
     return found;
   }();

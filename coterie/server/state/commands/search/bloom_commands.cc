@@ -153,7 +153,6 @@ Result<void> bf_info(Execution& x) {
 constexpr CommandDefinition of_filter(CommandDefinition command) {
   command.feature_level = first_level_of(Feature::bloom_filters);
   command.family = Family::bloom;
-  command.group = name_of(command.family);
   command.script_cost = {CostUnit::words, 200};
   return of_one_key(command);
 }

@@ -152,7 +152,6 @@ constexpr CommandDefinition defining(CommandDefinition command) {
   command.reach = command.split == Split::documents ? Reach::everything : Reach::control;
   command.traits |= trait_of_indexes | trait_changes_catalog;
   command.family = Family::search;
-  command.group = name_of(command.family);
   return command;
 }
 

@@ -168,7 +168,6 @@ constexpr CommandDefinition querying(CommandDefinition command) {
   command.split = Split::findings;
   command.traits |= trait_of_indexes;
   command.family = Family::search;
-  command.group = name_of(command.family);
   command.run = handler<ft_query>;
   return command;
 }

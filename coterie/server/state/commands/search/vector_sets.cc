@@ -190,7 +190,6 @@ void vrandmember(Execution& x) {
 constexpr CommandDefinition of_vector_set(CommandDefinition command) {
   command.feature_level = first_level_of(Feature::vector_sets);
   command.family = Family::vector_set;
-  command.group = name_of(command.family);
   return of_one_key(command);
 }
 
