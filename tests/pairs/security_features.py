@@ -10,7 +10,7 @@ import redis
 from certificates import Authority
 from feature import Feature
 from harness import PATIENCE_S, files_below, wait_until
-from test_encryption import new_key, up_to_date
+from security.test_encryption import new_key, up_to_date
 
 
 class Users(Feature):

@@ -1,5 +1,5 @@
 // Sessions over a pair of sockets, and credentials that follow their files. Bad files and bad
-// certificates are tried on the real server, in tests/e2e/test_tls.py.
+// certificates are tried on the real server, in tests/e2e/security/test_tls.py.
 #include <filesystem>
 
 #include <gmock/gmock.h>

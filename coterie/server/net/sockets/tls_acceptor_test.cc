@@ -1,5 +1,5 @@
 // The budget for handshakes that two ports share. Everything else about the acceptor is tried on the
-// real server, in tests/e2e/test_tls.py.
+// real server, in tests/e2e/security/test_tls.py.
 #include "coterie/server/net/sockets/tls_acceptor.h"
 
 #include <ctime>

@@ -16,7 +16,7 @@ import redis
 
 from harness import BINARY, PATIENCE_S, files_below, free_ports, free_ports_for_up, long_test, wait_until
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 SSH = 'ssh() { mkdir -p "$1"; (cd "$1"; "${@:2}"); }\n'
 
 

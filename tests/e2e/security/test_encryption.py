@@ -205,14 +205,14 @@ class EncryptionTest(ClusterTest):
                 self.assertEqual(done.returncode, code, done.args)
 
     def test_the_manuals_first_command_keeps_a_key(self):
-        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/secure/encryption.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/encryption.md").read_text()
         command = re.search(r"^    (.*>node\.key\))$", manual, re.MULTILINE)[1]
         folder = self.enterContext(tempfile.TemporaryDirectory())
         first, second = (subprocess.check_output(["sh", "-c", f"{command}; cat node.key"], cwd=folder) for _ in range(2))
         self.assertEqual((len(first), second), (65, first))
 
     def test_the_manuals_recipe_for_a_rotation_keeps_a_key_of_any_form(self):
-        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/secure/encryption.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/encryption.md").read_text()
         recipe = re.search(r"^ +\($.*?^ +\)$", manual, re.MULTILINE | re.DOTALL).group()
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "node.key"
         raw, mark = b"\0\n" + os.urandom(30), b"\xef\xbb\xbf"

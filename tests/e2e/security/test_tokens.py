@@ -161,7 +161,7 @@ class Tokens(TokenTest):
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=provider)))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/secure/tokens.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/secure/tokens.md").read_text()
         script = re.search("^```sh\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)[1]
 
         def fetch():
