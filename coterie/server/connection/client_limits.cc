@@ -56,7 +56,7 @@ bool resume_where_there_is_room(Services& services) {
     Client* client = services.clients().find(id);
     const Backlog backlog = client->backlog();
     const OutputBudget::Need need = budget.need_of(backlog);
-    lacks_room |= need == OutputBudget::Need::budget;
+    lacks_room |= need == OutputBudget::Need::room;
     if (need != OutputBudget::Need::nothing) return false;
     moves |= backlog.usual_reply_bytes > services.limits().output.free_bytes;
     resumed.push_back(client);

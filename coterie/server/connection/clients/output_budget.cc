@@ -18,10 +18,10 @@ OutputBudget::Need OutputBudget::need_of(const Backlog& client) const {
   const Duration patience = client.cannot_write ? limits_.standstill_max : limits_.pause_max;
   const bool may_read_on = client.unread_bytes == 0 || now_ - client.read_at < patience;
   if (behind && may_read_on) return Need::own_reading;
-  if (full()) return Need::budget;
+  if (full()) return Need::room;
   if (!behind && client.usual_reply_bytes <= limits_.free_bytes) return Need::nothing;
   const uint64_t wanted = std::min(client.usual_reply_bytes, bound_ / 2);
-  return all_.held_bytes + all_.expected_bytes + wanted > bound_ ? Need::budget : Need::nothing;
+  return all_.held_bytes + all_.expected_bytes + wanted > bound_ ? Need::room : Need::nothing;
 }
 
 bool OutputBudget::has_stopped_reading(const Backlog& client) const {
