@@ -166,7 +166,7 @@ void Node::listen_to_paths() {
   PeerPaths::Owner owner;
   owner.on_frame = [this](NodeId from, Payload frame) {
     if (has_envelope(frame)) return groups_->on_frame(from, std::move(frame));
-    if (sharding_ && shard::is_busy_sign(frame)) groups_->on_peer_busy(from);
+    if (sharding_ && shard::is_busy_sign(frame)) groups_->excuses().on_peer_busy(from);
     control_.on_frame(from, frame);
   };
   // The control group comes first, because nothing counts before its Hello.
@@ -178,7 +178,7 @@ void Node::listen_to_paths() {
     const Hello* hello = control_.hello_of(peer);
     if (hello == nullptr) return;
     for (const auto& [id, group] : held_) group->on_slow_link(peer, hello->wall);
-    groups_->on_slow_link(peer);
+    groups_->excuses().on_slow_link(peer);
   };
   owner.peers = [this] { return control_.peers(); };
   owner.knows_paths = [this](NodeId peer) {

@@ -14,11 +14,14 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include <boost/container/flat_map.hpp>
 
 #include "coterie/server/node/requests/session.h"
 #include "coterie/server/shard/groups/group_frames.h"
@@ -175,5 +178,7 @@ class GroupLink {
   Instant next_follower_at_ = Instant::never();
   Answers answers_;  // beside those in the session
 };
+
+using GroupLinks = boost::container::flat_map<GroupId, std::unique_ptr<GroupLink>>;
 
 }  // namespace coterie::shard

@@ -63,7 +63,7 @@ NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlG
       replicas_(held, {world, *this, control, clients, local_answers_, beats_}) {}
 
 Result<void> NodeGroups::open() {
-  listen_for_delays();
+  excuses_.listen();
   COTERIE_TRY(files, world_.disk().list());
   if (std::ranges::count(files, node::shard_map_file, &world::FileInfo::name) > 0) {
     if (std::optional<StoredMap> stored = file_.load()) {
@@ -217,7 +217,7 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
                       "{} fit into its log: write less at a time",
                       group, bytes, write_bytes_max)));
   }
-  send_news(group);
+  news_.send_to(group);
   if (group == state::control_group)
     return expect(control_.write(command, 0, args), std::move(call));
   if (turns_away(group, command))
@@ -292,7 +292,7 @@ void NodeGroups::take_control_replies(node::Group::Answers& replies) {
 }
 
 void NodeGroups::call_back() {
-  if (map_) release_messages();
+  if (map_) news_.release_messages();
   take_local_answers();
   const Instant now = world_.now().monotonic;
   for (const auto& [group, link] : links_) {
@@ -339,8 +339,8 @@ std::vector<GroupId> NodeGroups::led_here() const {
 NodeId NodeGroups::leader(GroupId group) const {
   if (group == state::control_group) return control_.leader();
   const GroupLink* link = find_link(group);
-  const Duration unexcused = world_.long_work() - own_work_;  // of this turn
-  return link == nullptr ? NodeId() : link->leader(world_.now().monotonic - unexcused);
+  return link == nullptr ? NodeId()
+                         : link->leader(world_.now().monotonic - excuses_.work_of_turn());
 }
 
 bool NodeGroups::has_full_disks(GroupId group) const {
@@ -465,28 +465,36 @@ void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
 
 // Turns ---------------------------------------------------------------------------------------------
 
-// Once in each tend_interval. It slows the time limits of calls down, so that those which are under way
-// when the disks turn slow get the longer limit too.
-void NodeGroups::excuse_slow_syncs() {
+void NodeGroups::deliver_inbox() {
+  if (inbox_.empty() && delays_.empty()) return;
   const Now now = world_.now();
-  Duration own_sync;
-  for (const auto& [id, group] : held_) own_sync = std::max(own_sync, group->recent_sync());
-  if (const std::optional<Payload> report = slow_syncs_.observe(own_sync, now.monotonic)) {
-    for (const NodeId peer : control_.peers()) send(peer, Topic::disks, *report);
-    send(self(), Topic::disks, *report);
+  for (Received& received : std::exchange(inbox_, {})) {
+    if (delays_.are_wanted() && received.from == self()) {
+      delays_.hold(received.group, now.monotonic,
+                   [this, received]() mutable { deliver(std::move(received), world_.now()); });
+    } else {
+      deliver(std::move(received), now);
+    }
   }
-  const Duration extension = slow_sync() * syncs_of_a_request;
-  if (extension.ns == 0) return;
-  const Duration limit = control_.options().replica.request_timeout + extension;
-  const Duration time = tend_interval * (extension.ns * 1'000 / limit.ns) / 1'000;
-  control_.obey(node::ExcuseRequests{time});
-  for (const auto& [group, link] : links_) link->excuse_requests(time, now);
+  delays_.deliver_due(now.monotonic);
+}
+
+void NodeGroups::take_local_answers() {
+  for (auto& answer : local_answers_) {
+    if (delays_.are_wanted() && calls_.contains(answer.first)) {
+      delays_.hold(calls_.at(answer.first).group, world_.now().monotonic,
+                   [this, answer] { answers_.push_back(answer); });
+    } else {
+      answers_.push_back(std::move(answer));
+    }
+  }
+  local_answers_.clear();
 }
 
 void NodeGroups::begin_turn() {
   const Now now = world_.now();
   replaced_maps_.clear();
-  excuse_own_work(now);
+  excuses_.excuse_own_work(now);
   deliver_inbox();
   rest_.begin_turn(now);
   for (const auto& [group, link] : links_) {
@@ -505,8 +513,8 @@ void NodeGroups::tend(Instant now) {
         "the files `shards` and g*-* in the data directory belong to another cluster than the "
         "others: use an empty --data");
   }
-  excuse_slow_syncs();
-  compare_revisions();
+  excuses_.excuse_slow_syncs(tend_interval);
+  news_.compare_revisions();
   const std::optional<Now> complete_at = control_.freshness().complete_at;
   const Duration election_timeout = control_.election_timeout();
   const bool fresh =
@@ -547,7 +555,7 @@ void NodeGroups::take_replies() {
 
 Instant NodeGroups::finish_turn() {
   const Now now = world_.now();
-  excuse_own_work(now);
+  excuses_.excuse_own_work(now);
   calls_at_.reset();
   Instant next = map_ ? tend_at_ : Instant::never();
   if (map_ && control_.cluster() && !stopping_ && !reconciler_.knows_forgotten_groups()) {

@@ -13,8 +13,8 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "coterie/server/shard/groups/busy_times.h"
 #include "coterie/server/shard/groups/group_link.h"
+#include "coterie/server/shard/groups/group_news.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/groups/local_delays.h"
@@ -22,7 +22,7 @@
 #include "coterie/server/shard/groups/reconciler.h"
 #include "coterie/server/shard/groups/replicas.h"
 #include "coterie/server/shard/groups/rest_keeper.h"
-#include "coterie/server/shard/groups/slow_syncs.h"
+#include "coterie/server/shard/groups/time_excuses.h"
 
 namespace coterie::shard {
 
@@ -72,9 +72,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   uint64_t memory_ceiling_of(NodeId node) const override {
     return control_.memory_ceiling_of(node);
   }
-  Duration slow_sync() const override { return slow_syncs_.slowest(); }
-  Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
-  void tell_of_work() override;
+  Duration slow_sync() const override { return excuses_.slow_sync(); }
+  Duration busy_time(NodeId peer) const override { return excuses_.busy_time(peer); }
+  void tell_of_work() override { excuses_.tell_of_work(); }
   bool has_caught_up() const override { return control_.freshness().complete_at.has_value(); }
   node::MemoryPressure memory_pressure() const override { return control_.pressure(); }
   void send(NodeId to, Topic topic, Payload message) override;
@@ -102,8 +102,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
 
   void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
-  void on_peer_busy(NodeId peer);
-  void on_slow_link(NodeId peer);
+  TimeExcuses& excuses() { return excuses_; }
   void take_control_replies(node::Group::Answers& replies);  // leaves those that answer no call
 
   // Takes in what has arrived, runs the timers, and calls those who wait.
@@ -165,13 +164,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void deliver_to_link(Received&& received, Now now);
   void call_back();
   void tend(Instant now);
-  void listen_for_delays();
-  void excuse_own_work(Now now);
-  void excuse_slow_syncs();
-  // These three are in node_groups_news.cc.
-  void compare_revisions();
-  void send_news(GroupId group);
-  void release_messages();
 
   world::World& world_;
   const node::GroupMap& held_;
@@ -191,21 +183,16 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
       {control_.options().replica.raft.heartbeat_interval, control_.election_timeout()}};
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
-  SlowSyncs slow_syncs_{control_.options().replica.raft.sync_time_max};
   MessageOrder messages_{clients_, control_.options().replica.request_timeout / 2};
-  Revision highest_revision_;  // of any group
-  std::map<GroupId, Revision> revisions_told_;
-  unsigned tends_ = 0;
-  RestKeeper::Links links_;
+  GroupLinks links_;
+  GroupNews news_{*this, links_, messages_};
+  TimeExcuses excuses_{world_, *this, control_, replicas_, links_};
   RestKeeper rest_{world_, control_, beats_, replicas_, links_};
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
   std::vector<Received> inbox_;
   std::map<Topic, Listener> listeners_;
   std::optional<Now> calls_at_;  // of this turn
-  BusyTimes busy_;
-  Instant tell_of_work_at_{INT64_MIN};
-  Duration own_work_ = world_.long_work();
   Instant tend_at_{INT64_MIN};
   bool control_was_called_ = false;  // since its last turn
   bool stopping_ = false;

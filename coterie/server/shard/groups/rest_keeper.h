@@ -3,10 +3,7 @@
 // second, which takes no turn of theirs.
 #pragma once
 
-#include <memory>
 #include <set>
-
-#include <boost/container/flat_map.hpp>
 
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/node_beats.h"
@@ -16,11 +13,9 @@ namespace coterie::shard {
 
 class RestKeeper {
  public:
-  using Links = boost::container::flat_map<GroupId, std::unique_ptr<GroupLink>>;
-
   // All outlive it.
   RestKeeper(world::World& world, const node::ControlGroup& control, NodeBeats& beats,
-             const Replicas& replicas, const Links& links)
+             const Replicas& replicas, const GroupLinks& links)
       : world_(world), control_(control), beats_(beats), replicas_(replicas), links_(links) {}
 
   void follow(const state::ShardMap& map);  // after each change
@@ -38,7 +33,7 @@ class RestKeeper {
   const node::ControlGroup& control_;
   NodeBeats& beats_;
   const Replicas& replicas_;
-  const Links& links_;
+  const GroupLinks& links_;
   std::set<NodeId> partners_;
   Instant sweep_at_ = Instant::never();
   unsigned sweeps_ = 0;

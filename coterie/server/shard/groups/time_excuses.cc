@@ -1,0 +1,71 @@
+// See time_excuses.h.
+#include "coterie/server/shard/groups/time_excuses.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration work_sign_interval = milliseconds(50), work_sign_gap_max = seconds(2);
+}  // namespace
+
+void TimeExcuses::listen() {
+  groups_.listen(Topic::disks, [this](NodeId from, const Payload& message) {
+    slow_syncs_.on_message(from, message, world_.now().monotonic);
+  });
+  groups_.listen(Topic::work, [this](NodeId from, const Payload& /*message*/) {
+    busy_.on_sign(from, world_.now().monotonic, work_sign_gap_max);
+  });
+}
+
+// It slows the time limits of calls down, so that those which are under way when the disks turn slow
+// get the longer limit too.
+void TimeExcuses::excuse_slow_syncs(Duration interval) {
+  const Now now = world_.now();
+  Duration own_sync = control_.recent_sync();
+  for (const auto& [id, group] : replicas_.all())
+    own_sync = std::max(own_sync, group->recent_sync());
+  if (const std::optional<Payload> report = slow_syncs_.observe(own_sync, now.monotonic)) {
+    for (const NodeId peer : control_.peers()) groups_.send(peer, Topic::disks, *report);
+    groups_.send(groups_.self(), Topic::disks, *report);
+  }
+  const Duration extension = slow_sync() * syncs_of_a_request;
+  if (extension.ns == 0) return;
+  const Duration limit = control_.options().replica.request_timeout + extension;
+  const Duration time = interval * (extension.ns * 1'000 / limit.ns) / 1'000;
+  control_.obey(node::ExcuseRequests{time});
+  for (const auto& [group, link] : links_) link->excuse_requests(time, now);
+}
+
+void TimeExcuses::tell_of_work() {
+  const Instant now = world_.now().monotonic;
+  if (now < tell_of_work_at_) return;
+  tell_of_work_at_ = now + work_sign_interval;
+  for (const NodeId peer : control_.peers()) groups_.send(peer, Topic::work, {});
+  groups_.send(groups_.self(), Topic::work, {});
+}
+
+void TimeExcuses::on_peer_busy(NodeId peer) {
+  if (!control_.is_peer(peer)) return;
+  for (const auto& [group, replica] : replicas_.all()) replica->on_peer_busy(peer);
+  const Now now = world_.now();
+  for (const auto& [group, link] : links_) link->on_peer_busy(peer, now);
+  busy_.on_sign(peer, now.monotonic, control_.election_timeout());
+}
+
+void TimeExcuses::on_slow_link(NodeId peer) {
+  const Now now = world_.now();
+  for (const auto& [group, link] : links_) link->on_slow_link(peer, now);
+  busy_.count_for(peer, now.monotonic, control_.election_timeout());
+}
+
+void TimeExcuses::excuse_own_work(Now now) {
+  const Duration total = world_.long_work();
+  const Duration time = total - std::exchange(own_work_, total);
+  if (time.ns == 0) return;
+  for (const auto& [group, link] : links_) link->excuse(time, now);
+  for (const auto& [group, replica] : replicas_.all()) replica->touch();
+}
+
+}  // namespace coterie::shard
