@@ -9,7 +9,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/connection/context/settings.h"
 #include "coterie/server/node/control/control_group.h"
-#include "coterie/server/node/replica/memory_ceiling.h"
+#include "coterie/server/node/messages/memory_plan.h"
 #include "coterie/server/serve/crash_record.h"
 #include "coterie/server/serve/memory_warnings.h"
 #include "coterie/server/serve/process_allocator.h"

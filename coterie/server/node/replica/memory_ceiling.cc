@@ -15,31 +15,6 @@ bool bounds_the_data(const raft::Member& member) {
 }
 }  // namespace
 
-uint64_t NodeCeiling::at_level(uint16_t feature_level) const {
-  if (percent == 0 || !level_has(feature_level, Feature::true_estimate)) return cautious;
-  return cautious / 100 * percent + cautious % 100 * percent / 100;
-}
-
-MemoryPlan plan_memory(uint64_t limit_bytes) {
-  constexpr uint64_t program_bytes = 64u << 20;  // code, stacks, the allocator's own tables
-  constexpr uint64_t usual_buffers_bytes = 168u << 20;
-  constexpr uint64_t buffers_bytes_max = uint64_t{6} << 30;
-  const uint64_t usable = limit_bytes - std::min(program_bytes, limit_bytes / 3);
-  const uint64_t buffers = std::min(usable / 2, buffers_bytes_max);
-  const uint64_t cautious = (usable - buffers) / 5 * 2;
-  // What is left is for the error of the estimate, for fragmentation and for the buffers.
-  const uint64_t left = std::clamp(usable / 8 + usual_buffers_bytes, usable / 5, usable / 5 * 2);
-  const NodeCeiling announced{
-      cautious, static_cast<uint16_t>((usable - left) / std::max<uint64_t>(cautious / 100, 1))};
-  return {.announced = announced,
-          .ceiling = announced.at_level(feature_level_known),
-          // A request is in memory several times on its way to the state.
-          .request = state::working_bytes(cautious, first_level_of(Feature::memory_limits)),
-          .log = usable / 32,
-          .clients = usable / 6,
-          .input = usable / 16};
-}
-
 uint64_t CeilingProposer::ceiling_of(const Heard& heard, uint16_t feature_level) const {
   return level_has(feature_level, Feature::memory_by_need)
              ? heard.whole.at_level(feature_level)
