@@ -12,7 +12,10 @@ bool Raft::is_settled() const {
   if (emitted_ != log_.last() || !writes_.empty() || !hard_state_is_durable() ||
       hard_state_.damaged || log_.last_term() != term())
     return false;
-  if (!leads()) return leader_.node && !leader_down_ && !stand_at_ && !receiving_;
+  // The leader drops a transfer without a word when entries have made it needless.
+  const bool awaits_snapshot =
+      receiving_ && (receiving_->installing || receiving_->point.index > commit_);
+  if (!leads()) return leader_.node && !leader_down_ && !stand_at_ && !awaits_snapshot;
   return !transfer_ && std::ranges::all_of(progress_, [this](const auto& one) {
     const Progress& peer = one.second;
     const bool has_all = peer.match == commit_ && !peer.probing && !peer.damaged;
