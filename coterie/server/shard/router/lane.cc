@@ -230,9 +230,11 @@ void Lane::begin_round(Instant now) {
 // False: the round is taken up by that.
 bool Lane::prepare_scripts(Request& request) {
   ScriptSources sources = script_sources(request, routing_.groups.catalog());
+  request.scripts_known = sources.new_ones.empty() && !sources.some_unknown;
+  if (request.scripts_known) return true;
+  // The answer may then be NOSCRIPT, unless the control group is back for a later round.
+  if (routing_.control_is_down()) return true;
   request.scripts_known = true;
-  if (sources.new_ones.empty() && !sources.some_unknown) return true;
-  if (routing_.outages.is_down(state::control_group)) return true;  // others will say NOSCRIPT
   Done done = routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
     if (is_error(reply)) answer(request, not_executed_because_of(reply));
   }));

@@ -114,6 +114,11 @@ void Routing::catch_up(Done done) {
   if (catching_up_.empty()) begin_catching_up();
 }
 
+// `outages` learns of a new leader only at its next look.
+bool Routing::control_is_down() const {
+  return outages.is_down(state::control_group) && !groups.leader(state::control_group);
+}
+
 Done Routing::unless_control_is_down(Done done) {
   return
       [once = dispensable_.emplace_back(std::make_shared<Done>(std::move(done)))](Response reply) {
@@ -125,7 +130,7 @@ void Routing::observe_outages(Instant now) {
   leaderless_.reset();
   outages.observe(groups, now);
   std::erase_if(dispensable_, [](const auto& once) { return !*once; });
-  if (!outages.is_down(state::control_group)) return;
+  if (!control_is_down()) return;
   for (const auto& once : std::exchange(dispensable_, {}))
     std::exchange(*once, nullptr)(reply_ok());
 }

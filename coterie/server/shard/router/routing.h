@@ -72,6 +72,7 @@ class Routing {
   // For a call to the control group that a request can do without: `done` gets its reply, or OK as soon as
   // that group is down.
   Done unless_control_is_down(Done done);
+  bool control_is_down() const;
   void observe_outages(Instant now);  // due in every turn
   // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
   state::Activity* tracking() const;
