@@ -32,7 +32,8 @@ class Meter {
     if (const resp::Value reply = cluster.receive(client); reply.is_error()) error_ = reply.text;
   }
 
-  // Medians, so that work which is merely due at that moment does not count.
+  // Medians, so that work which is merely due at that moment does not count. Each of the three nodes may
+  // write its journal back during another repetition, so written bytes take the second lowest count.
   void measure(
       const std::string& name, const Action& action, const Action& before = [] {}) {
     std::array<std::vector<double>, count_names.size()> samples;
@@ -54,7 +55,7 @@ class Meter {
     Measured& one = measured.emplace_back(Measured{name, {}, std::exchange(error_, {})});
     for (size_t kind = 0; kind < samples.size(); ++kind) {
       std::ranges::sort(samples[kind]);
-      one.counts[kind] = samples[kind][repetitions / 2];
+      one.counts[kind] = samples[kind][count_names[kind] == "written" ? 1 : repetitions / 2];
     }
   }
   void measure(const std::string& name, Client client, const Pipeline& pipeline) {
