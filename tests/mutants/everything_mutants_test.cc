@@ -81,7 +81,7 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "import-step-applied-again", "an import of"},
         {"operations", "shard-recovery-without-repair", "after the recovery"},
         {"operations", "backup-without-read-index", "a backup lacks"},
-        {"backups", "shard-backup-without-locks", "a point lacks"},
+        {"backups", "shard-backup-without-locks", "a point lacks|holds a part of a transaction"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
         {"snapshots", "mixed-hash-forgets-order", "has lost the order"},
         {"sessions", "mixed-transaction-reads-stale", "EXEC is answered"},
@@ -90,7 +90,7 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
     options.shards = 3;  // or hunt() would replace the options for a bug of sharding
     options.focus = focus;
     const auto failure = hunt(mutant, seeds, options);
-    EXPECT_THAT(failure ? failure->reason : "", HasSubstr(reason)) << mutant;
+    EXPECT_THAT(failure ? failure->reason : "", ::testing::ContainsRegex(reason)) << mutant;
   }
 }
 

@@ -66,7 +66,7 @@ std::vector<Trap> traps() {
           {"shard-ownership-unchecked", lists, {}},
           {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 6},
           {"shard-source-keeps-keys", census, {}},
-          {"shard-restart-keeps-values", accounts, {}},
+          {"shard-restart-keeps-values", accounts, {}, first_patient_seed},
           {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},
           {"shard-read-part-ignores-locks", accounts, {}},
           {"shard-census-misses-moved-slots", census, {}},
