@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -68,7 +69,9 @@ struct NodeReport {
   uint64_t damaged_values = 0, repaired_values = 0;
   bool just_started = false;
   std::string not_ready_reason, divergence;
-  std::vector<uint64_t> unreachable;  // the members to which its link is down
+  std::vector<uint64_t> unreachable;         // the members to which its link is down
+  std::map<uint64_t, Duration> round_trips;  // to the members, as far as it knows them
+  bool slow = false;                         // it avoids leading, because of its links or its disk
   uint64_t term = 0, commit = 0, applied = 0;
   std::string digest;                        // at `applied`; empty: not asked for
   std::vector<ReplicaDigest> group_digests;  // of its data groups

@@ -38,6 +38,7 @@ class ClusterJudge {
     if (answered_.empty()) return std::move(findings_);
     run("protection", &ClusterJudge::protection);
     run("lag", &ClusterJudge::lag);
+    run("latency", &ClusterJudge::latency);
     run("digests", &ClusterJudge::digests);
     run("sync", &ClusterJudge::disks);
     run("clock", &ClusterJudge::clocks);
@@ -149,6 +150,25 @@ class ClusterJudge {
            "Check the peer port between them, its certificates, and the address in "
            "`coterie member list`");
     }
+  }
+
+  std::string latency() {
+    double least_ms = 0, most_ms = 0;
+    for (const NodeReport* node : answered_) {
+      std::string trips;
+      for (const auto& [other, time] : node->round_trips) {
+        const double ms = time.seconds() * 1e3;
+        least_ms = most_ms > 0 ? std::min(least_ms, ms) : ms;
+        most_ms = std::max(most_ms, ms);
+        trips += fmt::format("{} {:.1f} ms to node {}",
+                             trips.empty() ? ". Its round trips take" : ",", ms, other);
+      }
+      if (!node->slow) continue;
+      warn(node->id, "has much slower links or a much slower disk than the others" + trips,
+           "Check its network and its disk. Meanwhile it leads only if it must");
+    }
+    if (most_ms == 0) return {};
+    return fmt::format("round trips between the nodes take {:.2f} to {:.2f} ms", least_ms, most_ms);
   }
 
   // A voter that runs counts even if it is not ready: without a majority, none is.

@@ -183,6 +183,9 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   for (const ReportedFields& member : answer.members) {
     if (member.number("id") != node.id && !member.flag("connected"))
       node.unreachable.push_back(member.number("id"));
+    if (member.number("id") == node.id) node.slow = member.flag("slow");
+    if (const uint64_t us = member.number("round_trip_us"); us > 0 && us <= INT32_MAX)
+      node.round_trips[member.number("id")] = microseconds(static_cast<int64_t>(us));
   }
   node.term = fields.number("term");
   node.commit = fields.number("commit");

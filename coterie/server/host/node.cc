@@ -79,7 +79,8 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
   COTERIE_CHECK(storage->disk().open());
   if (options.log.keys) storage->disk().journal().set_key(options.log.keys->current());
   auto own_world = std::make_unique<WorldWithPaths>(
-      *storage, PeerPaths::Options{options.node, silence_max, options.asks_for_detours});
+      *storage, PeerPaths::Options{options.node, silence_max, options.asks_for_detours,
+                                   options.distant_from});
   auto tickets = std::make_unique<Tickets>();
   COTERIE_TRY(control, ControlGroup::start(*own_world, std::move(options), clients, *tickets));
   std::unique_ptr<Node> node(new Node(std::move(storage), std::move(own_world), std::move(tickets),
@@ -180,6 +181,7 @@ void Node::listen_to_paths() {
     for (const auto& [id, group] : held_) group->on_slow_link(peer, hello->wall);
     groups_->excuses().on_slow_link(peer);
   };
+  owner.sync_times = &sync_times();
   owner.peers = [this] { return control_.peers(); };
   owner.knows_paths = [this](NodeId peer) {
     const Hello* hello = control_.hello_of(peer);

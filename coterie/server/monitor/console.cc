@@ -72,10 +72,10 @@ std::string console_member(const node::MemberStatus& member, const ConsoleSource
   const std::optional<Lag> lag = sources.history.lag_of(member, sources.reading);
   return fmt::format(
       R"({{"id":{},"role":{},"zone":{},"resp":{},"http":{},"reachable":{},"draining":{},)"
-      R"("diverged":{},"protection":{},"lag":{}}})",
+      R"("diverged":{},"roundTrip":{},"slow":{},"protection":{},"lag":{}}})",
       member.node.value, json_text(role_of(member, sources.reading.status)), json_text(member.zone),
       json_text(member.resp_address), json_text(member.http_address), is_reachable(member),
-      member.draining, member.diverged,
+      member.draining, member.diverged, member.round_trip.ns / 1'000, member.slow,
       console_protection(member.node, sources.reading.protections),
       lag ? fmt::format(R"({{"entries":{},"ms":{}}})", lag->entries, lag->time.ms()) : "null");
 }

@@ -109,6 +109,10 @@ void add_raft(Families& out, const MetricSources& sources) {
     const Labels labels{{"member", std::to_string(member.node.value)}};
     out.gauge("member_reachable", "1 if this node can reach the member.", is_reachable(member),
               labels);
+    out.gauge("member_round_trip_seconds", "The round trip to the member, or 0 if it is not known.",
+              member.round_trip.seconds(), labels);
+    out.gauge("member_slow", "1 if the member's links or disk are much slower than the others'.",
+              member.slow, labels);
     if (!leads) continue;
     const Lag lag = sources.history.lag_of(member, sources.reading).value_or(Lag{});
     out.gauge("member_lag_entries", "Committed entries that the member lacks.", lag.entries,

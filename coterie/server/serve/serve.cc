@@ -131,6 +131,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   };
   node.replica.may_have_promised_leases = true;
   node.asks_for_detours = true;
+  node.distant_from = node::usual_distant_from;
   node.replica.snapshot_replay_time = seconds(1);
   node.replica.scrub_pause = seconds(60);
   node.replica.raft.witness = options.witness;

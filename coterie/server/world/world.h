@@ -134,6 +134,13 @@ struct Peers {
   Payload notice;
 };
 
+// Of a peer or of this node, as node/links/latencies.h measures it.
+struct Latency {
+  Duration round_trip = {};  // 0: not known
+  bool is_distant = false;   // saving a round trip to it is worth further messages
+  bool is_slow = false;      // its links or its disk are much slower than those of the others
+};
+
 // Links to the named peers, a connection for each direction. A frame arrives whole or not at all;
 // frames of one connection arrive in order, but connections break and the simulator loses,
 // duplicates and reorders at will.
@@ -156,6 +163,7 @@ class Network {
   virtual void compress_frames_to(NodeId /*peer*/, bool /*on*/) {}
   // Of all frames for that peer while it was on.
   virtual CompressedBytes compressed_bytes(NodeId /*peer*/) const { return {}; }
+  virtual Latency latency(NodeId /*node*/) const { return {}; }
 
   // A network in which every node reaches every other needs none of the following.
   // Replaces the peers. Links to nodes that are left out are closed without a LinkChange.

@@ -28,6 +28,11 @@ void add_zone(const node::MemberStatus& member, boost::json::object& out) {
   out["frame_bytes_sent"] = member.frame_bytes_sent;
 }
 
+void add_latency(const node::MemberStatus& member, boost::json::object& out) {
+  if (member.round_trip.ns > 0) out["round_trip_us"] = member.round_trip.ns / 1'000;
+  if (member.slow) out["slow"] = true;
+}
+
 // Only as far as it is known.
 void add_protection(const ProtectionBoard* board, NodeId node, boost::json::object& out) {
   if (board == nullptr || !board->all().contains(node)) return;
@@ -114,6 +119,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   for (const node::MemberStatus& member : status.members) {
     members.push_back(member_json(member));
     add_zone(member, members.back().as_object());
+    add_latency(member, members.back().as_object());
     add_protection(protections, member.node, members.back().as_object());
     if (status.roster_version != 0)
       members.back().as_object()["read_replica"] = member.read_replica;

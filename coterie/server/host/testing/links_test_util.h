@@ -56,9 +56,9 @@ class LinkedNodes {
     EXPECT_TRUE(health && health->settled());
   }
   // All links of one node, or all of them.
-  void narrow(uint64_t bytes_per_second, uint64_t of = 0) {
+  void narrow(uint64_t bytes_per_second, uint64_t of = 0, Duration round_trip = milliseconds(40)) {
     sim::LinkOptions options;
-    options.delay = sim::Delay::constant(milliseconds(20));
+    options.delay = sim::Delay::constant(round_trip / 2);
     options.bytes_per_second = bytes_per_second;
     for (const NodeId from : simulation.nodes()) {
       for (const NodeId to : simulation.nodes()) {
@@ -104,6 +104,7 @@ class LinkedNodes {
   bool until(const std::function<bool()>& holds) {
     return simulation.run_until(holds, seconds(60));
   }
+  TestNode& process(uint64_t id) { return *static_cast<TestNode*>(simulation.process(NodeId(id))); }
   Node& node(uint64_t id) { return process(id).whole_node(); }
   const raft::Raft& machine(uint64_t id) { return process(id).replica()->raft(); }
   int64_t lines_with(std::string_view text) {
@@ -116,8 +117,6 @@ class LinkedNodes {
   uint64_t sent_bytes = 0;
 
  private:
-  TestNode& process(uint64_t id) { return *static_cast<TestNode*>(simulation.process(NodeId(id))); }
-
   std::function<void(NodeOptions&)> adjust_;
   uint64_t connections_ = 0;
 

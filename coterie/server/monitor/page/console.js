@@ -78,6 +78,7 @@ function findings(node) {
     note(!member.reachable, "warning", `Node ${member.id} cannot be reached`);
     note(member.reachable && isBehind(member), "warning", `Node ${member.id} is ${span(member.lag?.ms)} behind`);
     note(member.draining, "warning", `Node ${member.id} is drained for maintenance`);
+    note(member.slow, "warning", `Node ${member.id} has much slower links or a much slower disk than the others`);
   }
   for (const group of dataGroups) {
     note(group.leader !== null && group.copies_up < group.copies, "warning", `Group ${group.id} has ${group.copies_up} of its ${group.copies} copies`);
@@ -164,7 +165,8 @@ function showMembers(node) {
       element("td", {"data-label": "Zone"}, member.zone || "–"),
       element("td", {"data-label": "Lag", class: isBehind(member) ? "warning" : ""}, lagText(member)),
       element("td", {}, element("code", {}, member.resp || "–")),
-      element("td", {"data-label": "Protection", class: member.protection?.gap ? "warning" : ""}, protectionText(member)));
+      element("td", {"data-label": "Protection", class: member.protection?.gap ? "warning" : ""}, protectionText(member)),
+      element("td", {"data-label": "Round trip"}, member.roundTrip ? microseconds(member.roundTrip) : "–"));
   }));
 }
 

@@ -47,6 +47,7 @@ class ControlGroup final : public Group, public EventualGateway {
   void shut_down(std::function<void()> done) override;
   NodeStatus status() const override;
   bool is_drained(NodeId node) const override { return zones_.is_drained(node); }
+  bool gives_way(NodeId node, NodeId other) const { return zones_.gives_way(node, other); }
 
   // The addresses by which others should know this node, once its listeners have their ports.
   void set_addresses(std::string resp, std::string http, uint16_t cluster_port = 0);

@@ -2,6 +2,7 @@
 #include "coterie/server/node/control/zones.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -31,6 +32,10 @@ void Zones::on_hello(const Hello& hello) {
   peer = {hello.zone, hello.healthy, hello.knows_drains, std::nullopt};
   if (!peer.zone.empty() && !state::check_zone_name(peer.zone)) peer.zone.clear();
   if (hello.draining) peer.drain = DrainProgress{hello.old_clients, hello.new_clients};
+  if (!in_use()) watched_term_ = {};  // nobody has been watched meanwhile
+  any_is_slow_ = is_slow(self_) || std::ranges::any_of(peers_, [this](const auto& one) {
+                   return is_slow(one.first);
+                 });
   const bool elsewhere = !zone_.empty() && !peer.zone.empty() && peer.zone != zone_;
   world_.network().compress_frames_to(hello.node, elsewhere && hello.takes_compressed_frames);
 }
@@ -106,6 +111,10 @@ Zones::Rank Zones::rank_of(NodeId node) const {
   return preferred ? Rank::preferred : Rank::ordinary;
 }
 
+bool Zones::gives_way(NodeId node, NodeId other) const {
+  return is_slow(node) && !is_slow(other) && rank_of(other) >= rank_of(node);
+}
+
 // A node that has the log but is still applying it would hold up all writes as the leader.
 bool Zones::is_healthy(const Replica* replica) const {
   if (replica == nullptr || unfit_) return false;
@@ -137,15 +146,15 @@ void Zones::watch_followers(const raft::Raft& raft, Instant now) {
   }
 }
 
-// Of those with the highest rank, the one with the longest log. 0: there is none.
+// Of those with the highest rank, one that is not slow, and then the one with the longest log. 0: there is none.
 NodeId Zones::best_follower(const raft::Raft& raft, Rank least, Instant healthy_since) const {
   NodeId best;
-  std::pair<Rank, Index> best_merit;
+  std::tuple<Rank, bool, Index> best_merit;
   for (const auto& [node, since] : healthy_since_) {
     const auto follower = raft.progress().find(node);
     if (follower == raft.progress().end() || !follower->second.recently_active) continue;
-    const std::pair merit(rank_of(node), follower->second.match);
-    if (since > healthy_since || merit.first < least || (best && merit <= best_merit)) continue;
+    const std::tuple merit(rank_of(node), !is_slow(node), follower->second.match);
+    if (since > healthy_since || rank_of(node) < least || (best && merit <= best_merit)) continue;
     best = node;
     best_merit = merit;
   }
@@ -159,14 +168,11 @@ NodeId Zones::successor(const raft::Raft& raft) const {
 void Zones::hand_over_if_due(Replica& replica, Instant now) {
   const raft::Raft& raft = replica.raft();
   const Rank own = rank_of(self_);
-  if (raft.role() != raft::Role::leader || raft.hands_over() || own == Rank::preferred ||
-      now < next_attempt_at_)
-    return;
+  if (raft.role() != raft::Role::leader || raft.hands_over() || now < next_attempt_at_) return;
   const bool drained = own == Rank::drained;
   const Duration settle_time = scaled(usual_settle_time);
-  const NodeId to =
-      drained ? successor(raft) : best_follower(raft, Rank::preferred, now - settle_time);
-  if (!to) return;
+  const NodeId to = drained ? successor(raft) : best_follower(raft, own, now - settle_time);
+  if (!to || (rank_of(to) == own && !gives_way(self_, to))) return;
   if (now - next_attempt_at_ > scaled(calm_time)) attempts_ = 0;
   const unsigned doublings =
       std::min(attempts_++, drained ? drain_doublings_max : preference_doublings_max);
@@ -174,8 +180,10 @@ void Zones::hand_over_if_due(Replica& replica, Instant now) {
       now + scaled(drained ? usual_drain_pause : usual_settle_time) * (int64_t{1} << doublings);
   world_.log(world::LogLevel::info,
              drained ? fmt::format("node {} should lead: this node is draining", to)
-                     : fmt::format("node {} should lead: it is in the preferred zone {}", to,
-                                   preferred_zone_));
+             : rank_of(to) == own
+                 ? fmt::format("node {} should lead: this node has slow links or a slow disk", to)
+                 : fmt::format("node {} should lead: it is in the preferred zone {}", to,
+                               preferred_zone_));
   replica.transfer_leadership(to);
   world_.want_turn();
 }

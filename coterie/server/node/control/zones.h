@@ -3,7 +3,8 @@
 // that should not lead then hands over to a healthy voter that should:
 //
 //   - a drained leader does so at once, to any voter that is not drained;
-//   - a leader outside the preferred zone waits until a voter there has been healthy for a while.
+//   - a leader outside the preferred zone waits until a voter there has been healthy for a while;
+//   - a slow leader (links/latencies.h) does likewise, for a voter that is not slow and of no lower rank.
 //
 // Each attempt doubles the pause before the next, so a node that cannot keep the leadership does
 // not disturb the cluster again and again. None of this is needed for safety.
@@ -49,6 +50,8 @@ class Zones {
   // Why clients should not be sent here; empty: they may.
   std::string drain_reason(const Replica* replica) const;
   bool is_drained(NodeId node) const { return grace_of(node).has_value(); }
+  // Whether `node` is slow, and `other` should lead in its place.
+  bool gives_way(NodeId node, NodeId other) const;
   // Whom this leader should hand over to if it must. 0: Raft may choose.
   NodeId successor(const raft::Raft& raft) const;
 
@@ -61,7 +64,8 @@ class Zones {
     std::optional<DrainProgress> drain;
   };
 
-  bool in_use() const { return !drains_.empty() || !preferred_zone_.empty(); }
+  bool in_use() const { return !drains_.empty() || !preferred_zone_.empty() || any_is_slow_; }
+  bool is_slow(NodeId node) const { return world_.network().latency(node).is_slow; }
   void follow_settings(Replica& replica, ClusterId cluster);
   const std::string& zone_of(NodeId node) const;
   std::optional<Duration> grace_of(NodeId node) const;
@@ -84,6 +88,7 @@ class Zones {
   Index followed_at_;
   std::optional<Duration> grace_;
   bool unfit_ = false;
+  bool any_is_slow_ = false;  // as of the last Hello
   bool told_healthy_ = false, told_moved_ = false;
   Instant look_at_{0};
 

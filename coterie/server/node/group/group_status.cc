@@ -114,6 +114,8 @@ NodeStatus Group::status() const {
     MemberStatus member;
     member.node = node;
     member.peer_address = address;
+    member.round_trip = io_.latency(node).round_trip;
+    member.slow = io_.latency(node).is_slow;
     const raft::Member* known = raft == nullptr ? nullptr : raft->membership().find(node);
     member.voter = known != nullptr && known->voter;
     member.standby = known != nullptr && known->standby;

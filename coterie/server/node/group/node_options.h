@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "coterie/server/log/log.h"
@@ -12,6 +13,8 @@
 #include "coterie/server/node/replica/replica.h"
 
 namespace coterie::node {
+
+inline constexpr Duration usual_distant_from = milliseconds(1);
 
 struct NodeOptions {
   NodeId node{1};
@@ -38,6 +41,8 @@ struct NodeOptions {
   // Around a broken link (peer_paths.h), and for clients around this node (shard/reach_watch.h).
   // Simulations that need a link to stay cut leave it off.
   bool asks_for_detours = false;
+  // The round trip at which a peer counts as distant (links/latencies.h). None: it measures none.
+  std::optional<Duration> distant_from;
   // Draws the time that a message to or from one of its groups takes. Empty: it takes none.
   std::function<Duration()> local_delay;
 };

@@ -33,6 +33,11 @@ void PeerPaths::tell(NodeId peer, Purpose purpose, NodeId hop) {
     links_.send(hop, {header(purpose, options_.self, peer)});
 }
 
+void PeerPaths::send_ping(NodeId peer, Purpose purpose, const Ping& ping) {
+  if (connected(peer) && owner_.knows_paths(peer))
+    links_.send(next_hop(peer), {header(purpose, options_.self, peer), to_wire(ping)});
+}
+
 PeerPaths::Path* PeerPaths::find(NodeId peer) {
   const auto found = paths_.find(peer);
   return found == paths_.end() ? nullptr : &found->second;
@@ -143,6 +148,16 @@ void PeerPaths::take(Purpose purpose, NodeId origin, NodeId hop, Payload body) {
       return end_detour(origin, path);
     case Purpose::slow:
       return report_slow_path(origin, hop);
+    case Purpose::ping:
+      if (const Result<Ping> ping = from_wire<Ping>(body)) {
+        latencies_.on_ping(origin, *ping, world_.now().monotonic);
+        send_ping(origin, Purpose::pong, *ping);
+      }
+      return;
+    case Purpose::pong:
+      if (const Result<Ping> ping = from_wire<Ping>(body))
+        latencies_.on_pong(origin, *ping, world_.now().monotonic);
+      return;
     case Purpose::loss:
       if (path.via == hop) owner_.on_link(origin, world::LinkChange::outgoing_up);
       return;
@@ -179,6 +194,7 @@ void PeerPaths::report_slow_path(NodeId peer, NodeId hop) {
     const bool uses_link = peer == hop && (path.via == hop || path.arrives_via == hop);
     if (node != peer && !uses_link) continue;
     if (path.via == hop) path.complained_at = world_.now().monotonic;
+    latencies_.on_saturated_link(node, world_.now().monotonic);
     owner_.on_slow_link(node);
   }
 }
@@ -214,7 +230,10 @@ void PeerPaths::tend() {
   look_at_ = now + path_look_interval;
   const std::vector<NodeId> peers = owner_.peers();
   std::erase_if(paths_, [&](const auto& one) { return std::ranges::count(peers, one.first) == 0; });
+  const std::optional<Ping> ping =
+      options_.distant_from ? latencies_.tend(*owner_.sync_times, now) : std::nullopt;
   for (const NodeId peer : peers) {
+    if (ping) send_ping(peer, Purpose::ping, *ping);
     Path& path = paths_.try_emplace(peer, Path{now}).first->second;
     if (std::exchange(path.heard, false)) path.heard_at = now;
     std::erase_if(path.carried_to,

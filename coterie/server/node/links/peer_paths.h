@@ -13,8 +13,10 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <vector>
 
+#include "coterie/server/node/links/latencies.h"
 #include "coterie/server/node/links/outbox.h"
 #include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/world/world.h"
@@ -29,12 +31,14 @@ class PeerPaths final : public world::Network {
     std::function<void(NodeId, world::LinkChange)> on_link;
     std::function<void(NodeId)> on_slow_link;
     std::function<std::vector<NodeId>()> peers;
-    std::function<bool(NodeId)> knows_paths;  // it is a peer, and has Feature::detours
+    std::function<bool(NodeId)> knows_paths;        // it is a peer, and has Feature::detours
+    const DurationHistogram* sync_times = nullptr;  // of the node, for its pings
   };
   struct Options {
     NodeId self;
     Duration silence_max;  // of a link that works
     bool asks_for_detours = false;
+    std::optional<Duration> distant_from = {};  // as for Latencies. None: it sends no pings
   };
 
   // `world` outlives it. Until set_owner(), it can only be used as a network.
@@ -61,6 +65,7 @@ class PeerPaths final : public world::Network {
   world::CompressedBytes compressed_bytes(NodeId peer) const override {
     return links_.compressed_bytes(peer);
   }
+  world::Latency latency(NodeId node) const override { return latencies_.of(node); }
   void set_peers(const world::Peers& peers) override {
     send_bundles();
     links_.set_peers(peers);
@@ -74,7 +79,7 @@ class PeerPaths final : public world::Network {
 
  private:
   // These numbers are format (docs/formats/frame.md).
-  enum class Purpose : char { carry, complaint, probe, probe_answer, slow, loss };
+  enum class Purpose : char { carry, complaint, probe, probe_answer, slow, loss, ping, pong };
   struct Path {
     Instant heard_at;    // on the direct link, as of the last look
     bool heard = false;  // since then
@@ -100,11 +105,13 @@ class PeerPaths final : public world::Network {
   void report_slow_path(NodeId peer, NodeId hop);
   void complain_to(NodeId peer, Path& path, Instant now);
   void end_detour(NodeId peer, Path& path);
+  void send_ping(NodeId peer, Purpose purpose, const Ping& ping);
 
   world::World& world_;
   world::Network& links_;
   const Options options_;
   Owner owner_;
+  Latencies latencies_{options_.self, options_.distant_from.value_or(Duration{INT64_MAX})};
   std::map<NodeId, Path> paths_;
   Instant look_at_{INT64_MIN};
   bool bundles_ = false;

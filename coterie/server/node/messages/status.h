@@ -50,6 +50,8 @@ struct MemberStatus {
   uint16_t cluster_port = 0;  // on the host of `resp_address`; 0: it has none
   bool standby = false;  // a full member of a sharded cluster, without a vote in the control group
   bool witness = false;
+  Duration round_trip = {};  // both as in world::Latency
+  bool slow = false;
 };
 
 // Of one node's replica of a data group. Replicas with the same identity and index hold the same data.

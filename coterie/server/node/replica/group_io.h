@@ -43,6 +43,7 @@ class GroupIo {
   world::Disk& disk() { return files_; }
   void send(NodeId to, std::vector<Payload> parts);
   bool connected(NodeId to) const { return world_.network().connected(to); }
+  world::Latency latency(NodeId node) const { return world_.network().latency(node); }
   uint64_t queued_bytes(NodeId to) const { return world_.network().queued_bytes(to); }
   void want_turn() {
     wants_turn_ = true;

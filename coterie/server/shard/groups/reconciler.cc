@@ -63,7 +63,15 @@ void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Ins
       duty.fit_since.reset();
       own->obey(node::LimitCopyRate{copy_rate_of(map, *own)});
       const bool leaves = fresh && !stopping && change_members(record, *own, duty, now);
-      if (leaves || should_follow) hand_over(record, *own, duty, now);
+      const auto is_faster = [this](NodeId node) {
+        return control_.gives_way(groups_.self(), node);
+      };
+      if (leaves || should_follow) {
+        hand_over(record, *own, duty, now, [](NodeId /*node*/) { return true; });
+      } else if (std::ranges::any_of(record.members, is_faster) && now >= duty.give_way_at) {
+        duty.give_way_at = now + scaled(usual_calm_time) / 2;
+        hand_over(record, *own, duty, now, is_faster);
+      }
     } else if (fresh && !should_follow && control_.drain_reason().empty()) {
       ask_to_lead(record, *own, duty, now);
     }
@@ -114,13 +122,14 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
 
 // The followers take turns, because the first may be stopping as well.
 void Reconciler::hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty,
-                           Instant now) {
+                           Instant now, const std::function<bool(NodeId)>& may_inherit) {
   const node::MembershipReport members = own.membership();
   if (now < duty.hand_over_at || members.hands_over) return;
   std::vector<NodeId> heirs;
   for (const auto* nodes : {&record.nodes, &record.members}) {
     for (const NodeId node : *nodes) {
-      if (could_lead(members, node) && !control_.is_drained(node) && !is_among(heirs, node))
+      if (could_lead(members, node) && may_inherit(node) && !control_.is_drained(node) &&
+          !is_among(heirs, node))
         heirs.push_back(node);
     }
   }
@@ -155,7 +164,8 @@ void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::Shard
   const state::GroupRecord* record = map.find(group);
   DataGroup* own = replicas_.find(group);
   if (record == nullptr || record->nodes.empty() || record->nodes.front() != from ||
-      own == nullptr || !own->serves() || control_.is_drained(from))
+      own == nullptr || !own->serves() || control_.is_drained(from) ||
+      control_.gives_way(from, groups_.self()))
     return;
   const node::MembershipReport members = own->membership();
   if (members.hands_over || !could_lead(members, from)) return;

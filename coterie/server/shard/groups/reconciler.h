@@ -8,6 +8,7 @@
 // follows from the map and the group's members alone, so any leader can take the next one.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -33,6 +34,7 @@ class Reconciler {
   struct Duty {
     Instant change_at{INT64_MIN};  // of the members
     Instant hand_over_at{INT64_MIN};
+    Instant give_way_at{INT64_MIN};  // while this node is slow
     unsigned hand_overs = 0;
     std::optional<Instant> fit_since = {};
     Instant ask_at{INT64_MIN / 2};  // to lead
@@ -44,7 +46,8 @@ class Reconciler {
 
   // Returns true if this node is the next to be removed.
   bool change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
-  void hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
+  void hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now,
+                 const std::function<bool(NodeId)>& may_inherit);
   void ask_to_lead(const state::GroupRecord& record, const DataGroup& own, Duty& duty, Instant now);
   bool may_replace(const state::GroupRecord& record, DataGroup& own, Instant now);
   void record_members(Instant now);
