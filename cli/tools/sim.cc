@@ -92,6 +92,7 @@ struct SimFlags {
   bool shard_first = false;
   bool leases = false;
   bool governor = false, tiering = false, witness = false, progress = false, local_delays = false;
+  bool distant = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -142,6 +143,8 @@ struct SimFlags {
     flags.on(
         "--local-delays", local_delays,
         "in each sharded run, delay and interleave the messages between a node and its own groups");
+    flags.on("--distant", distant,
+             "nodes take the shortcuts for distant peers, such as early commits");
     flags.on("--witness", witness,
              "the last node is a witness, and at times holds the only copy of entries");
     flags.on("--progress", progress,
@@ -207,12 +210,12 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
       "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
-      {"--seed",      "--nodes",          "--clients",     "--restricted", "--eventual",
-       "--recipes",   "--feeds",          "--shards",      "--workload",   "--duration",
-       "--pause",     "--faults",         "--limits",      "--everything", "--quotas",
-       "--documents", "--search",         "--members",     "--encryption", "--sites",
-       "--leases",    "--dependent-jobs", "--shard-first", "--governor",   "--tiering",
-       "--witness",   "--progress",       "--focus"},
+      {"--seed",      "--nodes",          "--clients",     "--restricted",   "--eventual",
+       "--recipes",   "--feeds",          "--shards",      "--workload",     "--duration",
+       "--pause",     "--faults",         "--limits",      "--everything",   "--quotas",
+       "--documents", "--search",         "--members",     "--encryption",   "--sites",
+       "--leases",    "--dependent-jobs", "--shard-first", "--governor",     "--tiering",
+       "--witness",   "--progress",       "--focus",       "--local-delays", "--distant"},
       "with --scenario");
 }
 
@@ -362,6 +365,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.governor = given.governor;
   plan.tiering = given.tiering;
   plan.local_delays = given.local_delays;
+  plan.distant = given.distant;
   plan.witness = given.witness;
   plan.progress = given.progress;
   plan.draws_cluster = given.everything && !flags.given("--shards") && !given.tiering &&
@@ -413,6 +417,7 @@ int sim(Arguments arguments) {
   plan.draws_focus =
       campaign.flags == " --everything" + (given.mutant.empty() ? "" : " --mutant " + given.mutant);
   if (given.local_delays) campaign.flags += " --local-delays";
+  if (given.distant) campaign.flags += " --distant";
   if (!given.focus.empty()) {
     if (!plan.draws_focus)
       return refuse("--focus needs --everything, and goes with no other flag that shapes the run");

@@ -41,7 +41,8 @@ inline store(g, new, at) {
   :: d_step { !decided && !locked[g] && writes < WRITES -> locked[g] = true; locked_at[g] = revision[g] } \
   :: d_step { decided && locked[g] -> store(g, 3, locked_at[g] + 1); locked[g] = false; locked_at[g] = 0 }
 #define LEARN(g) \
-  :: d_step { !reading && mark[g] == NONE && (!locked[g] || MISTAKE("mark-under-a-lock")) -> mark[g] = revision[g] }
+  :: d_step { !reading && mark[g] == NONE && (!locked[g] || MISTAKE("mark-under-a-lock")) -> mark[g] = revision[g] } \
+  :: d_step { !reading && mark[g] == NONE && !locked[g] -> mark[g] = revision[g]; got[g] = value[g]; own_mark[g] = true }  /* a stale answer */
 
 proctype others() {
 end:

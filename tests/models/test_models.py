@@ -80,6 +80,19 @@ class StagedCommit(ModelTest, unittest.TestCase):
     }
 
 
+class EarlyCommit(ModelTest, unittest.TestCase):
+    model = "early_commit.pml"
+    options = ["-w24"]
+    anomalies = {
+        "announces-before-sync": "lost_write",
+        "commits-before-own-sync": "(lost_write|stale_read)",
+        "reads-at-own-commit": "stale_read",
+        "takes-earlier-answer": "stale_read",
+        "any-answer-frees-read": "stale_read",
+        "believes-damaged-follower": "stale_read",
+    }
+
+
 class Handover(ModelTest, unittest.TestCase):
     model = "handover.pml"
     anomalies = {

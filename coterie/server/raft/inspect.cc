@@ -128,6 +128,11 @@ void add(Digest& digest, const Progress& peer) {
   add(digest, peer.snapshot.moved_at);
   add(digest, peer.snapshot.acked_at);
   digest.add(static_cast<uint64_t>(peer.snapshot.patience.ns));
+  if (peer.snapshot.round_trip.ns == 0) return;
+  digest.add(static_cast<uint64_t>(peer.snapshot.round_trip.ns));
+  digest.add(peer.snapshot.window_bytes);
+  digest.add(peer.snapshot.lap_from_bytes);
+  add(digest, peer.snapshot.lap_began_at);
 }
 
 }  // namespace
@@ -212,6 +217,8 @@ void Raft::add_follower_state(Digest& digest) const {
   add(digest, answer_wanted_);
   digest.add(answer_round_);
   digest.add(heal_index_.value);
+  if (leader_synced_.first == term() && leader_synced_.second)
+    digest.add(leader_synced_.second.value);
   digest.add(stand_at_ ? stand_at_->value + 1 : 0);
   if (receiving_) {
     digest.add(receiving_->point.index.value);
@@ -222,6 +229,7 @@ void Raft::add_follower_state(Digest& digest) const {
   for (uint64_t number : reads_to_ask_) digest.add(number);
   for (const AskedReads& asked : reads_asked_) {
     digest.add(asked.request);
+    if (asked.tentative) digest.add(asked.tentative.value);
     for (uint64_t number : asked.numbers) digest.add(number);
   }
   digest.add(last_read_request_);
@@ -232,6 +240,10 @@ void Raft::add_leader_state(Digest& digest) const {
   for (const auto& [node, peer] : progress_) {
     add(digest, peer);
     add(digest, peer.excuse);
+    if (peer.round_trip.ns > 0) {
+      digest.add(static_cast<uint64_t>(peer.round_trip.ns));
+      add(digest, allows_early_commits_);
+    }
     if (!link_has_room(peer)) digest.add(peer.queued_bytes);
     if (peer.lap_end) {
       digest.add(peer.lap_end.value * 2 + (peer.keeps_pace ? 1 : 0));
@@ -247,6 +259,11 @@ void Raft::add_leader_state(Digest& digest) const {
     add(digest, copy_pace_.free_at());
   }
   if (commit_limit_) digest.add(commit_limit_->value);
+  for (const auto& [replica, follower] : early_committers_) {
+    add(digest, replica);
+    digest.add(follower.up_to.value);
+    digest.add(follower.cleared_round);
+  }
   digest.add(term_start_.value);
   add(digest, heartbeat_at_);
   digest.add(round_);

@@ -16,6 +16,9 @@
 
 namespace coterie::raft {
 
+// The window of a snapshot's transfer to a distant follower grows up to so many chunks.
+inline constexpr uint32_t distant_snapshot_chunks_max = 128;
+
 struct Options {
   GroupId group;
   NodeId node;

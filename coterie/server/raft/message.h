@@ -103,6 +103,9 @@ struct Append {
   std::vector<Payload> entries;  // records as Entry::bytes
   // The incarnation (see AppendReply) whose damage heal_index is about
   uint64_t heal_incarnation = 0;
+  // Not 0: the leader has synced its log up to here, and is a majority together with this follower.
+  Index leader_synced = {};
+  static constexpr size_t wire_fields_min = 7;
 };
 
 struct AppendReply {
@@ -126,7 +129,8 @@ struct AppendReply {
 struct Heartbeat {
   Index commit;  // not above what this follower is known to hold
   uint64_t round = 0;
-  Index held_with_data = {};  // for a witness: the members with data have the log up to here
+  Index held_with_data = {};     // for a witness: the members with data have the log up to here
+  bool asks_for_synced = false;  // see early_commit.cc
 
   static constexpr size_t wire_fields_min = 2;
 };
@@ -135,6 +139,8 @@ struct HeartbeatReply {
   uint64_t round = 0;
   bool damaged = false;
   uint64_t incarnation = 0;
+  Index synced = {};  // if it was asked for: its log is durable up to here
+  static constexpr size_t wire_fields_min = 3;
 };
 
 struct SnapshotChunk {
@@ -159,6 +165,8 @@ struct TimeoutNow {
 // A follower asks for a read index: all reads that came before it may be served at `index`.
 struct ReadIndexRequest {
   uint64_t number = 0;
+  bool wants_committed = false;  // a tentative index has not been committed in time
+  static constexpr size_t wire_fields_min = 1;
 };
 
 struct ReadIndexReply {
@@ -166,6 +174,8 @@ struct ReadIndexReply {
   bool granted = false;
   Index index;
   int64_t log_time_ms = 0;  // the leader's when it answered; its node fills it in. 0: not known
+  bool tentative = false;   // the index may never be committed
+  static constexpr size_t wire_fields_min = 4;
 };
 
 using Body =

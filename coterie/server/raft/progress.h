@@ -42,6 +42,11 @@ struct Progress {
     Instant moved_at;             // of the last answer, or the start
     Instant acked_at;             // when acked_bytes last rose, or the start
     Duration patience;            // until chunks are sent again, where the usual time is too short
+    // For a distant follower.
+    Duration round_trip;          // the least during this transfer, since its own queue adds to it
+    uint64_t window_bytes = 0;    // twice what was acknowledged in the last round trip
+    uint64_t lap_from_bytes = 0;  // `acked_bytes` when the present one began
+    Instant lap_began_at;
   };
   Member member;
   uint64_t incarnation = 0;  // of its last reply; 0: none yet
@@ -77,7 +82,8 @@ struct Progress {
   Instant forget_at = Instant::never();
 
   LinkExcuse excuse = {};
-  uint64_t queued_bytes = 0;  // see Raft::set_queued_bytes()
+  uint64_t queued_bytes = 0;  // both as in Raft::set_link()
+  Duration round_trip = {};
 };
 
 }  // namespace coterie::raft

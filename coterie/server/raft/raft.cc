@@ -125,6 +125,11 @@ void Raft::flush(Now now, Effects& out) {
 
 void Raft::flush_leader(Turn& turn) {
   advance_commit();
+  if (!early_committers_.empty()) {
+    confirm_rounds(turn);
+    std::erase_if(early_committers_,
+                  [this](const auto& one) { return one.second.up_to <= commit_; });
+  }
   propose_healing();
   tend_membership(turn);
   form_write(turn);
@@ -141,6 +146,7 @@ void Raft::flush_follower(Turn& turn) {
   heal_if_covered(turn);
   form_write(turn);
   acknowledge(turn);
+  commit_early(turn);
   ask_leader(turn);
 }
 
@@ -163,7 +169,8 @@ void Raft::on(Tick&&, Turn& turn) {
   if (now >= ask_again_at_ && leader_.node && !reads_asked_.empty()) {
     COTERIE_COVERAGE_MARK("read index asked for again");
     ask_again_at_ = now + options_.heartbeat_interval * 2;
-    send(leader_, term(), ReadIndexRequest{last_read_request_}, turn);
+    send(leader_, term(),
+         ReadIndexRequest{last_read_request_, bool{reads_asked_.front().tentative}}, turn);
   }
 }
 
@@ -522,6 +529,7 @@ void Raft::leave_leadership(const char* reason, Turn& turn) {
   if (!rounds_.empty()) COTERIE_COVERAGE_MARK("stepped down with reads unconfirmed");
   reads_waiting_.clear();
   rounds_.clear();
+  early_committers_.clear();
   round_late_at_ = Instant::never();
   transfer_.reset();
   if (!COTERIE_MUTANT("progress-outlives-leadership")) progress_.clear();

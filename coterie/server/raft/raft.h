@@ -61,8 +61,13 @@ class Raft {
   void set_copy_rate(uint64_t bytes_per_second) { copy_pace_.set_rate(bytes_per_second); }
   // A leader commits nothing beyond this index, whatever a majority holds. None: there is no limit.
   void set_commit_limit(std::optional<Index> limit) { commit_limit_ = limit; }
-  // What waits for the link to a follower, of all groups. Entries are held back while it is much.
-  void set_queued_bytes(NodeId follower, uint64_t bytes);
+  // `queued_bytes`: what waits for the link to a follower, of all groups. Entries are held back while it
+  // is much. `round_trip`: 0 unless the follower is distant.
+  void set_link(NodeId follower, uint64_t queued_bytes, Duration round_trip);
+  // Lets distant followers commit before their leader does (early_commit.cc).
+  void allow_early_commits(bool allowed) { allows_early_commits_ = allowed; }
+  // No follower of this leader has committed more. Only early commits make it exceed commit().
+  Index commit_bound() const;
   // The owner knows from an earlier run that this entry of the log is committed. Before the first step.
   void recall_commit(Index index);
 
@@ -159,6 +164,11 @@ class Raft {
     Index index;
     std::vector<Read> reads;
   };
+  // A follower that may have committed more than its leader.
+  struct EarlyCommitter {
+    Index up_to;
+    uint64_t cleared_round = 0;  // when it answered that round, it had not
+  };
   struct Transfer {
     NodeId to;
     Instant give_up_at;
@@ -176,6 +186,7 @@ class Raft {
   struct AskedReads {
     uint64_t request = 0;
     std::vector<uint64_t> numbers;
+    Index tentative;  // they are granted once this is committed
   };
 
   // raft.cc: one function for each input.
@@ -274,6 +285,15 @@ class Raft {
   Index held_without_leader() const;
   bool wants_notice(Progress& peer, Turn& turn) const;
 
+  // early_commit.cc
+  Index synced_to_announce(const Progress& peer) const;
+  void hear_of_sync(Index leader_synced);
+  void commit_early(Turn& turn);
+  void hear_follower_synced(const Progress& peer, const HeartbeatReply& reply);
+  bool holds_up(const Round& round, const EarlyCommitter& follower) const;
+  bool holds_up_reads(const Progress& peer) const;
+  bool awaits_early_commit(const Round& round) const;
+
   // unloaded_entries.cc
   void probe_anew(Progress& peer, Index next);
 
@@ -302,11 +322,13 @@ class Raft {
   void stand_for_shorter_log(const VoteRequest& request, Turn& turn);
 
   // read_index.cc
+  bool is_majority_with(ReplicaId follower) const;
   void start_round(Turn& turn);
   void ask_everyone();
   void confirm_rounds(Turn& turn);
   void grant(const Read& read, Index index, bool granted, Turn& turn);
   void refuse_reads(Turn& turn);
+  void answer_oldest_asked(bool granted, Index index, Turn& turn);
   void ask_leader(Turn& turn);
   void handle(const Message& message, ReadIndexRequest& request, Turn& turn);
   void handle(const Message& message, ReadIndexReply& reply, Turn& turn);
@@ -415,7 +437,8 @@ class Raft {
   bool answer_wanted_ = false;
   uint64_t answer_round_ = 0;
   Index heal_index_;
-  std::optional<Index> stand_at_;  // asked to stand for election once the log reaches this
+  std::pair<Term, Index> leader_synced_;  // the highest Append::leader_synced
+  std::optional<Index> stand_at_;         // asked to stand for election once the log reaches this
   std::optional<Receiving> receiving_;
   std::vector<Entry> parsed_;  // reused between appends; empty between steps
   std::vector<uint64_t> reads_to_ask_;
@@ -433,6 +456,8 @@ class Raft {
   std::deque<Round> rounds_;
   BytePace copy_pace_;
   std::optional<Index> commit_limit_;
+  bool allows_early_commits_ = false;
+  std::map<ReplicaId, EarlyCommitter> early_committers_;  // also those that are removed meanwhile
   std::optional<Transfer> transfer_;
 };
 

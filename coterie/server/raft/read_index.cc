@@ -14,18 +14,14 @@
 
 namespace coterie::raft {
 
-namespace {
-
-bool are_a_majority(const Membership& membership, ReplicaId leader, ReplicaId follower) {
-  const auto votes = std::ranges::count_if(membership.members, [&](const Member& member) {
+bool Raft::is_majority_with(ReplicaId follower) const {
+  const auto votes = std::ranges::count_if(membership().members, [&](const Member& member) {
     return (member.voter || COTERIE_MUTANT("asker-counts-without-a-vote")) &&
-           (member.replica == leader || member.replica == follower);
+           (member.replica == options_.replica || member.replica == follower);
   });
-  return static_cast<size_t>(votes) >= quorum_size(membership.voters()) ||
+  return static_cast<size_t>(votes) >= quorum_size(membership().voters()) ||
          COTERIE_MUTANT("asker-is-always-enough");
 }
-
-}  // namespace
 
 void Raft::grant(const Read& read, Index index, bool granted, Turn& turn) {
   if (!read.node) {
@@ -35,7 +31,8 @@ void Raft::grant(const Read& read, Index index, bool granted, Turn& turn) {
   const auto at = progress_.find(read.node);
   if (at == progress_.end()) return;  // replaced meanwhile
   if (granted) at->second.eager_up_to = std::max(at->second.eager_up_to, index);
-  send(at->second.member, term(), ReadIndexReply{read.number, granted, index}, turn);
+  send(at->second.member, term(), ReadIndexReply{read.number, granted, index, 0, index > commit_},
+       turn);
 }
 
 // Before a commit in its own term a leader does not know what is committed: reads wait.
@@ -45,7 +42,7 @@ void Raft::start_round(Turn& turn) {
   if (omits_heartbeats()) heartbeat_at_ = turn.now.monotonic + options_.heartbeat_interval;
   Round& round = rounds_.emplace_back();
   round.number = COTERIE_MUTANT("read-confirmed-by-older-round") ? round_++ : ++round_;
-  round.index = commit_;
+  round.index = commit_bound();
   round.reads.swap(reads_waiting_);
   // Just enough followers are asked: those who answered last. The next heartbeat, or
   // round_late_at_, asks all.
@@ -79,8 +76,10 @@ void Raft::ask_everyone() {
 void Raft::confirm_rounds(Turn& turn) {
   if (rounds_.empty()) return;
   const uint64_t confirmed = majority_round();
-  while (!rounds_.empty() && rounds_.front().number <= confirmed) {
-    for (const Read& read : rounds_.front().reads) grant(read, rounds_.front().index, true, turn);
+  while (!rounds_.empty() && rounds_.front().number <= confirmed &&
+         !awaits_early_commit(rounds_.front())) {
+    const Index index = std::min(rounds_.front().index, commit_);
+    for (const Read& read : rounds_.front().reads) grant(read, index, true, turn);
     rounds_.pop_front();
     round_late_at_ =
         rounds_.empty() ? Instant::never() : turn.now.monotonic + options_.heartbeat_interval / 4;
@@ -92,8 +91,9 @@ void Raft::handle(const Message& message, ReadIndexRequest& request, Turn& turn)
     const Read read{message.from_node, request.number};
     const bool knows_commit =
         committed_in_term() || COTERIE_MUTANT("asker-served-before-own-commit");
-    if (knows_commit && are_a_majority(membership(), options_.replica, message.from))
-      return grant(read, commit_, true, turn);
+    if (knows_commit && is_majority_with(message.from) &&
+        (!request.wants_committed || commit_bound() == commit_))
+      return grant(read, commit_bound(), true, turn);
     reads_waiting_.push_back(read);
     return;
   }
@@ -104,12 +104,16 @@ void Raft::handle(const Message& message, ReadIndexRequest& request, Turn& turn)
 // A follower's side
 // ---------------------------------------------------------------------------------------------
 
+void Raft::answer_oldest_asked(bool granted, Index index, Turn& turn) {
+  for (const uint64_t number : reads_asked_.front().numbers)
+    turn.out.reads.push_back({number, granted, index});
+  reads_asked_.pop_front();
+  ask_again_at_ = reads_asked_.empty() ? Instant::never()
+                                       : turn.now.monotonic + options_.heartbeat_interval * 2;
+}
+
 void Raft::refuse_reads(Turn& turn) {
-  for (const AskedReads& asked : reads_asked_) {
-    for (uint64_t number : asked.numbers) turn.out.reads.push_back({number, false, Index()});
-  }
-  reads_asked_.clear();
-  ask_again_at_ = Instant::never();
+  while (!reads_asked_.empty()) answer_oldest_asked(false, Index(), turn);
 }
 
 void Raft::ask_leader(Turn& turn) {
@@ -132,14 +136,14 @@ void Raft::ask_leader(Turn& turn) {
 void Raft::handle(const Message& message, ReadIndexReply& reply, Turn& turn) {
   if (message.from != leader_.replica || reads_asked_.empty()) return;
   if (reply.number < reads_asked_.front().request || reply.number > last_read_request_) return;
-  while (!reads_asked_.empty() && reads_asked_.front().request <= reply.number) {
-    for (uint64_t number : reads_asked_.front().numbers) {
-      turn.out.reads.push_back({number, reply.granted, reply.index});
+  if (reply.granted && reply.tentative) {
+    for (AskedReads& asked : reads_asked_) {
+      if (asked.request <= reply.number && !asked.tentative) asked.tentative = reply.index;
     }
-    reads_asked_.pop_front();
+    return;
   }
-  ask_again_at_ = reads_asked_.empty() ? Instant::never()
-                                       : turn.now.monotonic + options_.heartbeat_interval * 2;
+  while (!reads_asked_.empty() && reads_asked_.front().request <= reply.number)
+    answer_oldest_asked(reply.granted, reply.index, turn);
 }
 
 }  // namespace coterie::raft

@@ -106,7 +106,7 @@ void Raft::replicate_to(Progress& peer, Turn& turn) {
   while (peer.next <= log_.last() && may_send_entries(peer, turn.now.monotonic) &&
          peer.next >= log_.first())
     send_append(peer, true, turn);
-  if (wants_notice(peer, turn)) send_append(peer, false, turn);
+  if (wants_notice(peer, turn) || synced_to_announce(peer)) send_append(peer, false, turn);
 }
 
 // REQUIRES: the entry before peer.next is known, and `unloaded` is empty or begins at peer.next.
@@ -147,6 +147,8 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
     peer.next = last.next();
     peer.entries_sent_at = turn.now.monotonic;
   }
+  append.leader_synced = synced_to_announce(peer);
+  if (append.leader_synced) early_committers_[peer.member.replica].up_to = append.leader_synced;
   peer.round_wanted = false;
   if (peer.commit_told < commit_) peer.commit_told_at = turn.now.monotonic;
   peer.commit_told = commit_;
@@ -158,7 +160,8 @@ void Raft::send_heartbeat(Progress& peer, Turn& turn) {
   peer.round_wanted = false;
   const Index held = peer.member.witness ? held_with_data() : Index();
   held_with_data_ = std::max(held_with_data_, held);
-  send(peer.member, term(), Heartbeat{std::min(commit_, peer.match), round_, held}, turn);
+  send(peer.member, term(),
+       Heartbeat{std::min(commit_, peer.match), round_, held, holds_up_reads(peer)}, turn);
 }
 
 void Raft::heartbeat(Turn& turn) {
@@ -182,7 +185,8 @@ void Raft::heartbeat(Turn& turn) {
     // Otherwise it gets the log, unless a snapshot is due: flush starts it.
     const bool fed = !peer.snapshotting && peer.next.previous() >= log_.stored_base();
     // A witness with a full disk acknowledges nothing until a heartbeat lets it make room.
-    if (peer.member.witness) send_heartbeat(peer, turn);
+    const bool needs_heartbeat = peer.member.witness || holds_up_reads(peer);
+    if (needs_heartbeat) send_heartbeat(peer, turn);
     if (fed && peer.probing && peer.probe_sent) {
       send_append(peer, false, turn);  // asked again, without its entries
     } else if (fed && !peer.probing && peer.match.next() < peer.next &&
@@ -192,7 +196,7 @@ void Raft::heartbeat(Turn& turn) {
       COTERIE_COVERAGE_MARK("appends in flight asked about");
       peer.round_wanted = true;
       send_append(peer, false, turn);
-    } else if (!peer.member.witness) {
+    } else if (!needs_heartbeat) {
       send_heartbeat(peer, turn);
     }
   }
@@ -226,6 +230,7 @@ void Raft::handle(const Message& message, HeartbeatReply& reply, Turn& turn) {
   Progress* peer = heard_peer(message, reply.damaged, reply.incarnation, turn);
   if (peer == nullptr) return;
   peer->round_acked = std::max(peer->round_acked, reply.round);
+  hear_follower_synced(*peer, reply);
   confirm_rounds(turn);
 }
 
@@ -340,6 +345,7 @@ void Raft::handle(const Message& message, Append& append, Turn& turn) {
   matched_ = std::max(matched_, previous + append.entries.size());
   parsed_.clear();
   learn_commit(append.commit);
+  hear_of_sync(append.leader_synced);
   if (append.heal_index && append.heal_incarnation == incarnation_) heal_index_ = append.heal_index;
   if (append.round != 0) {
     answer_wanted_ = true;
@@ -385,7 +391,9 @@ void Raft::learn_commit(Index commit) {
 void Raft::handle(const Message&, Heartbeat& heartbeat, Turn& turn) {
   learn_commit(heartbeat.commit);
   held_with_data_ = std::max(held_with_data_, heartbeat.held_with_data);
-  send(leader_, term(), HeartbeatReply{heartbeat.round, hard_state_.damaged, incarnation_}, turn);
+  const Index synced = heartbeat.asks_for_synced ? durable_index_ : Index();
+  send(leader_, term(), HeartbeatReply{heartbeat.round, hard_state_.damaged, incarnation_, synced},
+       turn);
 }
 
 void Raft::acknowledge(Turn& turn) {

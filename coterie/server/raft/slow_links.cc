@@ -55,9 +55,11 @@ void Raft::wait_for_leaders_link(const SlowLink& link, Turn& turn) {
        turn);
 }
 
-void Raft::set_queued_bytes(NodeId follower, uint64_t bytes) {
-  if (const auto at = progress_.find(follower); at != progress_.end())
-    at->second.queued_bytes = bytes;
+void Raft::set_link(NodeId follower, uint64_t queued_bytes, Duration round_trip) {
+  const auto at = progress_.find(follower);
+  if (at == progress_.end()) return;
+  at->second.queued_bytes = queued_bytes;
+  at->second.round_trip = round_trip;
 }
 
 // A busy link still takes one message of each group, so that none can keep the others out.

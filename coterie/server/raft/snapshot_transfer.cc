@@ -13,6 +13,25 @@
 
 namespace coterie::raft {
 
+namespace {
+
+// The window doubles with each round trip until the link or the follower's disk is the limit. Then no more
+// waits in queues than is on its way.
+void adapt_window(Progress::Snapshot& sending, Duration round_trip, Instant now) {
+  if (round_trip.ns == 0) return;
+  if (sending.round_trip.ns == 0 || round_trip < sending.round_trip)
+    sending.round_trip = round_trip;
+  const Duration lap = now - sending.lap_began_at;
+  if (lap < sending.round_trip) return;
+  const uint64_t bytes =
+      sending.acked_bytes - std::min(sending.acked_bytes, sending.lap_from_bytes);
+  sending.window_bytes = bytes * static_cast<uint64_t>(200 * sending.round_trip.ns / lap.ns) / 100;
+  sending.lap_from_bytes = sending.acked_bytes;
+  sending.lap_began_at = now;
+}
+
+}  // namespace
+
 // Only once the follower has answered probe_first_entry(), and is still waiting.
 bool Raft::wants_snapshot() const {
   if (snapshot_.index >= log_.stored_base()) return false;
@@ -63,8 +82,12 @@ void Raft::read_snapshot(Progress& peer, Turn& turn) {
   // Chunks would hold up the heartbeat that shows that a follower is back, and the snapshot might be
   // replaced meanwhile.
   if (options_.pacing_interval.ns > 0 && !peer.recently_active && sending.acked_bytes == 0) return;
-  const uint64_t window = uint64_t{options_.snapshot_chunks_max} * options_.snapshot_chunk_bytes;
-  if (sending.sent_bytes - sending.acked_bytes >= window) return;
+  const uint64_t chunks =
+      (sending.sent_bytes - sending.acked_bytes) / options_.snapshot_chunk_bytes;
+  const bool is_within_window = sending.sent_bytes - sending.acked_bytes < sending.window_bytes &&
+                                chunks < distant_snapshot_chunks_max && link_has_room(peer) &&
+                                !COTERIE_MUTANT("distance-window-stays-small");
+  if (chunks >= options_.snapshot_chunks_max && !is_within_window) return;
   if (waits_for_copy_rate(peer, turn.now.monotonic)) return;
   uint32_t bytes = options_.snapshot_chunk_bytes;
   if (limits_copying_to(peer)) {
@@ -105,7 +128,7 @@ void Raft::retry_snapshot(Progress& peer, Turn& turn) {
   if (!sending.point.index) return probe_first_entry(peer, turn);
   const Duration patience = std::clamp(sending.patience, options_.heartbeat_interval * 2,
                                        options_.election_timeout_max * 4);
-  if (turn.now.monotonic - sending.moved_at < patience) return;
+  if (turn.now.monotonic - sending.moved_at < patience + peer.round_trip * 2) return;
   sending.moved_at = turn.now.monotonic;
   if (sending.total_bytes > 0 && sending.reported_bytes == sending.total_bytes) {
     send(peer.member, term(),
@@ -141,6 +164,7 @@ void Raft::handle(const Message& message, SnapshotReply& reply, Turn& turn) {
   if (reply.next_offset_bytes > sending.acked_bytes) {
     sending.acked_bytes = reply.next_offset_bytes;
     sending.sent_bytes = std::max(sending.sent_bytes, sending.acked_bytes);
+    adapt_window(sending, peer.round_trip, turn.now.monotonic);
     // On a slow link, chunks that are sent again too early would crowd out the new ones.
     sending.patience = (turn.now.monotonic - sending.acked_at) * 2;
     sending.moved_at = sending.acked_at = turn.now.monotonic;

@@ -120,7 +120,7 @@ TEST(SlowLinks, GroupsKeepTheQueueOfTheirLinkShort) {
   leader.sync();
   leader.accept(2, 1);
   const auto under_way_behind = [&](uint64_t queued_bytes) {
-    leader.raft().set_queued_bytes(NodeId(2), queued_bytes);
+    leader.raft().set_link(NodeId(2), queued_bytes, {});
     leader.propose();
     return leader->progress().at(NodeId(2)).in_flight.size();
   };

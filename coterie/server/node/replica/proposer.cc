@@ -161,10 +161,11 @@ void Proposer::propose_batches(Now now) {
     proposals_.fill(body, bytes_max, core_.raft.last_index().next(), from);
     catch_up_.proposed(body.size());
     propose(EntryKind::commands, body);
-    if (core_.options.remote_sessions != nullptr)
-      continue;  // no follower waits for replies of its own
     for (NodeId node : from) {
-      if (node != core_.options.raft.node)
+      // In a data group, only distant nodes take replies from their own replicas.
+      const bool waits =
+          core_.options.remote_sessions == nullptr || core_.io.latency(node).is_distant;
+      if (waits && node != core_.options.raft.node)
         core_.step(raft::EagerCommit{node, core_.raft.last_index()});
     }
   }

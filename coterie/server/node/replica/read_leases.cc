@@ -30,6 +30,7 @@ bool decides_election(const raft::Body& body) {
 }
 
 bool is_established(const raft::Raft& leader) {
+  if (leader.commit_bound() > leader.commit()) return false;  // leases have just been turned on
   if (leader.committed_in_term()) return true;
   COTERIE_COVERAGE_MARK("lease: the leader has not committed in its term");
   return false;

@@ -36,6 +36,7 @@ class ReadLeases {
   ReadLeases(const raft::Raft& raft, bool may_have_promised, Instant now);
   // A replica gives and keeps promises in any mode.
   void set_mode(Mode mode) { mode_ = mode; }
+  bool are_off() const { return mode_ == Mode::off; }
 
   // Whether Raft's commit index is a read index for the reads that have arrived up to `now`. Asking
   // also keeps the lease renewed for a while.

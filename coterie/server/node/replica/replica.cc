@@ -329,8 +329,10 @@ void Replica::apply(const Entry& entry) {
   catalogs_.state_changed();
   if (core_.raft.is_witness()) return pass_over(core_.state, entry);
   applied_.clear();
-  if (core_.options.remote_sessions == nullptr) applied_.replies_of = session_.id();
-  if (state::Observer* observer = core_.state.observer()) observer->own_session = session_.id();
+  if (core_.options.remote_sessions == nullptr) {
+    applied_.replies_of = session_.id();
+    if (state::Observer* observer = core_.state.observer()) observer->own_session = session_.id();
+  }
   key_reports_.before_apply();
   const Revision revision_before = core_.state.revision();
   const int64_t before_ms = core_.state.now_ms();

@@ -68,8 +68,12 @@ void Replica::propose_entries(Now now) {
 bool Replica::send_and_persist(Now now) {
   if (peer_progress_.take_asked()) notify_followers();
   log_window_.unload();
-  for (const auto& [node, peer] : core_.raft.progress())
-    core_.raft.set_queued_bytes(node, core_.io.queued_bytes(node));
+  for (const auto& [node, peer] : core_.raft.progress()) {
+    const world::Latency latency = core_.io.latency(node);
+    core_.raft.set_link(node, core_.io.queued_bytes(node),
+                        latency.is_distant ? latency.round_trip : Duration());
+  }
+  core_.raft.allow_early_commits(leases_.are_off() && core_.state.has(Feature::early_commits));
   log_window_.feed_followers(now);
   core_.raft.flush(now, core_.effects);
   long_work_.prepare_signs();               // before applying, which may be long work

@@ -15,7 +15,7 @@ namespace {
 // After a snapshot could not be taken in the next is, so much later.
 constexpr Duration receive_retry = seconds(1);
 constexpr Duration damaged_snapshot_retry = seconds(2);
-// A leader has four on their way, and sends again what is not answered for a while.
+// A leader nearby has four on their way, and sends again what is not answered for a while.
 constexpr size_t chunks_held_max = 8;
 // A large file is freed in slices, so that syncs need not wait for it.
 constexpr uint64_t freed_bytes_a_second = 256u << 20;
@@ -295,7 +295,10 @@ void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Resul
 }
 
 void Snapshotter::on_chunk(raft::Message&& message) {
-  if (chunks_.size() >= chunks_held_max || core_.io.now().monotonic < chunks_from_) {
+  const bool has_wide_window =
+      core_.io.latency(message.from_node).is_distant && core_.pressure != MemoryPressure::critical;
+  const size_t held_max = has_wide_window ? raft::distant_snapshot_chunks_max : chunks_held_max;
+  if (chunks_.size() >= held_max || core_.io.now().monotonic < chunks_from_) {
     COTERIE_COVERAGE_MARK("replica: a snapshot's chunk dropped");
     return;
   }

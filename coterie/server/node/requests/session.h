@@ -84,6 +84,7 @@ class Session {
   void send_again();
   void refused(const SessionId& session, uint64_t expected, uint64_t pass);
 
+  uint64_t last_applied() const { return last_applied_; }  // as far as it has been told
   // What this node's apply has brought about, in log order.
   void opened(const state::SessionOpened& opened);
   void closed(SessionId session);

@@ -150,6 +150,12 @@ void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no
   if (no_touch) service_.activity().not_touching.insert(ticket);
 }
 
+void DataGroup::follow_own_session(SessionId session) {
+  service_.follow_own_session(session);
+  if (const state::Observer* observer = session ? host_.clients.observer() : nullptr)
+    service_.keep_own_words_from(observer->wants_words_from());
+}
+
 // The router asks again, and then reaches the leader.
 void DataGroup::give_reads_back() {
   std::erase_if(local_reads_, [this](const auto& one) {

@@ -53,6 +53,7 @@ class DataGroup final : private node::ClientSink, private node::Tickets, public 
   void read_for(CallId call, const GroupRead& read, bool stale, bool no_touch);
   // As Group::save. False: it has nothing to save yet.
   bool save_for(CallId call);
+  void follow_own_session(SessionId session);  // as in GroupService
   void cancel_read(CallId call);
   // Before it is deleted. Its reads are refused as `moved`.
   void send_callers_away();

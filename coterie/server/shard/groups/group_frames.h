@@ -194,6 +194,17 @@ using LinkEvent = std::variant<KeptReply, Attached, Advanced, state::SessionOpen
                                state::SessionReply, GapRefused, ReadReply, Notices, Executed>;
 using LinkEvents = std::vector<LinkEvent>;
 
+// What one entry has done for a link, as a follower on the link's own node has applied it (own_replies.h).
+struct OwnReplies {
+  Index index = {};
+  Index published = {};  // the last entry with messages
+  SessionId session = {};
+  uint64_t applied_before = 0;  // of the session's requests, as in state::SessionView
+  uint64_t last_applied = 0;
+  std::vector<CallTrace> traces = {};
+  std::vector<state::SessionReply> replies = {};
+};
+
 // Sends messages to any node, this one included.
 class Transport {
  public:
@@ -203,6 +214,7 @@ class Transport {
   virtual void hand_over(GroupId group, ClusterId identity, ToService stream,
                          LinkRequests requests) = 0;
   virtual void hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) = 0;
+  virtual void hand_over(GroupId group, ClusterId identity, OwnReplies replies) = 0;
   // Whether so much waits for the link to that node that more should be held back.
   virtual bool is_congested(NodeId to) const = 0;
 

@@ -6,6 +6,7 @@
 #include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -179,6 +180,8 @@ void GroupLink::close_stream() {
   told_interests_ = {};
   kept_.clear();
   cancelled_reads_.clear();
+  own_replies_.clear();
+  answered_early_.clear();
   for (; reads_sent_ > 0; --reads_sent_) reads_[reads_sent_ - 1].reply.reset();
 }
 
@@ -238,19 +241,60 @@ void GroupLink::on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, N
   heard_at_ = now.monotonic;
   const auto messages = end_->receive(std::move(message.segment), now.monotonic);
   if (!messages) return close_stream();
+  // A leader that is behind this node's replica would deny requests that wait in the state.
+  const auto is_outdated = [this](const LinkEvent& event) {
+    const auto* attached = std::get_if<Attached>(&event);
+    return attached != nullptr && attached->applied < own_replies_taken_;
+  };
   for (const Payload& bytes : *messages) {
     std::optional<LinkEvents> events = decode_message<LinkEvents>(bytes);
-    if (!events) return close_stream();
+    if (!events || std::ranges::any_of(*events, is_outdated)) return close_stream();
     for (LinkEvent& event : *events) take_event(std::move(event), now);
   }
   for (LinkEvent& event : handed) take_event(std::move(event), now);
+  take_own_replies(now);
   hand_out_reads(now.monotonic);
+}
+
+void GroupLink::on_own_replies(OwnReplies&& replies, Now now) {
+  if (!attached_) return;
+  touch();
+  own_replies_.push_back(std::move(replies));
+  take_own_replies(now);
+}
+
+// Messages precede the replies of their entry, and so do the invalidations of tracked keys.
+void GroupLink::take_own_replies(Now now) {
+  for (; !own_replies_.empty(); own_replies_.pop_front()) {
+    OwnReplies& own = own_replies_.front();
+    if (own.session != session_.id() || interests().accesses) continue;
+    if (own.published > told_) return;
+    if (own.applied_before > session_.last_applied()) return;
+    own_replies_taken_ = std::max(own_replies_taken_, own.index);
+    note_reached(own.index);
+    std::set<uint64_t> answered;
+    for (const state::SessionReply& reply : own.replies) {
+      if (session_.ticket_of(reply.number) != 0 && reply.reply.view() != state::offer_notice)
+        answered.insert(reply.number);
+    }
+    Executed executed;
+    for (CallTrace& trace : own.traces) {
+      const RequestName name{false, trace.number};
+      if (answered.contains(name.number & number_bits))
+        executed.traces.push_back({name, std::move(trace)});
+    }
+    tell_clients(std::move(executed));
+    answered_early_.merge(answered);
+    for (const state::SessionReply& reply : own.replies) session_.replied(reply, now);
+    session_.advanced(own.last_applied, false, now);
+  }
 }
 
 void GroupLink::take_event(LinkEvent&& event, Now now) {
   if (const auto* reply = std::get_if<state::SessionReply>(&event)) {
     kept_reply_bytes_ += sizeof *reply + reply->reply.size();
     session_.replied(*reply, now);
+    if (reply->reply.view() != state::offer_notice) answered_early_.erase(reply->number);
   } else if (auto* answer = std::get_if<ReadReply>(&event)) {
     Read* read = find_read(answer->number);
     if (read != nullptr && read->wanted) read->reply = std::move(answer->reply);
@@ -313,6 +357,7 @@ node::Ticket GroupLink::ticket_of(const RequestName& name) const {
 void GroupLink::tell_clients(Executed&& executed) {
   state::Activity* activity = clients_.key_activity();
   for (auto& [of, calls] : executed.traces) {
+    if (!of.is_read && answered_early_.contains(of.number & number_bits)) continue;
     const Groups::TraceTaker* taker =
         of.is_read || !taker_of_ ? nullptr : taker_of_(session_.ticket_of(of.number & number_bits));
     taker != nullptr ? (*taker)(of.number >> state::routed_position_shift, std::move(calls))

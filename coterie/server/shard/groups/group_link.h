@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -77,6 +78,7 @@ class GroupLink {
   // Of a node whose envelope had identity().
   void on_status(NodeId from, GroupStatus&& status, Now now);
   void on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, Now now);
+  void on_own_replies(OwnReplies&& replies, Now now);
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
   // A resting leader's claim, as of a beat that arrived at that time, counts as its status.
@@ -99,6 +101,7 @@ class GroupLink {
   Instant next_deadline() const { return due_at_; }
 
   NodeId leader(Instant now) const { return is_reachable(now) ? leader_ : NodeId(); }
+  SessionId session() const { return session_.id(); }
   const HeardStatus* status() const { return status_ ? &*status_ : nullptr; }
   Index reached() const { return reached_; }  // no reply so far is from a later state
   void note_reached(Index applied) {
@@ -124,6 +127,7 @@ class GroupLink {
   void open_stream(NodeId leader);
   void close_stream();
   void take_event(LinkEvent&& event, Now now);
+  void take_own_replies(Now now);
   void on_attached(const Attached& attached, Now now);
   void tell_clients(const Notices& notices, Instant now);
   void tell_clients(Executed&& executed);
@@ -169,6 +173,9 @@ class GroupLink {
   std::map<uint64_t, Reply> kept_;  // until it is attached
   Index told_;                      // see Attach
 
+  std::deque<OwnReplies> own_replies_;  // they wait for what only the stream brings
+  Index own_replies_taken_;
+  std::set<uint64_t> answered_early_;  // the requests whose replies the stream has yet to repeat
   std::deque<Read> reads_;
   size_t reads_sent_ = 0;  // from the front, in this stream
   std::vector<CallId> cancelled_reads_;

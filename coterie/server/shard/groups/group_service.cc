@@ -318,6 +318,12 @@ std::pair<NodeId, RequestName> GroupService::asker_of_read(node::Ticket ticket) 
   return {found->second.from, {true, found->second.read.number | position}};
 }
 
+void GroupService::follow_own_session(SessionId session) {
+  if (replica_ == nullptr) return;
+  tracer_.own_session = session;
+  own_replies_.follow(session, state());
+}
+
 void GroupService::report_executed() {
   const uint64_t expired = std::exchange(activity_.counters.expired, 0);
   const uint64_t evicted = std::exchange(activity_.counters.evicted, 0);
@@ -329,6 +335,10 @@ void GroupService::report_executed() {
                                          : asker_of_read(trace.number);
     if (!node) {
       own_traces_.push_back(std::move(trace));
+      continue;
+    }
+    if (!term_ && trace.node == self_) {
+      own_replies_.add_trace(std::move(trace));
       continue;
     }
     std::vector<Executed::Trace>& own = news[node].traces;
@@ -357,6 +367,8 @@ void GroupService::report_executed() {
 
 void GroupService::applied(const state::State& state, const state::ApplyEffects& effects) {
   report_executed();
+  if (auto own = own_replies_.applied(state, effects); own && !term_)
+    transport_.hand_over(id_, group_.cluster(), *std::move(own));
   if (!effects.published.empty()) {
     Notices notices{state.applied(), effects.published};
     if (const auto& shard = state.data().shard) notices.follows = shard->messages_followed;

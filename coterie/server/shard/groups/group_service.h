@@ -15,6 +15,7 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/own_replies.h"
 #include "coterie/server/shard/groups/stream_end.h"
 
 namespace coterie::shard {
@@ -51,6 +52,8 @@ class GroupService final : public node::RemoteSessions {
   void keep_own_words_from(Duration spent) {
     if (std::exchange(own_interests_.words_from, spent) != spent) follow_interests();
   }
+  // Of the link of this node, which then gets OwnReplies while the replica follows. 0: it wants none.
+  void follow_own_session(SessionId session);
   // After each turn of the group. Returns true if it has given the group more to do.
   bool flush(Instant now);
   void end_streams();
@@ -116,6 +119,7 @@ class GroupService final : public node::RemoteSessions {
   CallTracer tracer_{[this] { return control_.now().monotonic; }, activity_};
   Interests own_interests_;
   std::vector<CallTrace> own_traces_;
+  OwnReplyCollector own_replies_;
   Term term_;  // in which it serves; 0: it does not
   uint64_t streams_made_ = 0;
   std::map<NodeId, Stream> streams_;

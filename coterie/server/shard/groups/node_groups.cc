@@ -443,7 +443,9 @@ void NodeGroups::deliver(Received&& received, Now now) {
 void NodeGroups::deliver_to_link(Received&& received, Now now) {
   GroupLink* link = find_link(received.group);
   if (link == nullptr || !link->identity() || link->identity() != received.identity) return;
-  if (auto* segment = std::get_if<ToLink>(&received.message)) {
+  if (received.own_replies != nullptr) {
+    link->on_own_replies(std::move(*received.own_replies), now);
+  } else if (auto* segment = std::get_if<ToLink>(&received.message)) {
     link->on_segment(received.from, std::move(*segment), std::move(received.events), now);
   } else if (auto* status = std::get_if<GroupStatus>(&received.message)) {
     link->on_status(received.from, std::move(*status), now);
@@ -536,7 +538,11 @@ void NodeGroups::tend(Instant now) {
 void NodeGroups::run_replicas() {
   const Now now = world_.now();
   for (const auto& [group, link] : links_) {
-    if (link->is_due(now.monotonic)) link->flush(now);
+    if (!link->is_due(now.monotonic)) continue;
+    link->flush(now);
+    if (DataGroup* replica = replicas_.find(group))
+      replica->follow_own_session(is_distant(link->leader(now.monotonic)) ? link->session()
+                                                                          : SessionId());
   }
   deliver_inbox();
   for (const GroupId group : replicas_.end_turn(now.monotonic)) {

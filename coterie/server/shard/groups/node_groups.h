@@ -45,6 +45,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void cancel(CallId call) override;
   bool unblock(CallId call) override;
   void divert_traces(CallId call, TraceTaker&& taker) override;
+  bool is_distant(NodeId node) const override { return world_.network().latency(node).is_distant; }
   bool has_lost(NodeId node) const override { return lost_.contains(node); }
   uint64_t links_lost() const override { return links_lost_; }
   const state::ShardMap* map() const override { return map_.get(); }
@@ -134,14 +135,24 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
     GroupId group;
     ClusterId identity;
     GroupMessage message;
-    LinkRequests requests = {};  // both from hand_over()
+    LinkRequests requests = {};  // these three from hand_over()
     LinkEvents events = {};
+    std::shared_ptr<OwnReplies> own_replies = {};
   };
 
   void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) override;
   void hand_over(GroupId group, ClusterId identity, ToService stream,
                  LinkRequests requests) override;
   void hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) override;
+  void hand_over(GroupId group, ClusterId identity, OwnReplies replies) override {
+    inbox_.push_back({self(),
+                      group,
+                      identity,
+                      ToLink(),
+                      {},
+                      {},
+                      std::make_shared<OwnReplies>(std::move(replies))});
+  }
   bool is_congested(NodeId to) const override;
 
   void adopt_map(std::shared_ptr<const state::ShardMap> map);

@@ -257,6 +257,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
+  if (options.distant) return draw_with_distance(options);
   if (auto focused = draw_focused(options)) return *std::move(focused);
   if (options.draws_cluster) return draw_with_any_cluster(options);
   if (options.progress) return draw_with_progress(options);

@@ -49,6 +49,7 @@ struct Knobs {
   uint64_t link_delay_us = 0;      // of each frame: between this and three times as much
   uint64_t sync_delay_us = 0;   // at least; some syncs and reads take far longer, and are overtaken
   uint64_t local_delay_us = 0;  // at most, between a node and its own groups
+  uint64_t distant_us = 0;      // NodeOptions::distant_from; 0: nodes measure no round trips
   uint64_t cold_keys = 0;   // written before the faults, and rarely used: operations/workloads.h
   uint64_t healing_ms = 0;  // all requests must end so soon after the faults
   // After the faults; see progress_check.h.
@@ -85,6 +86,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("link-delay-us", knobs.link_delay_us);
   visit("sync-delay-us", knobs.sync_delay_us);
   visit("local-delay-us", knobs.local_delay_us);
+  visit("distant-us", knobs.distant_us);
   visit("cold-keys", knobs.cold_keys);
   visit("healing-ms", knobs.healing_ms);
   visit("round-trip-ms", knobs.round_trip_ms);
@@ -194,6 +196,7 @@ struct PlanOptions {
   bool witness = false;
   bool progress = false;       // plan_progress.h
   bool local_delays = false;   // in all sharded runs; `everything` has them in half
+  bool distant = false;        // nodes take the shortcuts for distant peers
   bool draws_cluster = false;  // the seed also adds shards, tiering, search, a witness or progress
   bool draws_focus = false;    // most seeds give a focused plan instead: plan_focus.h
   std::string focus;           // not empty: all seeds give one of this name

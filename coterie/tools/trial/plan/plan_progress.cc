@@ -22,9 +22,20 @@ Plan draw_with_progress(PlanOptions options) {
   if (random.chance(0.7)) plan.knobs.link_kib = static_cast<uint64_t>(random.between(500, 2'000));
   // On a thin link it takes several election timeouts.
   if (random.chance(0.7)) plan.knobs.large_kib = static_cast<uint64_t>(random.between(300, 1'000));
-  // So many are in several groups. Over distant links their waiters can starve a backup
-  // (tests/golden/sim/waiters-starve-a-backup.txt).
-  if (plan.knobs.round_trip_ms == 2 && plan.shards > 0) plan.knobs.queues = 4;
+  if (plan.shards > 0) plan.knobs.queues = 4;  // so many are in several groups
+  plan.knobs.distant_us = 1'000;
+  return plan;
+}
+
+Plan draw_with_distance(PlanOptions options) {
+  options.distant = false;
+  Plan plan = draw_plan(options);
+  Random random(mix_seed(plan.seed, 4'701));
+  Knobs& knobs = plan.knobs;
+  // A follower commits first only if the links are slower than the disks.
+  if (knobs.link_delay_us == 0 && knobs.round_trip_ms == 0)
+    knobs.link_delay_us = static_cast<uint64_t>(random.between(200, 1'000));
+  knobs.distant_us = 1 + (random.chance(0.2) ? 4 * knobs.link_delay_us : 0);
   return plan;
 }
 

@@ -9,4 +9,7 @@ namespace coterie::trial {
 // Its limits are those of production, and it has nothing that moves leaders or refuses writes by design.
 Plan draw_with_progress(PlanOptions options);
 
+// The plan of the other options, in which nodes take their peers for distant, or some of them at times.
+Plan draw_with_distance(PlanOptions options);
+
 }  // namespace coterie::trial
