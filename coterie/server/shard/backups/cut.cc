@@ -169,6 +169,7 @@ void Cut::on_second_probes(const Probes::Answers& probes) {
 void Cut::lock(const Probes::Answers& probes) {
   std::map<GroupId, state::Lock> locks;
   for (const auto& [group, holder] : holders_) locks[group].all = true;
+  for (auto& [group, lock] : locks) lock.shared = is_point();
   const Instant now = groups_.now().monotonic;
   const bool leaves_out = !request_.left_out.empty();
   GroupId busy;

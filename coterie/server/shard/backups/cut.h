@@ -2,8 +2,8 @@
 // transaction is half applied there, and no slot is in two groups or in none.
 //
 // It first probes the groups, so that it locks none while another is down. If two probes in a row find
-// the same places and no lock, they are a cut. Otherwise it locks everything, and probes once more. For a
-// snapshot or an export, one replica of each group freezes its state under those locks instead.
+// the same places and no lock, they are a cut. Otherwise it locks out the writers, and probes once more. For
+// a snapshot or an export, one replica of each group freezes its state under exclusive locks instead.
 //
 // The cut of a group that is alone needs no locks: any place after a linearizable read will do.
 #pragma once
