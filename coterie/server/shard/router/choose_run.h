@@ -10,9 +10,15 @@
 
 namespace coterie::shard {
 
-// `requests`: those of the plan, valid during the call. The callbacks are as in run.h.
-std::unique_ptr<Run> choose_run(Routing& routing, std::span<const Request* const> requests,
-                                Run::Plan plan, std::function<void(Run::Outcome)> done,
-                                std::function<void()> changed);
+class WriteCombiner;
+
+// `requests`: those of the plan, which outlive the run.
+std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
+                                std::span<const Request* const> requests, Run::Plan plan,
+                                Run::Listener listener);
+
+// For the combiner: a driver that carries as many requests from the front as one transaction can.
+std::unique_ptr<Run> choose_write(Routing& routing, std::span<const Request* const> requests,
+                                  Run::Plan plan, Run::Listener listener);
 
 }  // namespace coterie::shard

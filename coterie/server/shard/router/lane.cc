@@ -306,7 +306,6 @@ void Lane::begin_run(size_t count) {
                  .deadline = deadline_of(first),
                  .shown = first.shown,
                  .blocking = first.blocking,
-                 .wait_until_ms = first.deadline_ms,
                  .stale = first.stale,
                  .bounds = first.bounds,
                  .too_stale_at = too_stale_at(first)};
@@ -320,10 +319,9 @@ void Lane::begin_run(size_t count) {
   }
   reach_ = count;
   ++open_;
-  run_ = choose_run(
-      routing_, requests, std::move(plan),
-      [this, count](Run::Outcome outcome) { on_run(count, std::move(outcome)); },
-      [this] { owner_.schedule(*this); });
+  run_ = choose_run(routing_, owner_.combiner(), requests, std::move(plan),
+                    {[this, count](Run::Outcome outcome) { on_run(count, std::move(outcome)); },
+                     [this] { owner_.schedule(*this); }});
 }
 
 void Lane::on_run(size_t count, Run::Outcome outcome) {
@@ -337,7 +335,8 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
       queue_[i].is_plain |=
           outcome.needs_one_clock && queue_[i].command->number != state::number::exec;
     } else if (outcome.too_much && count > 1) {
-      queue_[i].stays_apart = true;  // they were together only to save time
+      // They were together only to save time.
+      queue_[i].stays_apart |= i >= outcome.apart.first && i < outcome.apart.second;
     } else if (outcome.replies.empty() || i < outcome.replies.size()) {
       replies.emplace_back(&queue_[i], outcome.response(i));
     }

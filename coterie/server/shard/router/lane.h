@@ -21,6 +21,8 @@
 
 namespace coterie::shard {
 
+class WriteCombiner;
+
 class Lane {
  public:
   class Owner {
@@ -29,6 +31,7 @@ class Lane {
     virtual void release(const Request& request) = 0;  // it has left the lane
     virtual void schedule(Lane& lane) = 0;      // its turn() is due, or its deadline has changed
     virtual void collect_feeds(Done done) = 0;  // as FeedCollector::collect
+    virtual WriteCombiner& combiner() = 0;
 
    protected:
     ~Owner() = default;

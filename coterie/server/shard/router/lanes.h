@@ -16,6 +16,7 @@
 #include "coterie/server/shard/router/import_totals.h"
 #include "coterie/server/shard/router/lane.h"
 #include "coterie/server/shard/router/resolver.h"
+#include "coterie/server/shard/router/write_combiner.h"
 
 namespace coterie::shard {
 
@@ -75,6 +76,7 @@ class Lanes final : private Lane::Owner {
     if (!std::exchange(lane.scheduled, true)) due_.push_back(&lane);
   }
   void collect_feeds(Done done) override { collector_.collect(std::move(done)); }
+  WriteCombiner& combiner() override { return combiner_; }
 
   Lane& lane_of(uint64_t connection);
   bool admit(Request& request, const node::Asker& asker, std::span<const std::string_view> args);
@@ -88,6 +90,7 @@ class Lanes final : private Lane::Owner {
   ImportTotals imports_{routing_};
   Resolver resolver_;
   FeedCollector collector_{routing_};
+  WriteCombiner combiner_{routing_};
   // Never walked where order matters.
   boost::unordered_flat_map<uint64_t, std::unique_ptr<Lane>> lanes_;
   std::vector<Lane*> due_;

@@ -177,6 +177,7 @@ WriteStep LockPlan::widen(const Rehearsed& missing) {
   with_control_ |= missing.needs_control;
   keys_.insert(keys.begin(), keys.end());
   if (!with_all_ && (missing.needs_all || round_ >= lock_rounds_max)) {
+    if (plan_.requests.size() > 1) return {Run::Outcome::one_by_one()};
     with_all_ = waits_ = true;
     ++routing_.counters.escalations;
     return {write_step::Retry{}};

@@ -232,8 +232,17 @@ std::map<GroupId, std::vector<state::Step>> LockedWork::take_parts() {
 void LockedWork::report() const {
   node::ClientSink* clients = routing_.options.clients;
   if (clients == nullptr) return;
-  for (const CallTrace& trace : result_.traces)
-    replay(trace, plan_.tickets[trace.number - 1], clients->observer(), clients->key_activity());
+  for (const CallTrace& trace : result_.traces) {
+    const node::Ticket ticket = plan_.tickets[trace.number - 1];
+    if (std::ranges::count(plan_.counted, ticket) == 0)
+      replay(trace, ticket, clients->observer(), clients->key_activity());
+  }
+}
+
+std::shared_ptr<const SeenKeys> LockedWork::seen_keys(int64_t time_ms) const {
+  SeenKeys all{{}, time_ms, result_.wait_args};
+  for (const auto& [name, key] : known_.keys) all.keys[name] = {key.group, seen(name)};
+  return std::make_shared<const SeenKeys>(std::move(all));
 }
 
 uint64_t LockedWork::seen(const std::string& key) const {

@@ -39,12 +39,13 @@ class LockedWork {
   std::map<GroupId, std::vector<state::Step>> take_parts();  // also has its reads tracked
   Rehearsed& result() { return result_; }
   bool must_collect_more() const { return !collection_.is_complete; }
-  void report() const;                          // to the node's statistics
-  uint64_t seen(const std::string& key) const;  // for a Guard
+  void report() const;  // to the node's statistics
+  std::shared_ptr<const SeenKeys> seen_keys(int64_t time_ms) const;
 
  private:
   std::optional<WriteStep> take_offers(const Attempt::LockResult& result);
   void learn(const Attempt::LockResult& result, Attempt& attempt);
+  uint64_t seen(const std::string& key) const;  // for a Guard
   void choose_time(Attempt& attempt);
   void announce_long_script();
   WriteStep after_trouble(const OwnerQueries::Trouble& trouble) const;

@@ -11,7 +11,7 @@ namespace {
 
 // A pipeline is rehearsed if it would otherwise need more rounds than that takes. A round of reads needs
 // no entry, and is quicker.
-constexpr size_t shared_requests_max = 256, write_rounds_max = 3, read_rounds_max = 12;
+constexpr size_t write_rounds_max = 3, read_rounds_max = 12;
 
 struct Stretch {
   size_t requests = 0;
@@ -40,11 +40,14 @@ Stretch longest_stretch(std::deque<Request>& queue, Routing& routing, MayJoin ma
 }
 
 size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
+  const bool is_split = SplitRead::can_carry(queue.front(), routing);
   const Stretch reads = longest_stretch(queue, routing, [&](const Request& request) {
     return request.command->reach == state::Reach::keys &&
            request.command->kind != state::CommandClass::internal && !request.awaits_feeds &&
            request.stale == queue.front().stale && request.reads_without_locks(routing) &&
-           SplitRead::can_carry(request, routing);
+           (is_split ? SplitRead::can_carry(request, routing)
+                     : request.command == queue.front().command && request.is_plain &&
+                           routing.tracking() == nullptr);
   });
   return reads.rounds > 1 ? reads.requests : 0;
 }
@@ -64,8 +67,10 @@ size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing) {
   if (needs_no_locks && first.past_log) return std::max(alone, reads_for_one_run(queue, routing));
   const bool stages = routing.has(Feature::staged_commits);
   const Stretch stretch = longest_stretch(queue, routing, [&](Request& request) {
-    return request.is_plain || (stages && request.may_be_staged && !request.needs_rehearsal &&
-                                !request.sends_scripts && request.knows_scripts(routing));
+    return request.is_plain ||
+           (stages && request.may_be_staged &&
+            (!request.needs_rehearsal || (request.may_be_joined && !request.group(routing))) &&
+            !request.sends_scripts && request.knows_scripts(routing));
   });
   if (needs_no_locks && stretch.only_reads)
     return std::max(alone, reads_for_one_run(queue, routing));

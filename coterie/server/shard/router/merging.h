@@ -11,6 +11,7 @@ namespace coterie::shard {
 
 // Of one round. A single request may be larger.
 inline constexpr size_t round_requests_max = 1'024, round_bytes_max = 1u << 20;
+inline constexpr size_t shared_requests_max = 256;  // of one run
 
 // 0: the next round goes to single groups. A request for a group without a leader is never merged.
 // REQUIRES: !queue.empty()

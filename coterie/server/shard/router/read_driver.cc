@@ -183,13 +183,15 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
     for (const std::string& key : state::keys_of(request))
       tracking->accesses.push_back({state::KeyAccess::Kind::read, {{}, plan_.tickets[0]}, key});
   }
-  // This node's replica may lag, and each further round would wait for it again.
+  // This node's replica may lag, and each further round would wait for it again. But a distant leader
+  // takes a second round trip.
   const bool has_met_writers = rounds_.has_met_writers() || moves_ > 0 || lockings_ > 0;
+  const bool is_distant = routing_.groups.is_distant(routing_.groups.leader(group));
   GroupRead call{.command = state::command_by_number(state::number::read_part),
-                 .stale = stale_,
+                 .stale = stale_ || (is_distant && rounds_.may_be_stale()),
                  .catalog = routing_.coordinator.catalog(),
                  .ticket = plan_.tickets[0],
-                 .at_any_replica = !has_met_writers,
+                 .at_any_replica = !has_met_writers || is_distant,
                  .bounds = plan_.bounds.get(),
                  .connection = plan_.tickets[0]};
   const Payload bytes = rounds_.ask(group, call, ignores_locks);
@@ -223,7 +225,11 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
 
 void ReadDriver::end_round() {
   using enum ReadRounds::Verdict;
-  switch (rounds_.end_round(stale_)) {
+  const ReadRounds::Verdict verdict = rounds_.end_round(stale_);
+  // Its queues are in use, so it will probably find something to take.
+  if (plan_.blocking && verdict != valid && rounds_.has_met_writers())
+    return perform(Outcome::with_locks());
+  switch (verdict) {
     case valid:
       return conclude();
     case changed:

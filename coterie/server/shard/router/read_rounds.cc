@@ -10,10 +10,16 @@ namespace coterie::shard {
 
 namespace {
 constexpr unsigned read_conflicts_max = 5;
+constexpr unsigned stale_refusals_max = 5;  // a replica that lags could keep a lock for long
 }  // namespace
 
 ReadRounds::ReadRounds(Parts parts, Moment moment) : parts_(std::move(parts)), moment_(moment) {
   COTERIE_ASSERT(!parts_.empty());
+}
+
+bool ReadRounds::may_be_stale() const {
+  return !is_decisive_ && moment_ != Moment::of_each_group && parts_.size() > 1 &&
+         refusals_ <= stale_refusals_max;
 }
 
 Payload ReadRounds::ask(GroupId group, const GroupRead& way, bool ignores_locks) {
@@ -54,7 +60,7 @@ ReadRounds::Verdict ReadRounds::end_round(bool stale) {
     refused += part.stage == Part::Stage::due ? 1 : 0;
     if (part.stage != Part::Stage::changed) continue;
     part.stage = Part::Stage::answered;
-    pivot = ++changed == 1 ? group : GroupId();
+    pivot = ++changed == 1 && !part.last_way.stale ? group : GroupId();
   }
   if (refused > 0) {
     is_decisive_ = false;

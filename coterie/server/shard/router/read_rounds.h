@@ -46,6 +46,8 @@ class ReadRounds {
   const Parts& parts() const { return parts_; }
   unsigned refusals() const { return refusals_; }
   bool has_met_writers() const { return refusals_ > 0 || conflicts_ > 1; }
+  // The present round only brings values and marks for the next, so it may be answered from any state.
+  bool may_be_stale() const;
 
   // Returns the encoded request. REQUIRES: the part is due
   Payload ask(GroupId group, const GroupRead& way, bool ignores_locks);

@@ -7,6 +7,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/shard/router/owner_queries.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -20,21 +21,22 @@ constexpr unsigned guessing_snapshots = 2, snapshots_max = 8, explorations_max =
 }  // namespace
 
 ReadStep RehearsedRead::begin() {
-  const auto request = state::CommandView::trusted(plan_.requests[0].view());
-  std::vector<std::string_view> args;
-  request.args(args);
-  state::Scope scope;
-  scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
-  for (const std::string_view key : scope.keys) wanted_.keys.emplace(key);
-  wanted_.questions.clear();  // their groups may have changed
-  reads_all_keys_ |= scope.everything;
-  guards_ = scope.guards;
-  const std::string no_guards = state::encode_guards({});
-  if (!guards_.empty()) args[0] = no_guards;  // the groups check them
-  PayloadBuilder bytes;
-  state::encode_command(bytes, request.command(), request.db(), args, request.caller());
   rehearsal_.reset();
-  unguarded_ = {bytes.take()};
+  unguarded_.clear();
+  wanted_.questions.clear();  // their groups may have changed
+  const std::string no_guards = state::encode_guards({});
+  std::vector<std::string_view> args;
+  state::Scope scope;
+  for (const Payload& bytes : plan_.requests) {
+    const auto request = state::CommandView::trusted(bytes.view());
+    request.args(args);
+    scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
+    for (const std::string_view key : scope.keys) wanted_.keys.emplace(key);
+    reads_all_keys_ |= scope.everything;
+    guards_ = scope.guards;
+    if (!guards_.empty()) args[0] = no_guards;  // the groups check them
+    unguarded_.push_back(with_arguments(request, args));
+  }
   snapshots_ = 0;
   return take_snapshot();
 }
@@ -64,7 +66,7 @@ ReadMethod::Parts RehearsedRead::parts_for(const Wanted& wanted) const {
 }
 
 ReadStep RehearsedRead::take_snapshot() {
-  if (++snapshots_ > snapshots_max) return Outcome::with_locks();
+  if (++snapshots_ > (unguarded_.size() > 1 ? 1 : snapshots_max)) return Outcome::with_locks();
   rehearsal_.reset();
   explores_ = false;
   Parts parts = parts_for(wanted_);
@@ -111,6 +113,10 @@ void RehearsedRead::begin_rehearsal(const Parts& parts) {
     known_.revision = std::max(known_.revision, answer.mark.revision);
     if (part.request.extent != state::ReadPart::Extent::keys)
       known_.whole_groups[group] = answer.owned;
+    if (!plan_.blocking) continue;
+    absent_.time_ms = std::max(known_.time_ms, known_.estimated_ms);
+    for (const std::string& key : part.request.keys)
+      absent_.keys[key] = {group, answer.mark.revision.value | state::seen_absent};
   }
   // A script that makes a key or a range of TIME must find the same one with the next snapshot.
   if (snapshots_ == 1) begun_ms_ = known_.estimated_ms;
@@ -194,11 +200,13 @@ ReadStep RehearsedRead::continue_rehearsal() {
 }
 
 ReadStep RehearsedRead::finish(const Rehearsed& rehearsed) {
-  if (node::ClientSink* clients = routing_.options.clients) {
+  if (node::ClientSink* clients = routing_.options.clients;
+      clients != nullptr && plan_.counted.empty()) {
     for (const CallTrace& trace : rehearsed.traces)
-      replay(trace, plan_.tickets[0], clients->observer(), clients->key_activity());
+      replay(trace, plan_.tickets[trace.number - 1], clients->observer(), clients->key_activity());
   }
-  return Outcome{rehearsed.replies};
+  return Outcome{.replies = rehearsed.replies,
+                 .seen = plan_.blocking ? std::make_shared<const SeenKeys>(absent_) : nullptr};
 }
 
 }  // namespace coterie::shard

@@ -20,7 +20,7 @@
 
 namespace coterie::shard {
 
-// REQUIRES: the plan has one request
+// A pipeline gets one snapshot, which has only small values. REQUIRES: its commands only name keys
 class RehearsedRead final : public ReadMethod {
  public:
   using ReadMethod::ReadMethod;
@@ -49,14 +49,15 @@ class RehearsedRead final : public ReadMethod {
   bool note_missing(const Rehearsed& rehearsed);
   ReadStep finish(const Rehearsed& rehearsed);
 
-  std::vector<Payload> unguarded_;  // the request
+  std::vector<Payload> unguarded_;  // the requests
   std::vector<state::Guard> guards_;
   bool reads_all_keys_ = false;
   Wanted wanted_, missing_;
   bool explores_ = false;  // it has asked for more since the last snapshot
   unsigned snapshots_ = 0, explorations_ = 0;
   Knowledge known_;
-  int64_t begun_ms_ = 0;               // log time at the first snapshot
+  SeenKeys absent_;       // of a blocking pop, which waits only for keys that are absent
+  int64_t begun_ms_ = 0;  // log time at the first snapshot
   std::map<uint64_t, Reply> answers_;  // to the questions
   std::unique_ptr<ResumableRehearsal> rehearsal_;
 };

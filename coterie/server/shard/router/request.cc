@@ -100,6 +100,10 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
       slot && !scope.cursor_slot && !control && !needs_transaction && !blocking && !stale &&
       !awaits_feeds &&
       (command->kind != state::CommandClass::internal || command->number == state::number::exec);
+  const bool pops =
+      blocking && !needs_transaction && !awaits_feeds &&
+      (command->split == state::Split::first_pop || command->split == state::Split::move_element);
+  may_be_joined = pops || (may_be_staged && !has_names && scope.guards.empty());
 }
 
 GroupId Request::group(Routing& routing) const {

@@ -40,7 +40,8 @@ struct Request {
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain =
       false;  // it can share a transaction with its neighbours, as one that only names keys
-  bool may_be_staged = false;       // with its neighbours too, as far as a StagePlan finds a way
+  bool may_be_joined = false;  // in one rehearsal with other requests, also those of other clients
+  bool may_be_staged = false;  // with its neighbours too, as far as a StagePlan finds a way
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =
       false;  // it names the stream of a feed, which is to be brought up to date first

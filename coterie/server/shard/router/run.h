@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -19,17 +21,28 @@ namespace coterie::shard {
 // A read with bounds has at least so long to find a replica of a group that is down.
 inline constexpr Duration replica_search_time = milliseconds(300);
 
+// What a blocking command has seen of its keys, so that it can wait for their next change.
+struct SeenKeys {
+  struct Key {
+    GroupId group;
+    uint64_t seen = 0;  // as in state::Guard
+  };
+  std::map<std::string, Key> keys;
+  int64_t time_ms = 0;
+  std::vector<std::string> wait_args = {};  // as in Rehearsed
+};
+
 class Run {
  public:
   struct Plan {
-    // Encodings (batch.h). A blocking command, EXEC and WATCH each stand alone.
+    // Encodings (batch.h). They may be of several clients (write_combiner.h).
     std::vector<Payload> requests;
     std::vector<node::Ticket> tickets;
     Instant deadline;
     std::vector<GroupId> shown = {};  // commands about all keys concern these groups; empty: all
     bool blocking = false;
-    // The log time at which a blocking command ends that has waited in a group before.
-    std::optional<int64_t> wait_until_ms = {};
+    std::vector<node::Ticket> counted =
+        {};  // these have been tried before, and are in the statistics
     // Instead of requests: these entries are to be brought into the stream of their feed.
     std::optional<state::WaitingEntries> collects = {};
     bool stale = false;  // these three as in Request
@@ -56,7 +69,10 @@ class Run {
     bool too_much = false;
     // It had no effect, and its requests need locks and a rehearsal.
     bool needs_rehearsal = false;
-    bool needs_one_clock = false;  // they need it only because they ask for the time
+    bool needs_one_clock = false;               // they need it only because they ask for the time
+    std::shared_ptr<const SeenKeys> seen = {};  // with the replies to blocking commands
+    std::pair<size_t, size_t> apart = {0,
+                                       SIZE_MAX};  // with `too_much`: from which request to which
   };
   struct Listener {
     std::function<void(Outcome)> done;  // called once, in a later call; it may destroy the run

@@ -8,7 +8,6 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
-#include "coterie/server/shard/router/push_wait.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::shard {
@@ -64,8 +63,6 @@ bool WriteDriver::may_enter(Phase next) const {
       return rehearses;
     case committing:
       return rehearses || from(early);
-    case awaiting_push:
-      return holds_nothing && from(committing);
     case ended:
       return holds_nothing && !from(ended);
   }
@@ -80,8 +77,7 @@ void WriteDriver::enter(Phase next, Instant due) {
 
 // Only before a commit with locks. Those that wait are taken one group after the other, each with a commit.
 Instant WriteDriver::gives_up_at() const {
-  if (work_ == nullptr || is_committing() || is_waiting() || phase_ == Phase::ended)
-    return Instant::never();
+  if (work_ == nullptr || is_committing() || phase_ == Phase::ended) return Instant::never();
   return plan_.deadline + (routing_.groups.busy_time() - busy_before_) +
          routing_.groups.slow_sync() * (syncs_of_a_request + syncs_of_a_commit * groups_to_lock_);
 }
@@ -96,21 +92,12 @@ void WriteDriver::turn(Instant now) {
   const Instant timeout = gives_up_at();
   if (now < std::min(due_at_, timeout)) return;
   if (phase_ == Phase::computing) return follow(work_->rehearse(*queries_));
-  if (unblocked_) return perform(Outcome{{reply_error("UNBLOCKED the request was cancelled")}});
-  if (phase_ == Phase::awaiting_push) return perform(Outcome{{null_array()}});
   if (attempt_ != nullptr && attempt_->waits_for()) obstacle_ = attempt_->waits_for();
   if (now >= timeout) return perform(timed_out());
   if (phase_ == Phase::voting) return watch_votes(now);
   if (phase_ == Phase::locking) return watch_locks(now);
   if (phase_ == Phase::early) return perform(write_step::Commit{});
   begin_attempt(now);
-}
-
-bool WriteDriver::unblock() {
-  if (!is_waiting()) return false;
-  restart();
-  unblocked_ = true;
-  return true;
 }
 
 void WriteDriver::begin_attempt(Instant now) {
@@ -442,28 +429,9 @@ void WriteDriver::on_fate(Attempt::Fate fate, const Reply& error) {
   }
   if (plan_.collects) return perform(Outcome{});
   ++routing_.counters.transactions;
-  if (!wait_until_) work_->report();  // a command that waits counts once
-  std::vector<Reply>& replies = work_->result().replies;
-  plan_.blocking&& is_null(replies[0]) ? await_push() : perform(Outcome{std::move(replies)});
-}
-
-void WriteDriver::await_push() {
-  const PushWait wait = plan_push_wait(plan_, *work_, attempt_->time_ms());
-  if (!wait_until_) wait_until_ = wait.timeout ? time() + *wait.timeout : Instant::never();
-  end_attempt();
-  plan_.requests[0] = wait.request;
-  enter(Phase::awaiting_push, *wait_until_);
-  listener_.changed();
-  tries_ = suspicions_ = 0;
-  for (const auto& [group, await] : wait.awaits) {
-    const auto wake = [this, waker = group](const Response& reply) {
-      calls_.answered(waker);
-      plan_.deadline = time() + routing_.options.request_timeout;
-      busy_before_ = routing_.groups.busy_time();
-      restart(is_error(reply) ? Routing::backoff(4) : Duration());
-    };
-    calls_.add(group, send_operation(routing_.groups, group, await, calls_.guard(wake)));
-  }
+  work_->report();
+  perform(Outcome{.replies = std::move(work_->result().replies),
+                  .seen = plan_.blocking ? work_->seen_keys(attempt_->time_ms()) : nullptr});
 }
 
 }  // namespace coterie::shard

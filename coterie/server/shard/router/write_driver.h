@@ -33,8 +33,6 @@ class WriteDriver final : public Run {
   GroupId obstacle() const override { return obstacle_; }
   bool is_committing() const override { return votes_ || phase_ == Phase::committing; }
   bool includes_control_group() const override { return work_ && work_->locks().with_control(); }
-  bool is_waiting() const override { return phase_ == Phase::awaiting_push; }
-  bool unblock() override;
 
  private:
   enum class Phase : uint8_t {
@@ -49,7 +47,6 @@ class WriteDriver final : public Run {
     computing,
     early,  // the time of the transaction has not come yet
     committing,
-    awaiting_push,
     ended,
   };
 
@@ -91,7 +88,6 @@ class WriteDriver final : public Run {
   void lock(LockPlan::Locks locks);
   void watch_locks(Instant now);
   void on_fate(Attempt::Fate fate, const Reply& error);
-  void await_push();
 
   Routing& routing_;
   Plan plan_;
@@ -106,9 +102,7 @@ class WriteDriver final : public Run {
   GroupId obstacle_;
   unsigned tries_ = 0;  // with locks, only those that need a pause
   unsigned suspicions_ = 0;
-  Duration busy_before_;               // Groups::busy_time() when the deadline was set
-  std::optional<Instant> wait_until_;  // of a blocking command
-  bool unblocked_ = false;
+  Duration busy_before_;  // Groups::busy_time() when the deadline was set
 
   // Of the present attempt.
   Instant staged_at_;
