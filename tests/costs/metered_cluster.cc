@@ -59,6 +59,7 @@ node::NodeOptions as_in_production(const Shape& shape, NodeId node) {
   for (uint64_t id = 1; id <= shape.nodes; ++id)
     options.named[NodeId(id)] = fmt::format("node-{}:7579", id);
   options.log.reuse_secret = 1;
+  options.distant_from = node::usual_distant_from;
   options.log.wide_sectors = true;
   options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
   options.replica.tiering.on = shape.tiered;
@@ -182,6 +183,7 @@ void MeteredCluster::set_round_trip(Duration time) {
   sim::LinkOptions links = parts_->simulation.options().link;
   links.delay = sim::Delay::constant(Duration{time.ns / 2});
   parts_->simulation.set_links(links);
+  run_for(seconds(time < node::usual_distant_from ? 2 : 7));  // until the nodes have measured it
 }
 
 void MeteredCluster::run_for(Duration time) {

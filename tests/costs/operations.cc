@@ -45,7 +45,7 @@ class Meter {
       }
       for (size_t i = 0; i < repetitions; ++i) {
         before();
-        cluster.run_for(round_trip == far ? far * 4 : milliseconds(57));
+        cluster.run_for(round_trip == far ? far * 4 : milliseconds(53));
         const Counts counts = count(action);
         for (size_t kind = 0; kind < counts.size(); ++kind) {
           if ((kind == 0) == (round_trip == far)) samples[kind].push_back(counts[kind]);
@@ -62,7 +62,7 @@ class Meter {
     measure(name, [&] { ask(client, pipeline); });
   }
   void measure_idleness() {
-    cluster.run_for(seconds(2));
+    cluster.run_for(seconds(8));  // until the journals are written back
     Counts counts = count([&] { cluster.run_for(seconds(10)); });
     counts[0] = counts[5] = 0;
     measured.push_back({"ten idle seconds", counts});
@@ -216,6 +216,10 @@ void measure_sharded(Meter& meter) {
       [&] {
         meter.ask(meter.leader, {{"RPUSH", usual, text(100)}});
       });
+  meter.measure("30 pipelined `SINTER`s in two groups", meter.leader,
+                repeated(30, [&](const auto& /*number*/) {
+                  return Words{"SINTER", urgent, usual};
+                }));
   meter.measure("`DBSIZE`", meter.leader, {{"DBSIZE"}});
   measure_shared_keys(meter);
 }

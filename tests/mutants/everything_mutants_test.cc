@@ -94,6 +94,21 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
   }
 }
 
+TEST(EverythingMutants, OfTheShortcutsForDistantNodes) {
+  use_cryptography(encryption::openssl_cryptography());
+  std::vector<uint64_t> seeds(100);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  for (const auto& [focus, mutant] : {std::pair("", "distance-read-misses-early-commit"),
+                                      {"", "distance-sync-announced-early"},
+                                      {"links", "distance-reply-overtakes-messages"}}) {
+    PlanOptions options;
+    options.distant = true;
+    options.duration = seconds(3);
+    options.focus = focus;
+    EXPECT_TRUE(hunt(mutant, seeds, options)) << mutant;
+  }
+}
+
 TEST(EverythingMutants, OfAWaiterWhoseOfferIsGone) {
   EXPECT_THAT(found_with("contenders", "mixed-waiter-skips-other-keys"),
               HasSubstr("keeps waiting"));

@@ -103,6 +103,9 @@ add_test(NAME sim.everything COMMAND coterie sim --everything --focus mix --seed
 add_test(NAME sim.each_focus COMMAND coterie sim --everything --seeds 1..61)
 set_tests_properties(sim.each_focus PROPERTIES PROCESSORS 2 TIMEOUT 900)
 coterie_move_to_tier(sweeps TESTS sim.each_focus)
+add_test(NAME sim.distant COMMAND coterie sim --everything --distant --seeds 62..122)
+set_tests_properties(sim.distant PROPERTIES PROCESSORS 2 TIMEOUT 900)
+coterie_move_to_tier(sweeps TESTS sim.distant)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.first_seeds, and the single runs that once failed.
 coterie_move_to_tier(sweeps TESTS sim.quick sim.shards sim.witness sim.witness_and_shards sim.search_and_shards sim.damaged_leader_and_lagging_follower)
