@@ -13,6 +13,8 @@ namespace coterie::shard {
 
 namespace {
 constexpr int64_t freeze_requests_max = 10;  // within the patience
+constexpr int64_t round_trips_of_a_queue =
+    16;  // for the locks of one group, with a batch of each node
 }  // namespace
 
 bool has_sharded_backups(const Groups& groups) {
@@ -84,7 +86,10 @@ void Cut::turn(Instant now) {
 // For one group, while others are locked. Points are frequent, so they begin with little patience.
 Duration Cut::bearable_wait() const {
   const Duration usual = is_point() ? (patience_ + (probed_at_ - began_)) / 5 : patience_ * 2;
-  return usual + (round_trip_ + groups_.slow_sync()) * syncs_of_a_commit;
+  // If it left a queue that moves, it would only begin again at the end.
+  const Duration queue =
+      waits_ ? std::min(round_trip_ * round_trips_of_a_queue, patience_ * 3) : Duration();
+  return usual + queue + (round_trip_ + groups_.slow_sync()) * syncs_of_a_commit;
 }
 
 void Cut::restart(GroupId obstacle, Duration pause) {

@@ -194,7 +194,8 @@ TEST_F(Staged, AGroupKeepsNoMoreStepsThanFitIntoItsWorkingMemory) {
   const GroupId group(5);
   cluster_.log(group).apply(state::block_of({}, {state::encoded({"#12", "1000000"})}));
   for (uint64_t client = 1; client <= 12; ++client)
-    cluster_.submit({"del", fmt::format("{{a}}{:40000}", client), "b"}, client);
+    cluster_.submit({"del", fmt::format("{{a}}{:40000}", client), fmt::format("{{b}}{}", client)},
+                    client);
   cluster_.node().lanes->turn();
   cluster_.down = GroupId(2);
   cluster_.settle();
