@@ -132,6 +132,11 @@ struct SimFlags {
                "all (a random half of them in each run), none, or names separated by commas");
     flags.choice("--limits", {"hostile", "production"}, limits,
                  "hostile: some limits are set very low, and different ones in each run");
+    declare_features(flags);
+    declare_results(flags);
+  }
+
+  void declare_features(Flags& flags) {
     flags.on("--encryption", encryption,
              "the nodes encrypt their files, and their keys change while faults strike");
     flags.on("--sites", zones,
@@ -167,7 +172,6 @@ struct SimFlags {
                "with --shards: all clients are of this kind, instead of a mix");
     flags.text("--mutant", "NAME", mutant,
                "enable a planted bug, in a build that has them; `list` shows their names");
-    declare_results(flags);
   }
 
   void declare_results(Flags& flags) {
