@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/tools/trial/cluster/sent_frames.h"
@@ -180,6 +181,7 @@ MessageName summarize_message(const raft::Message& message) {
 
 MessageName summarize_frame(const std::vector<Payload>& parts) {
   if (parts.empty()) return {"unreadable", "a frame that cannot be read", false};
+  if (node::is_about_a_path(parts[0])) return {"path", "ping or detour", true};
   if (const auto frames = frames_in(parts); frames.size() > 1) return summarize_bundle(frames);
   Payload head = parts[0];
   if (const auto envelope = node::open_envelope(head))

@@ -19,6 +19,10 @@ constexpr size_t complaints_at_once = 3;
 constexpr uint64_t carrying_queue_bytes_max = 48u << 20;
 }  // namespace
 
+bool is_about_a_path(const Payload& frame) {
+  return frame.size() >= path_header_bytes && frame.data()[0] == path_frame_kind;
+}
+
 Payload PeerPaths::header(Purpose purpose, NodeId origin, NodeId target) {
   PayloadBuilder out(path_header_bytes);
   out.push(path_frame_kind);
@@ -101,8 +105,7 @@ void PeerPaths::on_frame(NodeId from, Payload frame) {
     path->heard = true;
     path->arrives_via = {};
   }
-  if (frame.size() < path_header_bytes || frame.data()[0] != path_frame_kind)
-    return deliver(from, std::move(frame));
+  if (!is_about_a_path(frame)) return deliver(from, std::move(frame));
   const auto purpose = static_cast<Purpose>(frame.data()[1]);
   const NodeId origin(load_le<uint64_t>(frame.data() + 2));
   const NodeId target(load_le<uint64_t>(frame.data() + 10));

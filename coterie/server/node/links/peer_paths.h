@@ -23,6 +23,8 @@
 
 namespace coterie::node {
 
+bool is_about_a_path(const Payload& frame);
+
 class PeerPaths final : public world::Network {
  public:
   // The first three are as in world::Process, for whole paths. A slow one is reported at both ends.
