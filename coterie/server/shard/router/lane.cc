@@ -234,8 +234,8 @@ bool Lane::prepare_scripts(Request& request) {
   if (request.scripts_known) return true;
   // The answer may then be NOSCRIPT, unless the control group is back for a later round.
   if (routing_.control_is_down()) return true;
-  request.scripts_known = true;
   Done done = routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
+    request.scripts_known = !routing_.control_is_down();
     if (is_error(reply)) answer(request, not_executed_because_of(reply));
   }));
   if (sources.new_ones.empty()) {

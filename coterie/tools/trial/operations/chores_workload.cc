@@ -6,6 +6,7 @@
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/operations/workloads.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/workload/conversation.h"
 
 namespace coterie::trial {
 
@@ -46,21 +47,33 @@ class ChoresWorkload final : public Workload {
   }
 
   // It takes more steps than the setting allows at once, so it is set aside first.
-  static void run_new_script(Talk& talk) {
+  void run_new_script(Talk& talk) const {
     const std::string key = tagged(talk.random().below(shared_tags), talk.unique());
     const std::string source =
         "redis.call('INCR', KEYS[1]) for i = 1, 200000 do end return redis.call('GETDEL', KEYS[1]) "
         "--" +
         key;
     talk.ask({{"CONFIG", "SET", "script-steps-at-once", "100000"}, {"SCRIPT", "LOAD", source}},
-             [&talk, key](const Told& loaded) {
+             [this, &talk, key](const Told& loaded) {
                if (!loaded.ok()) return;
                talk.ask({{"EVALSHA", loaded.value.text, "1", key, long_script_argument}},
-                        {.elsewhere = true}, [&talk](const Told& told) {
-                          if (told.ok() && told.value.text != "1")
-                            talk.wrong("a long script has taken effect twice");
-                        });
+                        {.elsewhere = true, .may_fail = true},
+                        [this, &talk](const Told& told) { judge_script(talk, told); });
              });
+  }
+
+  // A sharded node that has lost the control group cannot learn of new scripts, and has its client send them.
+  void judge_script(Talk& talk, const Told& told) const {
+    const std::string& text = told.value.text;
+    if (told.ok() && text != "1") talk.wrong("a long script has taken effect twice");
+    if (!told.failed() || !told.value.is_error() || workload::says_not_executed(text)) return;
+    bool lacks_control = false;
+    for (NodeId node(1); node.value <= talk.plan().nodes; ++node.value) {
+      const node::Replica* control = groups_.replica(node, state::control_group);
+      lacks_control |= control != nullptr && !control->leader();
+    }
+    if (!text.starts_with("NOSCRIPT") || talk.plan().shards == 0 || !lacks_control)
+      talk.wrong("EVALSHA of a loaded script is answered: " + text);
   }
 
   void save(Talk& talk) const {
