@@ -140,8 +140,11 @@ Oracle::Oracle(Shared& shared)
     LoggedTransaction& transaction = known->second;
     transaction.time_ms = std::max(transaction.time_ms, commit.own.time_ms);
     transaction.steps = commit.own.steps;
-    for (const state::Part& part : commit.others)
+    transaction.held[commit.own.group].steps = commit.own.steps;
+    for (const state::Part& part : commit.others) {
       transaction.steps.insert(transaction.steps.end(), part.steps.begin(), part.steps.end());
+      transaction.held[part.group].steps = part.steps;
+    }
     for (const TransactionFollower& follower : shared.followers_) follower(transaction);
   };
   shared.models_.settling = [&shared](const state::Part& part) {

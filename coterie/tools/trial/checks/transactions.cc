@@ -6,10 +6,12 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/staging.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 
 namespace coterie::trial {
@@ -78,6 +80,18 @@ Payload without_refused_commands(const Payload& request, const resp::Value* repl
   return rest.empty() ? exec_request(exec.db(), commands.view()) : request;
 }
 
+void replay_step(state::StateData& data, const state::Step& step) {
+  state::ApplyEffects effects;
+  state::Executor executor(data, effects);
+  if (const auto* result = std::get_if<state::ResultStep>(&step)) {
+    state::apply_result(executor.context(*state::command_by_number(state::number::set)), *result);
+  } else if (const auto* command = std::get_if<state::CommandStep>(&step)) {
+    const auto view = state::CommandView::trusted(command->command.view());
+    ReplyBuilder reply;
+    executor.execute_step(*state::command_by_number(view.command()), view, command->chance, reply);
+  }
+}
+
 }  // namespace
 
 // A blocking command does not wait within EXEC.
@@ -119,6 +133,10 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
                             const state::StateData& group, const state::StateData& control) {
   Held& there = held[group.shard->group];
   there.keyspace = group.keyspace;
+  if (const auto* own = group.shard->locks.find(lock.id); own != nullptr && own->is_staged()) {
+    const state::StagedPart staged = state::decode_staged_part(own->parts);
+    there.steps = state::part_of(staged, state::verdict_of(lock.id, {&staged.terms, 1})).steps;
+  }
   there.keys.insert(lock.keys.begin(), lock.keys.end());
   names.insert(lock.names.begin(), lock.names.end());
   holds_all |= lock.all;
@@ -198,6 +216,30 @@ void TransactionReplay::committed(NodeId coordinator,
   if (coordinator == node_) committed_.push_back(transaction);
 }
 
+// The logs do not tell how the steps of different groups are ordered, so each group may be at any of its own.
+auto TransactionReplay::replays_within_batches(const state::Scope& scope) const
+    -> std::vector<Replay> {
+  constexpr size_t replays_max = 20'000;
+  std::vector<Replay> replays;
+  for (const auto& transaction : committed_) {
+    if (!transaction->holds(scope)) continue;
+    const size_t first = replays.size();
+    replays.push_back({transaction, transaction->as_one_server()});
+    replays.back().state.now_ms = transaction->time_ms;
+    for (const auto& [group, there] : transaction->held) {
+      const size_t end = replays.size();
+      for (size_t i = first; i < end && replays.size() < replays_max; ++i) {
+        Replay further = replays[i];
+        for (const state::Step& step : there.steps) {
+          replay_step(further.state, step);
+          replays.push_back(further);
+        }
+      }
+    }
+  }
+  return replays;
+}
+
 std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const resp::Value* reply,
                                                    resp::Protocol protocol, uint64_t least) {
   const auto view = state::CommandView::trusted(request.view());
@@ -221,10 +263,10 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
                            state::command_by_number(view.command())->reach == state::Reach::script;
   const Payload admitted = without_refused_commands(request, reply);
   std::optional<uint64_t> first;
-  for (Replay& replay : replays) {
+  const auto try_on = [&](Replay& replay) {
     const LoggedTransaction& transaction = *replay.transaction;
-    if (transaction.position < least || !transaction.holds(scope)) continue;
-    if (!transaction.guards_hold && view.command() != state::number::exec) continue;
+    if (transaction.position < least || !transaction.holds(scope)) return;
+    if (!transaction.guards_hold && view.command() != state::number::exec) return;
     const resp::Value expected =
         transaction.guards_hold
             ? reply_of_one_server(replay.state, state::CommandView::trusted(admitted.view()),
@@ -236,11 +278,17 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
         (!replies_agree(expected, *reply, !transaction.holds_all) ||
          (expected != *reply && !may_be_refused(transaction, *reply, true)))) {
       other_reply_ = resp::describe(expected);
-      continue;
+      return;
     }
     first = std::min(first.value_or(UINT64_MAX), transaction.position);
     begun_.push_back(std::move(replay));
-  }
+  };
+  std::ranges::for_each(replays, try_on);
+  // A later transaction may explain it by chance, and would leave no place for the next request.
+  const bool has_earlier = std::ranges::any_of(committed_, [&](const auto& one) {
+    return one->position < first.value_or(UINT64_MAX) && one->holds(scope);
+  });
+  if (has_earlier) std::ranges::for_each(replays_within_batches(scope), try_on);
   return first;
 }
 

@@ -25,6 +25,7 @@ struct LoggedTransaction {
   struct Held {
     state::Keyspace keyspace;  // all of that group
     std::set<std::string> keys;
+    std::vector<state::Step> steps;  // once it has voted, or the transaction is committed
   };
 
   // `group` has just granted the lock. `control` is the state of the control group.
@@ -55,7 +56,8 @@ struct LoggedTransaction {
 };
 
 // Finds the transactions that explain the replies of one connection. A transaction may hold several
-// requests of a pipeline, so each request is also tried on what the one before has left.
+// requests of a pipeline, so each request is also tried on what the one before has left. It may also begin
+// with the requests of other connections, so a request that stays unexplained is tried after some of its steps.
 class TransactionReplay {
  public:
   explicit TransactionReplay(NodeId node) : node_(node) {}
@@ -73,6 +75,8 @@ class TransactionReplay {
     std::shared_ptr<const LoggedTransaction> transaction;
     state::StateData state;
   };
+
+  std::vector<Replay> replays_within_batches(const state::Scope& scope) const;
 
   const NodeId node_;
   std::vector<std::shared_ptr<const LoggedTransaction>> committed_;
