@@ -70,7 +70,7 @@ std::vector<Trap> traps() {
           {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},
           {"shard-read-part-ignores-locks", accounts, {}},
           {"shard-census-misses-moved-slots", census, {}},
-          {"shard-revision-not-carried", tokens, {}},
+          {"shard-revision-not-carried", tokens, {}, 64},
           {"shard-time-not-carried", tokens, {F::step, F::drift}},
           {"shard-once-not-kept", retries, {}},
           {"shard-late-names-stay-behind", retries, {}},
