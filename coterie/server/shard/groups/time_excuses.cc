@@ -30,13 +30,9 @@ void TimeExcuses::excuse_slow_syncs(Duration interval) {
     for (const NodeId peer : control_.peers()) groups_.send(peer, Topic::disks, *report);
     groups_.send(groups_.self(), Topic::disks, *report);
   }
-  // The repetition of lost requests slows down too, and a short timeout must not make it stop.
-  constexpr int64_t further_timeouts_max = 4;
-  const Duration timeout = control_.options().replica.request_timeout;
-  const Duration extension =
-      std::min(slow_sync() * syncs_of_a_request, timeout * further_timeouts_max);
+  const Duration extension = slow_sync() * syncs_of_a_request;
   if (extension.ns == 0) return;
-  const Duration limit = timeout + extension;
+  const Duration limit = control_.options().replica.request_timeout + extension;
   const Duration time = interval * (extension.ns * 1'000 / limit.ns) / 1'000;
   control_.obey(node::ExcuseRequests{time});
   for (const auto& [group, link] : links_) link->excuse_requests(time, now);
