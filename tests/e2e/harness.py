@@ -229,6 +229,15 @@ class Node:
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
+    def threads_text(self):
+        """A line for each thread, with its state and what it waits for in the kernel. A node that hangs writes nothing about that to its log."""
+        lines = []
+        with contextlib.suppress(OSError):
+            for thread in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir() if self.alive() else ():
+                state = (thread / "stat").read_text().rpartition(")")[2].split()[0]
+                lines.append(f"thread {thread.name}: state {state}, in {(thread / 'wchan').read_text()}\n")
+        return "".join(lines)
+
 
 class Cluster:
     def __init__(self, count: int = 3, flags: Iterable[str] = (), shards: int = 0) -> None:
@@ -411,7 +420,7 @@ class ClusterTest(unittest.TestCase):
     def _close(self, cluster):
         if self._failed():
             for node in cluster.nodes:
-                sys.stderr.write(f"--- node {node.number}\n{node.log_text()[-4000:]}\n")
+                sys.stderr.write(f"--- node {node.number}\n{node.log_text()[-4000:]}{node.threads_text()}\n")
         cluster.close()
 
 
