@@ -31,6 +31,7 @@ class ShardJudge {
     run("group-memory", &ShardJudge::memory);
     run("transactions", &ShardJudge::transactions);
     run("moves", &ShardJudge::moves);
+    run("prefixes", &ShardJudge::prefixes);
     return std::move(findings_);
   }
 
@@ -172,6 +173,19 @@ class ShardJudge {
     }
     if (shards_.pending.empty()) return "nothing is left to move";
     return fmt::format("{}", fmt::join(shards_.pending, "; "));
+  }
+
+  std::string prefixes() {
+    const auto has_slots = [](const GroupReport* group) { return group->slots > 0; };
+    if (!shards_.proposals || std::ranges::count_if(data_, has_slots) < 2) return "";
+    for (const PrefixProposal& one : *shards_.proposals) {
+      report(false,
+             fmt::format("the keys with the prefix '{}' are spread over the groups, and are used "
+                         "together in {}",
+                         one.prefix, one.share_in_words()),
+             fmt::format("If they fit on one node, run `{}`", one.command()));
+    }
+    return "no keys that are often used together lack a prefix rule";
   }
 
   const ClusterFacts& cluster_;

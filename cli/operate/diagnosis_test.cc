@@ -275,6 +275,15 @@ TEST_F(ShardDiagnosis, LocksMovesAndMemory) {
   EXPECT_THAT(said(), HasSubstr("from group 2 to group 3: no room"));
 }
 
+TEST_F(ShardDiagnosis, PrefixesAreNamedWithACommandThatCanBePasted) {
+  cluster.shards->proposals = {{"bull:mail:", 0.966}, {"-it's $x:", 0.004}};
+  EXPECT_THAT(found(), ElementsAre("warning prefixes", "warning prefixes"));
+  EXPECT_THAT(said(), HasSubstr("in 97% of the transactions"));
+  EXPECT_THAT(said(), HasSubstr(R"(coterie shard prefix add -- '-it'"'"'s $x:')"));
+  for (uint64_t id = 3; id <= 5; ++id) group(id).slots = 0;
+  EXPECT_THAT(found(), ElementsAre("warning balance"));
+}
+
 TEST_F(ShardDiagnosis, FullDigestsAreComparedWithinEachGroup) {
   node(1).group_digests = {{2, "second", 7, "aa"}, {3, "third", 7, "bb"}};
   node(2).group_digests = {{2, "second", 7, "aa"}, {3, "third", 8, "cc"}};

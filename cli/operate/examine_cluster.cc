@@ -91,13 +91,18 @@ WallTime our_wall_clock() {
   return {std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1)};
 }
 
+Result<client::Client> examining_client(const std::vector<client::RedisUrl>& urls,
+                                        const ClusterExamination& how) {
+  return client::Client::create(
+      {.urls = urls,
+       .discover = false,
+       .connect_timeout = std::clamp(how.patience, nanoseconds(1), seconds(3'600))});
+}
+
 // Asks the first of `urls` that answers.
 Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
                                  const ClusterExamination& how) {
-  COTERIE_TRY(nodes, client::Client::create({.urls = urls,
-                                             .discover = false,
-                                             .connect_timeout = std::clamp(
-                                                 how.patience, nanoseconds(1), seconds(3'600))}));
+  COTERIE_TRY(nodes, examining_client(urls, how));
   NodeAnswer answer;
   const auto ask = [&](const client::Command& words) -> Result<std::string> {
     COTERIE_TRY(reply, nodes.ask(words, {.reply_timeout = how.patience}));
@@ -328,7 +333,11 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
     facts = examine_once(urls, quickly, progress);
   }
-  return facts && how.digests ? examine_once(urls, how, progress) : facts;
+  if (facts && how.digests) facts = examine_once(urls, how, progress);
+  if (!facts || !facts->shards) return facts;
+  if (const Result<client::Client> nodes = examining_client(urls, how))
+    facts->shards->proposals = ask_for_proposals(*nodes, how.patience);
+  return facts;
 }
 
 }  // namespace coterie::cli

@@ -15,6 +15,7 @@
 #include "cli/operate/diagnosis.h"
 #include "cli/operate/progress.h"
 #include "cli/operate/shard_link.h"
+#include "cli/operate/shard_prefixes.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_number.h"
@@ -48,6 +49,7 @@ struct ShardOrder {
   std::string action;
   std::vector<std::string> operands{"", ""};
   std::string copies, zones, rate, replace_after, timeout;
+  std::string prefixes = "propose";
   bool pinned_only = false, all_keys = false, total = false, dry_run = false, no_wait = false;
   bool end_backup = false;
   bool accept_loss = false;
@@ -148,6 +150,8 @@ Result<void> check_shard_order(ShardOrder& order, const Flags& flags) {
   }
   COTERIE_CHECK(check_no_rule_is_empty(flags));
   COTERIE_CHECK(take_shard_options(order));
+  if (flags.given("--prefixes") && order.action != "add")
+    return fail(Fault::invalid, "--prefixes is only for add");
   if (order.action == "list")
     return order.options.empty() ? Result<void>() : fail(Fault::invalid, "list changes nothing");
   if (order.action == "set" && order.operands.empty() && order.options.empty())
@@ -279,14 +283,6 @@ bool has_planned_slots(const ShardList& list, const ShardPlan& plan, uint64_t pi
          });
 }
 
-std::string prefix_step(const node::ShardChange& change, bool is_sharded) {
-  const std::string keys = fmt::format("the keys with the prefix '{}'", readable(change.tag));
-  const char* when = is_sharded ? "" : " when the cluster is sharded";
-  if (change.kind == node::ShardChange::Kind::drop_prefix)
-    return fmt::format("spread {} over all slots{}", keys, when);
-  return fmt::format("gather {} in slot {}{}", keys, state::key_slot(change.tag), when);
-}
-
 // A later change replaces the plan, so a map that is settled may not be the one that was asked for.
 bool is_as_asked(const node::ShardChange& change, const ShardPlan& plan, const ShardList& before,
                  const ShardList& after) {
@@ -342,13 +338,20 @@ Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& orde
                                    const ShardList& before, bool json) {
   COTERIE_TRY(words, repeatable_shard_words(link, order, json));
   COTERIE_TRY(change, parsed_shard_words(words));
+  std::optional<OfferedPrefixes> offered;
+  if (order.action == "add") {
+    COTERIE_TRY(result, offer_prefix_rules(link, {order.prefixes, order.dry_run, json}, words));
+    offered = std::move(result);
+  }
   COTERIE_TRY(plan, link.change(words));
   if (change.accepts_loss && plan.changed) {
     plan.steps.insert(plan.steps.begin(),
                       fmt::format("drop group {} and all its keys", change.group.value));
   }
-  if (order.action == "prefix" && plan.changed)
-    plan.steps.push_back(prefix_step(change, before.sharded));
+  if (order.action == "prefix" && plan.changed) {
+    plan.steps.push_back(prefix_step(change.tag, change.kind == node::ShardChange::Kind::add_prefix,
+                                     before.sharded));
+  }
   const bool waits = !order.dry_run && !order.no_wait;
   if (!json) {
     for (const std::string& step : plan.steps)
@@ -366,7 +369,7 @@ Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& orde
     }
     if (!json && !plan.steps.empty()) fmt::print("done\n");
   }
-  if (json) fmt::print("{}\n", plan.json);
+  if (json) fmt::print("{}\n", offered ? offered->added_to(plan.json) : plan.json);
   return {};
 }
 
@@ -390,6 +393,8 @@ int manage_shards(Arguments arguments) {
   flags.on("--all-keys", order.all_keys, "set: the group takes its share of all slots again");
   flags.on("--total", order.total,
            "add: only as many as are missing from COUNT; for deployment tools");
+  flags.choice("--prefixes", {"propose", "add", "ignore"}, order.prefixes,
+               "add: what to do about the prefix rules for keys that are used together");
   flags.on("--end-backup", order.end_backup,
            "add: below feature level 13, shard although that ends a continuous backup");
   flags.on("--accept-loss", order.accept_loss,

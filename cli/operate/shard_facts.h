@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/operate/prefix_proposals.h"
 #include "coterie/base/time.h"
 
 namespace coterie::cli {
@@ -37,6 +38,7 @@ struct ShardFacts {
   std::vector<MoveInReport> moves = {};
   std::vector<std::string> pending = {}, problems = {};
   std::string json = {};  // as the node has sent it
+  std::optional<std::vector<PrefixProposal>> proposals = {};  // none: not asked for, or not told
 
   // What is wrong with data groups now, each in a sentence.
   std::vector<std::string> troubles() const;

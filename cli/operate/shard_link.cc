@@ -169,6 +169,10 @@ Result<ShardList> ShardLink::list(uint64_t version) const {
   return parse_shard_list(text);
 }
 
+std::vector<PrefixProposal> ShardLink::proposals() const {
+  return ask_for_proposals(client_, shard_retry_patience).value_or(std::vector<PrefixProposal>());
+}
+
 Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const {
   COTERIE_TRY(text, ask(words, shard_retry_patience));
   try {

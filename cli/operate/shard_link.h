@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/operate/prefix_proposals.h"
 #include "coterie/base/result.h"
 #include "coterie/client/client.h"
 
@@ -66,6 +67,7 @@ class ShardLink {
   Result<ShardList> list(uint64_t version = 0) const;
   // The words behind COTERIE SHARD. They must be safe to repeat, which ADD is only with TOTAL.
   Result<ShardPlan> change(const std::vector<std::string>& words) const;
+  std::vector<PrefixProposal> proposals() const;  // also empty if the cluster does not tell them
 
  private:
   Result<std::string> ask(const std::vector<std::string>& words, Duration keep_trying,

@@ -127,6 +127,7 @@ Outcome dispatch_write(Services& services, Client& client, const CommandDefiniti
   Pipeline& pipeline = client.pipeline();
   pipeline.keep_large_reads_apart(services.clients().output().window_bytes());
   if (pipeline.reads_under_way()) return Outcome::held;
+  services.prefix_finder().note(command, args, services.now().monotonic);
   if (may_wait) {
     pipeline.block_in_log(command, args);
     return Outcome::done;

@@ -29,6 +29,9 @@ struct LocalCall {
   bool in_transaction = false;  // executed by EXEC: it must answer at once
   Reply group_answer = {};  // there, to Transaction::queue_local_with_read(). Empty: none was asked
 
+  // Another node has put the command to this one (services/other_nodes.h).
+  bool is_asked_by_node() const { return client.info().id == 0; }
+
   // Each writes the reply, and returns Outcome::done.
   Outcome ok();
   Outcome refuse(std::string_view error);

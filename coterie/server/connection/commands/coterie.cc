@@ -94,6 +94,10 @@ bool is_audited_import(Words args) {
 constexpr auto local_backup = LocalCommand(run_coterie_backup).audited_by({is_audited_backup});
 constexpr auto local_member = LocalCommand(run_coterie_member).audited_by({is_audited_member});
 constexpr auto local_shard = LocalCommand(run_coterie_shard).audited_by({is_audited_shard});
+// The doctor asks with logins that were made before there was this command.
+constexpr auto local_prefixes =
+    LocalCommand(run_coterie_prefixes, local_observes | local_denied_quietly)
+        .merged_by(merge_rules::inquiries);
 constexpr auto local_import = LocalCommand(run_coterie_import).audited_by({is_audited_import});
 
 constexpr CommandDefinition coterie_subcommands[] = {
@@ -201,6 +205,12 @@ constexpr CommandDefinition coterie_subcommands[] = {
                   "PREFIX (ADD|DROP) <prefix> "
                   "[<option> ...]",
      .local = &local_shard},
+    {.name = "coterie|prefixes",
+     .arity = 2,
+     .flags = shows_limits | flag_refused_in_multi,
+     .audit = state::Audit::never,
+     .summary = "The prefixes whose keys are used together, and that have no prefix rule, in JSON.",
+     .local = &local_prefixes},
     {.name = "coterie|import",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,

@@ -59,8 +59,6 @@ Result<size_t> parse_hot_key_slots(Words words, HotKeyOptions& options) {
   return count;
 }
 
-bool is_asked_by_node(const LocalCall& call) { return call.client.info().id == 0; }
-
 bool tracks_hot_keys(Services& services) {
   HotKeySession* session = services.recorder().hot_keys.get();
   return session != nullptr && session->is_active(services.now().monotonic);
@@ -68,7 +66,7 @@ bool tracks_hot_keys(Services& services) {
 
 // None: they are being asked. EXEC cannot wait for them.
 std::optional<std::vector<std::string>> ask_about_hot_keys(LocalCall& call) {
-  if (is_asked_by_node(call) || call.in_transaction || call.client.info().direct ||
+  if (call.is_asked_by_node() || call.in_transaction || call.client.info().direct ||
       call.services.nodes() == 1)
     return std::vector<std::string>();
   return call.services.other_nodes().inquire(call.client, {call.words.begin(), call.words.end()});
@@ -77,10 +75,10 @@ std::optional<std::vector<std::string>> ask_about_hot_keys(LocalCall& call) {
 // Another node's START replaces a session whose STOP has not arrived.
 Outcome run_hotkeys_start(LocalCall& call) {
   Services& services = call.services;
-  if (tracks_hot_keys(services) && !is_asked_by_node(call))
+  if (tracks_hot_keys(services) && !call.is_asked_by_node())
     return call.refuse("ERR hotkey tracking session already in progress");
   const node::Shards* shards = services.administration().shards();
-  const bool has_slots = is_asked_by_node(call) ||
+  const bool has_slots = call.is_asked_by_node() ||
                          (shards != nullptr && shards->map() != nullptr) ||
                          personality_for(services, call.client) == Personality::cluster;
   Result<HotKeyOptions> options = parse_hot_key_options(call.words.subspan(2), has_slots);
@@ -165,7 +163,7 @@ Outcome run_hotkeys_get(LocalCall& call) {
   HotKeySession* session = call.services.recorder().hot_keys.get();
   if (session == nullptr) return call.reply.null(), Outcome::done;
   HotKeyFigures figures = session->figures();
-  if (is_asked_by_node(call)) return call.reply.bulk(to_wire(figures).view()), Outcome::done;
+  if (call.is_asked_by_node()) return call.reply.bulk(to_wire(figures).view()), Outcome::done;
   for (const std::string& answer : *answers) {
     if (const auto other = from_wire<HotKeyFigures>(Payload::copy_of(answer))) figures.add(*other);
   }

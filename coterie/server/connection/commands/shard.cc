@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/codec.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/commands/shard_list.h"
@@ -13,6 +14,7 @@
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -33,6 +35,7 @@ constexpr ShardForm shard_forms[] = {
     {"set", ShardAction::set, 1},     {"pin", ShardAction::pin, 2},
     {"unpin", ShardAction::unpin, 1}, {"prefix", ShardAction::add_prefix, 2}};
 
+constexpr std::string_view not_in_cluster = "LOADING not executed: this node is in no cluster yet";
 constexpr int64_t move_rate_min = 1'024;
 constexpr int64_t replace_after_seconds_max = 365 * 86'400;
 
@@ -201,7 +204,6 @@ Result<node::ShardChange> parse_shard_change(Words words) {
 }
 
 Outcome run_coterie_shard(LocalCall& call) {
-  constexpr std::string_view no_cluster = "LOADING not executed: this node is in no cluster yet";
   node::Shards* shards = call.services.administration().shards();
   const bool lists = same_word(call.words[2], "list");
   if (lists && call.words.size() != 3) return call.refuse(syntax_error);
@@ -210,7 +212,7 @@ Outcome run_coterie_shard(LocalCall& call) {
   if (!lists && !change) return call.refuse("ERR " + change.error().message);
   if (shards == nullptr) return call.refuse("ERR this server cannot be sharded");
   if (call.client.pipeline().waiting()) return Outcome::held;
-  if (call.services.view().catalog() == nullptr) return call.refuse(no_cluster);
+  if (call.services.view().catalog() == nullptr) return call.refuse(not_in_cluster);
   if (lists) {
     call.reply.bulk(shards_json(*shards, call.services.view().status(),
                                 call.services.view().snapshot()->data()));
@@ -228,9 +230,30 @@ Outcome run_coterie_shard(LocalCall& call) {
     }
   }
   const node::Ticket ticket = shards->change(*change);
-  if (ticket == 0) return call.refuse(no_cluster);
+  if (ticket == 0) return call.refuse(not_in_cluster);
   call.client.pipeline().answer_later(ticket);
   call.client.pipeline().hold_what_follows();
+  return Outcome::done;
+}
+
+Outcome run_coterie_prefixes(LocalCall& call) {
+  Services& services = call.services;
+  std::vector<PrefixCounts> counts{services.prefix_finder().counts(services.now().monotonic)};
+  if (call.is_asked_by_node()) return call.reply.bulk(to_wire(counts[0]).view()), Outcome::done;
+  if (services.view().catalog() == nullptr) return call.refuse(not_in_cluster);
+  const auto answers = services.other_nodes().inquire(call.client, {"coterie", "prefixes"});
+  if (!answers) return Outcome::held;
+  for (const std::string& answer : *answers) {
+    if (auto other = from_wire<PrefixCounts>(Payload::copy_of(answer)))
+      counts.push_back(*std::move(other));
+  }
+  const std::vector<std::string> rules = state::wanted_prefixes(services.view().snapshot()->data());
+  std::vector<std::string> listed;
+  for (const ProposedPrefix& one : propose_prefixes(counts, rules)) {
+    listed.push_back(fmt::format(R"({{"prefix":{},"transactions":{},"share":{:.3f}}})",
+                                 json_quoted(one.prefix), one.transactions, one.share));
+  }
+  call.reply.bulk(fmt::format("[{}]", fmt::join(listed, ",")));
   return Outcome::done;
 }
 

@@ -10,6 +10,8 @@
 namespace coterie::server {
 
 Outcome run_coterie_shard(LocalCall& call);
+// COTERIE PREFIXES: the prefix rules that the requests at all nodes call for.
+Outcome run_coterie_prefixes(LocalCall& call);
 
 // `words` begin with the action. A change that is returned keeps the limits of shards.h.
 Result<node::ShardChange> parse_shard_change(Words words);

@@ -59,6 +59,7 @@ void exec_in_state(LocalCall& call, ExecPlan plan, bool only_state, Route route)
   if (route == Route::read) {
     client.pipeline().ask_read(*exec, client.info().db, args, false, std::move(reply_plan));
   } else {
+    call.services.prefix_finder().note(*exec, args, call.services.now().monotonic);
     client.pipeline().ask_log(*exec, client.info().db, args, std::move(reply_plan));
   }
   if (holds) client.pipeline().hold_what_follows();

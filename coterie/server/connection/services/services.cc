@@ -84,6 +84,7 @@ void Services::reset_statistics() {
   activity_.counters = {};
   traffic_.reset();
   measurements_.commands.reset();
+  prefix_finder_ = {};
 }
 
 }  // namespace coterie::server

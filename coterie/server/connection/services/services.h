@@ -15,6 +15,7 @@
 #include "coterie/server/connection/pubsub/subscriptions.h"
 #include "coterie/server/connection/services/other_nodes.h"
 #include "coterie/server/connection/services/search_cursors.h"
+#include "coterie/server/connection/statistics/prefix_finder.h"
 #include "coterie/server/connection/topology/failovers.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -66,6 +67,7 @@ class Services : public NodeContext {
   Traffic& traffic() { return traffic_; }
   Measurements& measurements() { return measurements_; }
   Counters& counters() { return measurements_.counters; }
+  PrefixFinder& prefix_finder() { return prefix_finder_; }
   void reset_statistics();
 
  protected:
@@ -86,6 +88,7 @@ class Services : public NodeContext {
   Reply queued_;
   state::Activity activity_;
   Measurements measurements_{process()};
+  PrefixFinder prefix_finder_;
   Clients clients_{limits()};
   KnownUsers known_users_;
   Scheduler scheduler_{*this, clients_, counters()};
