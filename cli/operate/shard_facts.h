@@ -37,7 +37,7 @@ struct ShardFacts {
   std::vector<GroupReport> groups = {};  // with the control group
   std::vector<MoveInReport> moves = {};
   std::vector<std::string> pending = {}, problems = {};
-  std::string json = {};  // as the node has sent it
+  std::string json = {};                                      // as the node has sent it
   std::optional<std::vector<PrefixProposal>> proposals = {};  // none: not asked for, or not told
 
   // What is wrong with data groups now, each in a sentence.

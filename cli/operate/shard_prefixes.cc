@@ -69,12 +69,13 @@ Result<OfferedPrefixes> offer_prefix_rules(const ShardLink& link, const PrefixOf
     for (const PrefixProposal& one : offered.proposals)
       fmt::print("  {}* in {}\n", one.prefix, one.share_in_words());
   }
-  offered.accepted = offer.choice == "add" ||
-                     (!offer.json && !offer.dry_run && was_typed_at_terminal() && user_wants_rules());
+  offered.accepted = offer.choice == "add" || (!offer.json && !offer.dry_run &&
+                                               was_typed_at_terminal() && user_wants_rules());
   if (!offered.accepted && !offer.json)
     fmt::print("To keep each prefix in one group, give --prefixes add, or run at any time:\n");
   for (const PrefixProposal& one : offered.proposals) {
-    if (offered.accepted && !offer.dry_run) COTERIE_CHECK(link.change({"prefix", "add", one.prefix}));
+    if (offered.accepted && !offer.dry_run)
+      COTERIE_CHECK(link.change({"prefix", "add", one.prefix}));
     if (offer.json) continue;
     if (offered.accepted) {
       fmt::print("{}{}\n", offer.dry_run ? "would " : "", prefix_step(one.prefix, true, true));

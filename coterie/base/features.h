@@ -135,6 +135,7 @@ enum class Feature : uint16_t {
   wide_sectors = 18,
   detours = 18,
   early_commits = 18,
+  backlog_pops = 18,
   bundled_frames = 18,
   resting_groups = 18,
   shared_journal = 18,

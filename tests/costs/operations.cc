@@ -127,6 +127,20 @@ void measure_shared_keys(Meter& meter) {
   });
 }
 
+void measure_backlog(Meter& meter, const std::string& urgent, const std::string& usual) {
+  const Words pop{"BLPOP", urgent, usual, "0"};
+  Words push{"RPUSH", usual};
+  push.resize(2'000, text(100));
+  meter.ask(meter.leader, {push});
+  std::vector<Meter::Client> workers(30);
+  for (uint32_t i = 0; i < workers.size(); ++i) workers[i] = meter.cluster.connect(1 + i % 3);
+  for (uint32_t i = 0; i < 3; ++i) meter.ask(workers[i], {pop});  // each node learns of the backlog
+  meter.measure("30 workers each send `BLPOP` on two groups, with a backlog in the second", [&] {
+    for (const Meter::Client worker : workers) meter.cluster.send(worker, {pop});
+    for (const Meter::Client worker : workers) meter.receive(worker);
+  });
+}
+
 void measure_large_collections(Meter& meter) {
   Words hash{"HSET", "hash"}, list{"RPUSH", "list"}, board{"ZADD", "board"};
   for (int i = 0; i < 5'000; ++i) {
@@ -222,6 +236,7 @@ void measure_sharded(Meter& meter) {
                 }));
   meter.measure("`DBSIZE`", meter.leader, {{"DBSIZE"}});
   measure_shared_keys(meter);
+  measure_backlog(meter, urgent, usual);
 }
 
 void measure_tiered(Meter& meter) {

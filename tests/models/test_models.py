@@ -108,6 +108,13 @@ class Handover(ModelTest, unittest.TestCase):
     }
 
 
+class Pop(ModelTest, unittest.TestCase):
+    model = "pop.pml"
+    options = ["-w24"]
+    anomalies = dict.fromkeys(["pops-without-locks", "checks-only-before-waiting", "no-epoch", "ignores-urgent-job", "releases-without-decision",
+                               "releases-after-failed-commit", "releases-by-timeout"], "urgent_job_passed_over")
+
+
 class Read(ModelTest, unittest.TestCase):
     model = "read.pml"
     anomalies = dict.fromkeys(["ignores-locks", "mark-under-a-lock", "misses-removal", "misses-what-came-and-went", "trusts-one-change"], "no_such_moment")

@@ -91,6 +91,8 @@ std::vector<Trap> traps() {
           {"shard-watch-misses-move", creations, {}},
           {"shard-rehash-without-lock", accounts, {}, first_patient_seed},
           {"shard-scan-misses-rehash", census, {}},
+          {"distance-pop-ignores-earlier-queue", waiters, {}, first_patient_seed},
+          {"distance-pop-outlives-locks", waiters, {}, first_patient_seed},
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
 

@@ -12,6 +12,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/budget_report.h"
+#include "coterie/server/state/sharding/pop_terms.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 
@@ -239,7 +240,9 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
     if (blocks && !alone) return reply_error(malformed_routed);
     scope.assign(command_table(), *command, args, state_.shard->keeps_names);
-    const Obstacle obstacle = obstacle_to(state_, scope, header->scripts_complete);
+    const Obstacle obstacle =
+        header->pop ? obstacle_to_pop(state_, *command, inner->db(), scope, *header->pop)
+                    : obstacle_to(state_, scope, header->scripts_complete);
     if (obstacle.refusal == Refusal::locked && first && may_wait) {
       wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
       return {};

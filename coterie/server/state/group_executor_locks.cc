@@ -145,6 +145,11 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   hear_told_time(state_, lock.told);
   shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
   Locked locked{.epoch = shard.epoch, .time_ms = state_.now_ms, .revision = state_.revision};
+  const bool tells_seen = !lock.shared || (lock.tells_seen && state_.has(Feature::backlog_pops));
+  if (tells_seen && lock.db < databases) {
+    locked.seen.reserve(lock.keys.size());
+    for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
+  }
   if (lock.shared) return encode_answer(locked);
   note_uses(state_, lock.keys);
   locked.told_us = state_.told_us;
@@ -155,8 +160,6 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   if (lock.collects) locked.offered = offer_entries(state_, lock);
   locked.guards_hold = guards_hold_in_group(state_, lock.guards.view());
   if (lock.db < databases) {
-    locked.seen.reserve(lock.keys.size());
-    for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
     if (lock.budget && state_.budget != nullptr) {
       locked.budget = encode_answer(offer_budget(state_, lock, *lock.budget));
     } else {

@@ -14,7 +14,7 @@
 
 namespace coterie::shard {
 
-std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
+std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs,
                                 std::span<const Request* const> requests, Run::Plan plan,
                                 Run::Listener listener) {
   const auto read = [&](auto method) {
@@ -32,7 +32,7 @@ std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
     return read(std::in_place_type<RehearsedRead>);
   }
   if (first.blocking)
-    return std::make_unique<BlockingRun>(routing, combiner, first, std::move(plan),
+    return std::make_unique<BlockingRun>(routing, combiner, backlogs, first, std::move(plan),
                                          std::move(listener));
   return combiner.start(requests, std::move(plan), std::move(listener));
 }

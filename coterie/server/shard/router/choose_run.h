@@ -10,10 +10,11 @@
 
 namespace coterie::shard {
 
+class Backlogs;
 class WriteCombiner;
 
 // `requests`: those of the plan, which outlive the run.
-std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
+std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs,
                                 std::span<const Request* const> requests, Run::Plan plan,
                                 Run::Listener listener);
 

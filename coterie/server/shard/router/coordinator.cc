@@ -133,7 +133,7 @@ Attempt::Attempt(Coordinator& coordinator, GroupId home, Duration patience)
 Attempt::~Attempt() {
   *alive_ = false;
   coordinator_.end(id_);
-  if (phase_ < Phase::deciding && !coordinator_.closed_) release_all();
+  if (phase_ < Phase::deciding && !is_lent_ && !coordinator_.closed_) release_all();
 }
 
 void Attempt::advance(Phase from, Phase to) {
@@ -267,7 +267,8 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
   if (reply.failure == Failure::unknown && !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
     return end_commit(Fate::unknown, error);
   if (!decision || !decision->committed) {
-    release_all();
+    if (decision || !is_lent_ || COTERIE_MUTANT("distance-lent-locks-released-undecided"))
+      release_all();
     return end_commit(Fate::aborted, decision ? Reply() : error);
   }
   advance(Phase::deciding, Phase::applying);

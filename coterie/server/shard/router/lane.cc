@@ -319,7 +319,7 @@ void Lane::begin_run(size_t count) {
   }
   reach_ = count;
   ++open_;
-  run_ = choose_run(routing_, owner_.combiner(), requests, std::move(plan),
+  run_ = choose_run(routing_, owner_.combiner(), owner_.backlogs(), requests, std::move(plan),
                     {[this, count](Run::Outcome outcome) { on_run(count, std::move(outcome)); },
                      [this] { owner_.schedule(*this); }});
 }

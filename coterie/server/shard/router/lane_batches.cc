@@ -164,6 +164,7 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
   switch (outcome.refusal) {
     case Refusal::none:
     case Refusal::unrouted:
+    case Refusal::drained:
       return;
     case Refusal::moved:
       ++routing_.counters.redirected;

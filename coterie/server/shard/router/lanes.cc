@@ -176,6 +176,7 @@ void Lanes::turn() {
   turn_began_.reset();
   routing_.observe_outages(now);
   routing_.surveyor.turn(now);
+  backlogs_.turn(now);
   for (; !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {
     Lane& lane = *timers_.begin()->second;
     lane.timer.reset();
@@ -249,7 +250,8 @@ std::optional<node::GroupIndexes> Lanes::group_indexes() const {
 Instant Lanes::next_deadline() const {
   if (routing_.groups.map() == nullptr) return Instant::never();
   const Instant next = std::min({routing_.coordinator.next_deadline(), resolver_.next_deadline(),
-                                 routing_.surveyor.next_deadline(), collector_.next_deadline()});
+                                 routing_.surveyor.next_deadline(), collector_.next_deadline(),
+                                 backlogs_.next_deadline()});
   return timers_.empty() ? next : std::min(next, timers_.begin()->first);
 }
 

@@ -12,6 +12,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "coterie/server/node/messages/ticket_table.h"
+#include "coterie/server/shard/router/backlogs.h"
 #include "coterie/server/shard/router/feed_collector.h"
 #include "coterie/server/shard/router/import_totals.h"
 #include "coterie/server/shard/router/lane.h"
@@ -77,6 +78,7 @@ class Lanes final : private Lane::Owner {
   }
   void collect_feeds(Done done) override { collector_.collect(std::move(done)); }
   WriteCombiner& combiner() override { return combiner_; }
+  Backlogs& backlogs() override { return backlogs_; }
 
   Lane& lane_of(uint64_t connection);
   bool admit(Request& request, const node::Asker& asker, std::span<const std::string_view> args);
@@ -91,6 +93,7 @@ class Lanes final : private Lane::Owner {
   Resolver resolver_;
   FeedCollector collector_{routing_};
   WriteCombiner combiner_{routing_};
+  Backlogs backlogs_{routing_};
   // Never walked where order matters.
   boost::unordered_flat_map<uint64_t, std::unique_ptr<Lane>> lanes_;
   std::vector<Lane*> due_;

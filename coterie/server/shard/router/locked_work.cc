@@ -241,8 +241,19 @@ void LockedWork::report() const {
 
 std::shared_ptr<const SeenKeys> LockedWork::seen_keys(int64_t time_ms) const {
   SeenKeys all{{}, time_ms, result_.wait_args};
-  for (const auto& [name, key] : known_.keys) all.keys[name] = {key.group, seen(name)};
+  for (const auto& [name, key] : known_.keys)
+    all.keys[name] = {key.group, seen(name), has_backlog(name, key)};
   return std::make_shared<const SeenKeys>(std::move(all));
+}
+
+// Of a large value only the size is known, and a reply tells that of an element.
+bool LockedWork::has_backlog(const std::string& name, const Knowledge::Key& key) const {
+  constexpr uint64_t backlog_elements_min = 16;
+  const uint64_t least = plan_.requests.size() + backlog_elements_min;
+  if (key.large) return key.bytes >= least * result_.replies[0].size();
+  const uint8_t db = state::CommandView::trusted(plan_.requests[0].view()).db();
+  const state::Record* record = known_.values.find(db, state::KeyPlace(name), known_.time_ms);
+  return record != nullptr && record->value.elements() >= least;
 }
 
 uint64_t LockedWork::seen(const std::string& key) const {

@@ -25,7 +25,8 @@ inline constexpr Duration replica_search_time = milliseconds(300);
 struct SeenKeys {
   struct Key {
     GroupId group;
-    uint64_t seen = 0;  // as in state::Guard
+    uint64_t seen = 0;         // as in state::Guard
+    bool has_backlog = false;  // it has elements for many more such commands
   };
   std::map<std::string, Key> keys;
   int64_t time_ms = 0;

@@ -430,8 +430,8 @@ void WriteDriver::on_fate(Attempt::Fate fate, const Reply& error) {
   if (plan_.collects) return perform(Outcome{});
   ++routing_.counters.transactions;
   work_->report();
-  perform(Outcome{.replies = std::move(work_->result().replies),
-                  .seen = plan_.blocking ? work_->seen_keys(attempt_->time_ms()) : nullptr});
+  auto seen = plan_.blocking ? work_->seen_keys(attempt_->time_ms()) : nullptr;
+  perform(Outcome{.replies = std::move(work_->result().replies), .seen = std::move(seen)});
 }
 
 }  // namespace coterie::shard

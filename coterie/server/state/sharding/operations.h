@@ -35,7 +35,26 @@ inline constexpr uint16_t dry_run = 1840;
 inline constexpr uint16_t budget_report = 1845;  // likewise, without arguments: budget_report.h
 }  // namespace number
 
+// One attempt of a transaction. `node` coordinates it; `run` is a random number of that process.
+struct TransactionId {
+  NodeId node;
+  uint64_t run = 0;
+  uint64_t number = 0;
+
+  auto operator<=>(const TransactionId&) const = default;
+};
+
 // --- Commands of clients.
+
+// For a pop such as BLPOP that one group executes, although some of its keys are in others (pop_terms.h).
+struct PopTerms {
+  uint32_t keys = 0;  // it is executed only if one of so many keys from the first exists
+  std::vector<uint32_t> absent = {};  // the positions of those in other groups, ascending
+  TransactionId locks = {};           // keeps them absent, and has its home in this group
+  int64_t time_ms = 0;                // at which they were absent
+
+  bool operator==(const PopTerms&) const = default;
+};
 
 // The commands of one connection that go to one group. They are executed in order, up to the first that
 // is refused. The answer is a RoutedOutcome, or the plain reply if the only command was executed and
@@ -49,6 +68,7 @@ struct RoutedHeader {
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
   bool surveyed = false;  // the groups have been surveyed since its first command arrived
   ToldTime told = {};     // the latest that a client of the sending node has got
+  std::optional<PopTerms> pop = {};
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -68,6 +88,7 @@ enum class Refusal : uint8_t {
   unrouted,  // it came straight to the control group, from a node that did not know of the shards
   interrupted,   // it was waiting (BLPOP) when one of its keys was locked or moved
   needs_survey,  // it is in doubt whether there is room for it (budget_check.h)
+  drained,       // the keys that its PopTerms name have no element for it
 };
 
 struct RoutedOutcome {
@@ -82,15 +103,6 @@ struct RoutedOutcome {
 };
 
 // --- Transactions across groups.
-
-// One attempt of a transaction. `node` coordinates it; `run` is a random number of that process.
-struct TransactionId {
-  NodeId node;
-  uint64_t run = 0;
-  uint64_t number = 0;
-
-  auto operator<=>(const TransactionId&) const = default;
-};
 
 struct FeedName {
   uint8_t db = 0;
@@ -198,6 +210,7 @@ struct Lock {
   std::optional<BudgetRequest> budget = {};
   std::vector<NameQuestion> questions = {};  // about some of `names`
   ToldTime told = {};                        // as in RoutedHeader
+  bool tells_seen = false;                   // a shared one sends Locked::seen back
 
   static constexpr size_t wire_fields_min = 19;
 };

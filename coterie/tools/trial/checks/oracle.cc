@@ -58,6 +58,12 @@ bool lists_keys(const Oracle::Read& read) {
          std::ranges::any_of(read.queued, lists_keys);
 }
 
+bool is_first_pop(std::string_view encoded) {
+  const auto request = state::CommandView::check(encoded);
+  const auto* command = request ? state::command_by_number(request->command()) : nullptr;
+  return command != nullptr && command->split == state::Split::first_pop;
+}
+
 std::vector<std::string> names_in(std::string_view commands);
 
 std::string name_of(const state::CommandView& request) {
@@ -248,10 +254,36 @@ void Oracle::name_requests(const Entry& entry) {
       } else {
         noted.names =
             names_in(request.command() == state::number::routed ? request.arg(1) : request.bytes());
+        if (request.command() == state::number::routed && is_first_pop(request.arg(1)))
+          noted.pop = Payload::copy_of(request.arg(1));
       }
     });
   };
   if (!state::each_block(body.view(), visit)) fail("a committed entry is malformed");
+}
+
+// The model of one group takes the keys of the others for absent, so this looks at their owners.
+void Oracle::check_precedence(const state::CommandView& pop, std::string_view reply) {
+  if (!reply.starts_with('*')) return;
+  const resp::Value popped = as_received(reply);
+  if (popped.elements.empty()) return;
+  std::vector<std::string_view> args, keys;
+  pop.args(args);
+  state::add_named_keys(*state::command_by_number(pop.command()), args, keys);
+  keys.erase(std::ranges::find(keys, popped.elements[0].text), keys.end());
+  for (const Oracle* oracle : shared_.oracles_) {
+    const state::StateData& other = oracle->state().data();
+    for (const std::string_view key : keys) {
+      const state::KeyPlace place(key);
+      if (oracle == this || other.shard == nullptr ||
+          state().data().shard->owned[state().data().keyspace.slot_of(place)] ||
+          !other.shard->owned[other.keyspace.slot_of(place)])
+        continue;
+      if (other.keyspace.find(pop.db(), place, other.now_ms) != nullptr ||
+          other.shard->locks.writer_of(state::lock_of_key(other.keyspace, place)) != nullptr)
+        fail(fmt::format("a pop passes over the key {}, which exists or is being written", key));
+    }
+  }
 }
 
 void Oracle::note_reply(const JudgedState::Request& request, std::string_view reply) {
@@ -260,7 +292,8 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
   if (noted.empty()) return;
   for (auto& [id, transaction] : shared_.undecided_)
     transaction.note_indexes(shared_.oracles_[0]->state().data());
-  const auto& [names, operation, staging, keys] = noted.mapped();
+  const auto& [names, operation, staging, keys, pop] = noted.mapped();
+  if (!pop.empty()) check_precedence(state::CommandView::trusted(pop.view()), reply);
   if (const OperationFollower& follower = shared_.operation_follower_) {
     if (operation) follower(2 * operation->index(), coordinator_of(*operation));
     if (staging) follower(2 * staging->index() + 1, coordinator_of(*staging));

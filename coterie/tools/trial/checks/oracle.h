@@ -152,11 +152,13 @@ class Oracle {
     std::optional<state::Operation> operation;
     std::optional<state::StagingOperation> staging;
     std::vector<std::string> keys;  // of a Stage
+    Payload pop;                    // a routed command such as BLPOP
   };
 
   void apply(const Entry& entry);
   void name_requests(const Entry& entry);
   void note_reply(const JudgedState::Request& request, std::string_view reply);
+  void check_precedence(const state::CommandView& pop, std::string_view reply);
   void note_change(const workload::model::Change& change);
   void note_operation(const state::Operation& operation, const Reply& reply);
   void note_vote(const Unanswered& request, const state::Vote& vote, Position now);

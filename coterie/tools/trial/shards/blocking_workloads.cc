@@ -9,11 +9,14 @@ namespace coterie::trial {
 
 namespace {
 
-// Unique elements are pushed onto three lists, and popped from all three at once.
+// Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs
+// they come in bursts, so that there are backlogs.
 class WaitersWorkload final : public Workload {
  public:
   void converse(Talk& talk) override {
-    if (talk.random().chance(0.5)) return push(talk);
+    const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0;
+    if (talk.random().chance(has_backlogs ? 0.12 : 0.5))
+      return push(talk, has_backlogs && talk.random().chance(0.15) ? 50 : 1);
     Talk::Words pop = on_tagged("BLPOP", lists, "line");
     pop.emplace_back(talk.random().chance(0.7) ? "0.05" : "0.3");
     talk.ask({pop}, [this, &talk](const Told& told) {
@@ -45,14 +48,17 @@ class WaitersWorkload final : public Workload {
     std::optional<Instant> taken;  // when its taker asked
   };
 
-  void push(Talk& talk) {
-    const std::string element = talk.unique();
+  void push(Talk& talk, size_t count) {
+    Talk::Words pushed(count);
+    for (std::string& element : pushed) elements_[element = talk.unique()];
     const uint64_t list = talk.random().below(lists);
-    Talk::Pipeline pipeline{{"RPUSH", tagged(list, "line"), element}};
+    Talk::Pipeline pipeline{{"RPUSH", tagged(list, "line")}};
+    pipeline[0].insert(pipeline[0].end(), pushed.begin(), pushed.end());
     if (talk.random().chance(0.4))
       pipeline = in_multi({pipeline[0], {"LLEN", tagged(list + 1, "line")}});
-    elements_[element];
-    talk.ask(pipeline, [this, element](const Told& told) { elements_[element].pushed = told; });
+    talk.ask(pipeline, [this, pushed](const Told& told) {
+      for (const std::string& element : pushed) elements_[element].pushed = told;
+    });
   }
 
   void take(Talk& talk, const std::string& name, Instant asked) {
