@@ -118,6 +118,12 @@ bool can_be_routed(const CommandDefinition& command) {
   return command.number < number::routed || command.number == number::keys_in_slot;
 }
 
+Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
+                            const CommandDefinition& command, uint8_t db, const Scope& scope) {
+  return header.pop ? obstacle_to_pop(state, command, db, scope, *header.pop)
+                    : obstacle_to(state, scope, header.scripts_complete);
+}
+
 // Serving a waiter changes whom the following commands are attributed to.
 class SavedOrigin {
  public:
@@ -240,9 +246,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
     if (blocks && !alone) return reply_error(malformed_routed);
     scope.assign(command_table(), *command, args, state_.shard->keeps_names);
-    const Obstacle obstacle =
-        header->pop ? obstacle_to_pop(state_, *command, inner->db(), scope, *header->pop)
-                    : obstacle_to(state_, scope, header->scripts_complete);
+    const Obstacle obstacle = obstacle_to_routed(state_, *header, *command, inner->db(), scope);
     if (obstacle.refusal == Refusal::locked && first && may_wait) {
       wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
       return {};
