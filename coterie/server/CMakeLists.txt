@@ -15,7 +15,7 @@ set_source_files_properties(net/sockets/name_lookup_test.cc PROPERTIES SKIP_UNIT
 coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_os coterie_world coterie_tls coterie_compression PkgConfig::SPDLOG)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET GLOBAL liburing>=2.2)
 target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
-set_source_files_properties(net/sockets/socket_batch.cc net/files/read_batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # liburing.h has macros with common names
+set_source_files_properties(net/sockets/socket_batch.cc net/files/read_batch.cc PROPERTIES UNITY_GROUP uring)  # liburing.h has macros with common names
 coterie_module(log DIR server/log UNITY NO_CATCH RARE_PATHS USES coterie_world TEST_USES coterie_sim)
 coterie_module(journal DIR server/journal UNITY NO_CATCH USES coterie_log TEST_USES coterie_sim)
 coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)

@@ -110,12 +110,8 @@ void PrefixFinder::count(std::string_view prefix, Words keys, uint64_t weight) {
 }
 
 void PrefixFinder::forget_rare_prefixes() {
-  std::vector<uint64_t> counts;
-  counts.reserve(tallies_.size());
-  for (const auto& [prefix, tally] : tallies_) counts.push_back(tally.transactions);
-  std::ranges::sort(counts);
-  const uint64_t median = counts[counts.size() / 2];
-  std::erase_if(tallies_, [&](const auto& one) { return one.second.transactions <= median; });
+  for (uint64_t least = 2; tallies_.size() > prefixes_max / 2; least *= 2)
+    std::erase_if(tallies_, [&](const auto& one) { return one.second.transactions < least; });
 }
 
 void PrefixFinder::age(Instant now) {
@@ -152,11 +148,13 @@ std::vector<ProposedPrefix> propose_prefixes(std::span<const PrefixCounts> of_no
       whole.share += used[end].share;
     }
     const bool is_chosen = used[at].transactions >= whole.transactions / 10;
-    if (is_chosen) proposed.push_back(std::move(whole));
+    const auto is_less_used = [&](const auto& other) {
+      return other.transactions < whole.transactions;
+    };
+    if (is_chosen) proposed.insert(std::ranges::find_if(proposed, is_less_used), whole);
     at = is_chosen ? end : at + 1;
   }
-  std::ranges::stable_sort(proposed, std::greater(), &ProposedPrefix::transactions);
-  proposed.resize(std::min(proposed.size(), state::prefix_rules_max - rules.size()));
+  while (proposed.size() + rules.size() > state::prefix_rules_max) proposed.pop_back();
   return proposed;
 }
 
