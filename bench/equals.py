@@ -41,7 +41,7 @@ def compare(size: str, arguments: argparse.Namespace) -> dict[str, dict[str, Fig
 
 
 def main() -> None:
-    peers = [name for name in servers.installed_peers() if float(name.split()[1]) >= 7.2]
+    peers = servers.peers_with_waitaof()
     parser = argparse.ArgumentParser(prog="bench/run equals", description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="for a server and a row, in each round")
@@ -50,7 +50,7 @@ def main() -> None:
     if arguments.rounds < 1 or arguments.seconds < 0.01:
         parser.error("--rounds takes 1 or more, --seconds 0.01 or more")
     if not peers:
-        print("This benchmark is left out, because WAITAOF needs Redis 7.2. `./dev test --tier engines` installs a newer one.", file=sys.stderr)
+        print(servers.NO_WAITAOF, file=sys.stderr)
         return
     sizes = {size: compare(size, arguments) for size in LOADS}
     rows = [[ROWS[name].title, *(f"{of[name]['peer']['ratio']:.2f}" if name in of else "-" for of in sizes.values())] for name in LOADS["one"]]

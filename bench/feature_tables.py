@@ -1,4 +1,4 @@
-"""The generated tables of the performance page that are about memory and single features (publish.py)."""
+"""The generated tables of the performance page that are about memory, distance and single features (publish.py)."""
 
 import sys
 from collections.abc import Callable
@@ -97,6 +97,15 @@ def security(find: Finder) -> list[str]:
                   [[title, *(ratio(rows[load], server) for server in SECURED_SERVERS)] for load, title in SECURED_LOADS.items()])]
 
 
+def distance(find: Finder) -> list[str]:
+    def cells(row: Run) -> list[str]:
+        return [*(f"{row[name]['p50_ms']:.1f}" if name in row else "-" for name in ("coterie", "etcd", "redis")), ratio(row, "etcd"), ratio(row, "redis")]
+
+    run = find.newest("distance")
+    return [table(["load", "round trip", "Coterie, ms", "etcd, ms", f"{run['peer']}, ms", "÷ etcd", "÷ Redis"],
+                  [[title, f"{round_trip} ms", *cells(row)] for round_trip, rows in run["distances"].items() for title, row in rows.items()])]
+
+
 def locks(find: Finder) -> list[str]:
     return [table(["contenders", "handovers per second", "÷ etcd"],
                   [[str(row["contenders"]), f"{row['coterie_per_s']:,.0f}", f"{row['ratio']:.1f}"] for row in find.newest("locks")["rows"]])]
@@ -118,4 +127,5 @@ def backup(find: Finder) -> list[str]:
                     f"{one['p99_ms']:.1f} ms", f"{one['quiet_p99_ms']:.1f} ms"] for name, one in find.newest("backup")["servers"].items()])]
 
 
-FEATURES: dict[str, Callable[[Finder], list[str]]] = {tables.__name__: tables for tables in (memory, tiering, search, security, locks, queues, backup)}
+FEATURES: dict[str, Callable[[Finder], list[str]]] = {
+    tables.__name__: tables for tables in (memory, tiering, search, security, distance, locks, queues, backup)}

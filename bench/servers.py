@@ -17,6 +17,8 @@ from harness import BINARY, Cluster, free_ports, wait_until
 from secured import use_tls
 
 SYNC_ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
+NO_WAITAOF = "This benchmark is left out, because WAITAOF needs Redis 7.2. `./dev test --tier engines` installs a newer one."
+Route = Callable[[int], int]  # from a server's port to the one through which the other servers reach it
 
 
 @dataclasses.dataclass
@@ -100,6 +102,10 @@ def installed_peers() -> dict[str, str]:
     return peers
 
 
+def peers_with_waitaof() -> list[str]:
+    return [name for name in installed_peers() if float(name.split()[1]) >= 7.2]
+
+
 def has_tls(program: str) -> bool:
     """Redis and Valkey can be built without it."""
     return b"SSL_CTX_new" in pathlib.Path(program).read_bytes()
@@ -110,17 +116,17 @@ def redis_wait(stack: ExitStack) -> Server:
     return redis_with_replicas(stack, "WAIT 2 0")
 
 
-def redis_with_replicas(stack: ExitStack, after_writes: str, *flags: str, program: str = "redis-server") -> Server:
+def redis_with_replicas(stack: ExitStack, after_writes: str, *flags: str, program: str = "redis-server", route: Route = int) -> Server:
     primary = redis_alone(stack, *flags, "--repl-diskless-sync-delay", "0", program=program)
     primary.after_writes = after_writes
     for _ in range(2):
-        primary.pids |= redis_alone(stack, *flags, "--replicaof", "127.0.0.1", str(primary.leader_port()), program=program).pids
+        primary.pids |= redis_alone(stack, *flags, "--replicaof", "127.0.0.1", str(route(primary.leader_port())), program=program).pids
     with redis.Redis("127.0.0.1", primary.leader_port()) as client:
         wait_until(lambda: client.wait(2, 100) == 2, "two replicas of Redis")
     return primary
 
 
-def etcd(stack: ExitStack) -> Server:
-    cluster = EtcdCluster(3)
+def etcd(stack: ExitStack, route: Route = int) -> Server:
+    cluster = EtcdCluster(3, route)
     stack.callback(cluster.close)
     return Server(cluster.leader_port, {port: process.pid for port, process in zip(cluster.ports, cluster.processes)}, scheme="etcd")
