@@ -52,6 +52,8 @@ add_test(NAME sim.pipelines_at_first_map COMMAND coterie sim --seeds 1..8 --shar
 set_tests_properties(sim.sharded sim.standbys sim.shards_and_features sim.pipelines_at_first_map PROPERTIES LABELS slow TIMEOUT 900)
 set(short_and_sharded --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first --quiet)
 add_test(NAME sim.removed_node_coordinates COMMAND coterie sim --seed 7125 ${short_and_sharded} --limits production --everything)
+add_test(NAME sim.sharded_with_two_members COMMAND coterie sim --seed 7301678 --everything --local-delays --quiet)
+add_test(NAME sim.import_ends_without_a_group COMMAND coterie sim --seed 7301906 --everything --local-delays --quiet)
 add_test(NAME sim.staged_recipes COMMAND coterie sim --seed 8855 ${short_and_sharded} --everything)
 add_test(NAME sim.stop_before_lost_majority COMMAND coterie sim --seed 9467 ${short_and_sharded} --workload catalog)
 add_test(NAME sim.sharded_backlog_after_partition COMMAND coterie sim --seed 14752 ${short_and_sharded} --eventual 2)

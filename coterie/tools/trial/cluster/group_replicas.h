@@ -17,6 +17,7 @@ class GroupReplicas {
 
   // Only these count. At first all nodes do.
   void set_members(const std::vector<NodeId>& members) { nodes_ = members; }
+  size_t member_count() const { return nodes_.size(); }
 
   // The newest that a running node has. nullptr: there is none. Valid until the next event.
   const state::ShardMap* map() const;

@@ -19,8 +19,10 @@ void ShardOperator::start() {
 
 void ShardOperator::shard_if_needed() {
   if (groups_.map() != nullptr || !idle()) return;
+  // Members may have been removed by now, and more copies than members are refused.
+  const auto copies = std::min<size_t>({3, setting_.plan.nodes, groups_.member_count()});
   send({"ADD", std::to_string(setting_.plan.shards), "COPIES",
-        std::to_string(setting_.plan.witness ? 2 : std::min(3u, setting_.plan.nodes))});
+        std::to_string(setting_.plan.witness ? 2 : copies)});
 }
 
 void ShardOperator::move_to(const std::vector<NodeId>& nodes) {

@@ -126,6 +126,8 @@ Told Talk::told(const Words& words, const workload::Answer& answer, Instant call
   } else if (words[0] == "COTERIE" && words[1] == "BACKUP" &&
              (text.starts_with("TRYAGAIN") || text.starts_with("NOLOG"))) {
     return result;  // a group is down, or has compacted its log
+  } else if (text.starts_with("TRYAGAIN an import needs all groups")) {
+    result.outcome = checker::Outcome::unknown;  // the control group has executed it
   } else if (!may_fail && !workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
              setting_.seen.surprise.empty()) {
     setting_.seen.surprise =
