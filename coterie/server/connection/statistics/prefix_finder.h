@@ -23,7 +23,7 @@ namespace coterie::server {
 struct PrefixCounts {
   struct Prefix {
     std::string prefix = {};
-    uint64_t transactions = 0;  // all of whose keys have this prefix, and no longer one
+    uint64_t transactions = 0;  // for whose keys this is the longest common prefix
     uint64_t repeating = 0;     // of those, with a key that one shortly before had too
   };
 
