@@ -119,15 +119,16 @@ Told Talk::told(const Words& words, const workload::Answer& answer, Instant call
               answer.pushed};
   if (!answer.sent) return result;
   const std::string& text = result.value.text;
-  if (!answer.value || (result.value.is_error() && text.starts_with("UNKNOWN"))) {
+  // An import that lacks a group has been executed by the control group all the same.
+  const bool is_open =
+      text.starts_with("UNKNOWN") || text.starts_with("TRYAGAIN an import needs all groups");
+  if (!answer.value || (result.value.is_error() && is_open)) {
     result.outcome = checker::Outcome::unknown;
   } else if (!result.value.is_error() || is_expected_error(text)) {
     if (words[0] != "EXEC" || !result.value.is_null()) result.outcome = checker::Outcome::ok;
   } else if (words[0] == "COTERIE" && words[1] == "BACKUP" &&
              (text.starts_with("TRYAGAIN") || text.starts_with("NOLOG"))) {
     return result;  // a group is down, or has compacted its log
-  } else if (text.starts_with("TRYAGAIN an import needs all groups")) {
-    result.outcome = checker::Outcome::unknown;  // the control group has executed it
   } else if (!may_fail && !workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
              setting_.seen.surprise.empty()) {
     setting_.seen.surprise =
