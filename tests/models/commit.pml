@@ -1,8 +1,9 @@
 /* Transactions across groups (docs/decisions/0063-sharding.md). The operations are those of state/sharding/operations.h.
 
    Group 0 has the keys X and Z, and group 1 has Y. Transaction t has its home in group t. Transaction 0 is a script that declares X and Y,
-   finds that it also needs Z, and increments all three. Transaction 1 either increments Y and Z, or only reads them. Each has two attempts:
-   2t tries all groups at once, and 2t + 1 waits for them in ascending order.
+   declares or later finds Z, and increments all three. Transaction 1 either increments Y and Z, or only reads them. Each has two attempts:
+   2t asks all groups at once and waits only for a lower rank, and 2t + 1 waits for them in ascending order. Either transaction may have the
+   lower rank.
 
    A group is a reliable log, so each of its operations is one atomic step. */
 #include "mistakes.pml"
@@ -28,7 +29,7 @@ byte epoch[2];
 mtype stage[8];    /* by attempt and group; 0: the group does not know the attempt */
 byte held[8];      /* the keys that it has locked there */
 byte wanted[8];    /* the keys that it waits for */
-byte ahead[2];     /* of two attempts that wait, the one that came first */
+byte behind[8];    /* the attempts that waited there before it came, one bit each */
 
 /* The coordinators. */
 chan link[4] = [5] of { mtype, byte, byte };  /* by transaction and group: operation, attempt, keys */
@@ -41,12 +42,19 @@ bool running[4];
 /* Not part of the protocol. */
 byte decided[3];  /* each key's value after all the transactions that are committed */
 bool only_reads;
+byte declared_z;
+bit lower;        /* the transaction whose first attempt has the lower rank */
 byte faults;      /* how many may still come */
 hidden byte k, w;
 hidden byte stale_read, half_a_transaction, deadlock, never_released;
 
 #define LOCKED(g) (held[AT(0, g)] | held[AT(1, g)] | held[AT(2, g)] | held[AT(3, g)])
-#define AWAITED(g) (wanted[AT(1, g)] | wanted[AT(3, g)])
+#define AWAITED(g) (wanted[AT(0, g)] | wanted[AT(1, g)] | wanted[AT(2, g)] | wanted[AT(3, g)])
+#define IS_RIVAL(other) ((held[AT(other, g)] | wanted[AT(other, g)]) & keys)
+#define OUTRANKED (HOME(a) == lower && IS_RIVAL(2 - a))
+#define BARRED (IS_RIVAL(1) || IS_RIVAL(3))
+#define QUEUE(g) ((wanted[AT(0, g)] > 0) | (wanted[AT(1, g)] > 0) << 1 | (wanted[AT(2, g)] > 0) << 2 | (wanted[AT(3, g)] > 0) << 3)
+#define AHEAD(other, g) ((behind[AT(w, g)] >> other & 1) * wanted[AT(other, g)])
 #define EACH_KEY(keys, statement) k = 0; do :: k == 3 -> break :: else -> if :: (keys) & (1 << k) -> statement :: else fi; k++ od; skip
 
 inline reply(a_, g_, outcome) {
@@ -66,7 +74,7 @@ inline grant(a_, g_, keys_) {
 inline serve_waiter(g_) {
   if
   :: stage[AT(w, g_)] == waiting && !(wanted[AT(w, g_)] & LOCKED(g_)) &&
-     !(ahead[g_] == 4 - w && wanted[AT(w, g_)] & wanted[AT(4 - w, g_)]) ->
+     !(wanted[AT(w, g_)] & (AHEAD(0, g_) | AHEAD(1, g_) | AHEAD(2, g_) | AHEAD(3, g_))) ->
      grant(w, g_, wanted[AT(w, g_)]);
      wanted[AT(w, g_)] = 0
   :: else
@@ -79,9 +87,9 @@ inline release(a_, g_, steps, next_stage) {
   stage[AT(a_, g_)] = next_stage;
   held[AT(a_, g_)] = 0;
   wanted[AT(a_, g_)] = 0;
-  w = 1; serve_waiter(g_);
-  w = 3; serve_waiter(g_);
-  ahead[g_] = (wanted[AT(1, g_)] && wanted[AT(3, g_)] -> ahead[g_] : 0)
+  for (w : 0 .. 3) { serve_waiter(g_) }
+  for (w : 0 .. 3) { behind[AT(w, g_)] = (wanted[AT(w, g_)] -> behind[AT(w, g_)] & QUEUE(g_) : 0) }
+  skip
 }
 
 inline apply_lock() {
@@ -95,9 +103,11 @@ inline apply_lock() {
      :: else ->
         if
         :: !(keys & (LOCKED(g) | AWAITED(g))) -> grant(a, g, keys)
-        :: keys & (LOCKED(g) | AWAITED(g)) && operation != LockAndWait -> reply(a, g, refused)
+        :: keys & (LOCKED(g) | AWAITED(g)) && operation == Extend -> reply(a, g, refused)
+        :: operation == Lock && OUTRANKED && !MISTAKE("waits-for-any-rank") -> reply(a, g, refused)
+        :: operation == Lock && BARRED && !MISTAKE("waits-for-one-without-rank") -> reply(a, g, refused)
         :: else ->
-           ahead[g] = (AWAITED(g) -> 4 - a : 0);
+           behind[AT(a, g)] = QUEUE(g);
            stage[AT(a, g)] = waiting;
            wanted[AT(a, g)] = keys
         fi
@@ -185,7 +195,7 @@ inline lose_messages(g_) {
 proctype coordinator(byte t) {
   mtype phase = starting;
   byte a = 2 * t;
-  byte keys = (t == 0 -> X | Y : Y | Z);
+  byte keys = (t == 0 -> X | Y | declared_z : Y | Z);
   byte first;
 end:
   do
@@ -291,6 +301,14 @@ init {
     if
     :: only_reads = true
     :: only_reads = false
+    fi;
+    if
+    :: declared_z = 0
+    :: declared_z = Z
+    fi;
+    if
+    :: lower = 0
+    :: lower = 1
     fi;
     select(faults : 0 .. FAULTS);
     run coordinator(0); run delivery(0, 0); run delivery(0, 1); run resolver(0, 0); run resolver(0, 1);

@@ -60,6 +60,8 @@ class Commit(ModelTest, unittest.TestCase):
         "forgets-early": "stale_read",
         "reads-without-decision": "half_a_transaction",
         "waits-out-of-order": "deadlock",
+        "waits-for-any-rank": "deadlock",
+        "waits-for-one-without-rank": "deadlock",
         "keeps-decisions": "acceptance cycle",
     }
 
