@@ -136,6 +136,7 @@ enum class Feature : uint16_t {
   detours = 18,
   early_commits = 18,
   backlog_pops = 18,
+  ranked_locks = 18,
   bundled_frames = 18,
   resting_groups = 18,
   shared_journal = 18,

@@ -33,7 +33,7 @@ struct Backlogged : MemoryCluster {
         std::make_unique<Attempt>(node().lanes->coordinator(), owner_of("b"), seconds(1));
     std::map<GroupId, state::Lock> locks;
     locks[owner_of("b")].keys = {"{b}usual"};
-    attempt->lock(locks, false, [](const Attempt::LockResult&) {});
+    attempt->lock(locks, Waiting::never, [](const Attempt::LockResult&) {});
     settle();
     return attempt;
   }

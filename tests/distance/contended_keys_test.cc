@@ -1,5 +1,6 @@
 // The clients of one node that write across groups, and share a key.
 #include <map>
+#include <set>
 
 #include <gtest/gtest.h>
 
@@ -101,13 +102,110 @@ TEST(ContendedQueues, WorkersShareATransactionAndNoneTakesAJobAfterItHasLeft) {
   const uint64_t before = cluster.transactions();
   std::vector<node::Ticket> tickets;
   for (uint64_t client = 1; client <= 4; ++client) tickets.push_back(cluster.submit(pop, client));
-  while (cluster.reply(tickets[0]).empty()) ASSERT_TRUE(cluster.step());
-  cluster.node().lanes->cancel(tickets[1]);  // the other three have just asked for their locks
-  EXPECT_TRUE(cluster.await(tickets[2]).ends_with("\n2\r\n"));
-  EXPECT_TRUE(cluster.await(tickets[3]).ends_with("\n3\r\n"));
+  cluster.step();
+  cluster.node().lanes->cancel(tickets[1]);  // all four have just asked for their locks
+  std::set<char> jobs;
+  for (const size_t worker : {0u, 2u, 3u}) jobs.insert(cluster.await(tickets[worker]).rbegin()[2]);
+  EXPECT_EQ(jobs, (std::set{'1', '2', '3'}));
   EXPECT_EQ(cluster.run({"llen", "{b}usual"}), ":1\r\n");
   EXPECT_LE(cluster.transactions() - before, 3u);
   cluster.expect_clean();
+}
+
+// Holds the lock of {b}usual, as a transaction of node 2 would.
+std::unique_ptr<Attempt> hold_usual(MemoryCluster& cluster, Waiting waiting) {
+  const GroupId group = cluster.owner_of("b");
+  auto attempt = std::make_unique<Attempt>(cluster.node(2).lanes->coordinator(), group, seconds(9));
+  std::map<GroupId, state::Lock> locks;
+  locks[group].keys = {"{b}usual"};
+  attempt->lock(locks, waiting, [](const Attempt::LockResult&) {});
+  cluster.settle();
+  return attempt;
+}
+
+TEST(ContendedQueues, WorkersJoinATransactionThatStillWaitsForItsLocks) {
+  Contenders cluster;
+  cluster.run({"rpush", "{b}usual", "1", "2", "3"});
+  auto holder = hold_usual(cluster, Waiting::by_rank);
+  const uint64_t before = cluster.transactions();
+  std::vector<node::Ticket> tickets;
+  for (uint64_t client = 1; client <= 3; ++client) {
+    tickets.push_back(cluster.submit(pop, client));
+    cluster.settle();
+  }
+  const node::Ticket other = cluster.submit({"blpop", "{b}usual", "{c}other", "0.1"}, 4);
+  cluster.settle();
+  holder.reset();
+  for (size_t i = 0; i < 3; ++i)
+    EXPECT_TRUE(cluster.await(tickets[i]).ends_with(fmt::format("\n{}\r\n", i + 1)));
+  EXPECT_EQ(cluster.await(other), null_array().text());
+  EXPECT_EQ(cluster.transactions() - before, 2u);
+  cluster.expect_clean();
+}
+
+TEST(ContendedQueues, ALatecomerTakesNoJobThatHasExpiredBeforeItCame) {
+  Contenders cluster;
+  cluster.run({"rpush", "{b}usual", "1", "2"});
+  cluster.run({"pexpire", "{b}usual", "50"});
+  cluster.down = cluster.owner_of("a");
+  cluster.has_leader_while_down = true;
+  const node::Ticket early = cluster.submit(pop, 1);
+  cluster.settle();
+  cluster.pass(milliseconds(100));
+  const node::Ticket late = cluster.submit(pop, 2);
+  cluster.settle();
+  cluster.down = {};
+  EXPECT_NE(cluster.await(early), "");
+  EXPECT_EQ(cluster.await(late), null_array().text());
+  cluster.expect_clean();
+}
+
+const Words script_on_both{"eval", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])",
+                           "2", "{a}hits", "{b}usual"};
+
+uint64_t locks_in(MemoryCluster& cluster, std::string_view key) {
+  return cluster.state(cluster.owner_of(key)).data().shard->locks.all().size();
+}
+
+TEST(RankedLocks, WaitInAllGroupsAtOnce) {
+  Contenders cluster;
+  auto holder = hold_usual(cluster, Waiting::by_rank);
+  const node::Ticket ticket = cluster.submit(script_on_both);
+  cluster.settle();
+  EXPECT_EQ(locks_in(cluster, "a"), 1u);
+  EXPECT_EQ(locks_in(cluster, "b"), 2u);
+  const uint64_t restarts = cluster.node().lanes->counters().restarts;
+  holder.reset();
+  cluster.settle();
+  EXPECT_EQ(cluster.reply(ticket), ":1\r\n");
+  EXPECT_EQ(cluster.node().lanes->counters().restarts, restarts);
+}
+
+TEST(RankedLocks, NeverWaitForATransactionWithoutARank) {
+  Contenders cluster;
+  auto holder = hold_usual(cluster, Waiting::in_order);
+  const uint64_t restarts = cluster.node().lanes->counters().restarts;
+  const node::Ticket ticket = cluster.submit(script_on_both);
+  cluster.settle();
+  EXPECT_EQ(cluster.node().lanes->counters().restarts - restarts, 32u);
+  EXPECT_EQ(locks_in(cluster, "b"), 2u) << "in the end it takes a place in the queue";
+  holder.reset();
+  EXPECT_EQ(cluster.await(ticket), ":1\r\n");
+}
+
+// No time passes, so no timeout can end a deadlock.
+TEST(RankedLocks, NodesThatRaceForTwoKeysDoNotDeadlock) {
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    MemoryCluster cluster(seed, 4);
+    cluster.run(script_on_both);
+    cluster.expect_clean();
+    const node::Ticket tickets[] = {cluster.submit(script_on_both, 1, 1),
+                                    cluster.submit(script_on_both, 2, 2)};
+    cluster.settle();
+    EXPECT_EQ((std::set{cluster.reply(tickets[0]), cluster.reply(tickets[1])}),
+              (std::set<std::string>{":2\r\n", ":3\r\n"}))
+        << seed;
+  }
 }
 
 }  // namespace

@@ -69,7 +69,7 @@ class GroupExecutor {
   Reply run_operation(const Origin& origin);
   Reply lock(const Origin& origin, const Lock& lock);
   std::optional<LockSet> locks_of(const Lock& lock) const;
-  Reply grant(const Lock& lock, const LockSet& locks);
+  Reply grant(const Lock& lock, const LockSet& locks, bool has_waited);
   Reply refuse_lock(Locked::Outcome outcome) const;
   Reply commit(const Commit& commit);
   Reply abort(const Abort& abort);

@@ -38,6 +38,13 @@ std::string room_refusal(const StateData& state, const Lock& lock) {
   return {};
 }
 
+bool has_key_with_deadline(const StateData& state, const Lock& lock) {
+  return std::ranges::any_of(lock.keys, [&](const std::string& key) {
+    const Record* record = state.keyspace.find(lock.db, KeyPlace(key), state.now_ms);
+    return record != nullptr && record->deadline_ms() != no_deadline;
+  });
+}
+
 Reply retire(StateData& state, const Retire& retire) {
   if (retire.group == control_group || state.shard->map != nullptr)
     return reply_error(malformed_operation);
@@ -110,6 +117,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   const ShardState& shard = *state_.shard;
   if (shard.retired) return refuse_lock(moved);
   if (lock.shared && !state_.has(Feature::reads_without_locks)) return refuse_lock(behind);
+  if (lock.rank != 0 && !state_.has(Feature::ranked_locks)) return refuse_lock(behind);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
   if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
   if (const auto refusal = refusal_of_names(state_, lock)) return refuse_lock(*refusal);
@@ -124,6 +132,12 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   if (!locks) return refuse_lock(moved);
   const bool is_free = shard.locks.is_free(lock.id, *locks, lock.shared);
   if (!is_free && (!lock.waits || lock.extends)) return refuse_lock(busy);
+  if (!is_free && lock.rank != 0) {
+    if (const auto barrier = shard.locks.barrier(*locks, lock.rank)) {
+      return encode_answer(Locked{
+          .outcome = busy, .epoch = shard.epoch, .rank = barrier->rank, .holder = barrier->holder});
+    }
+  }
   if (!executor_.rewrites().admits(state_, origin.request))
     return reply_error(rewrite_refused_error);
   if (!lock.extends) {
@@ -133,14 +147,15 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
                                        .is_home = lock.is_home,
                                        .patience_ms = lock.patience_ms,
                                        .locks = *locks,
-                                       .shared = lock.shared});
+                                       .shared = lock.shared,
+                                       .lock_rank = lock.rank});
   }
-  if (is_free) return grant(lock, *locks);
+  if (is_free) return grant(lock, *locks, false);
   wait(origin, {line_of("lock", lock.id)}, no_deadline);
   return {};
 }
 
-Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
+Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_waited) {
   ShardState& shard = shard_for_write(state_);
   hear_told_time(state_, lock.told);
   shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
@@ -152,6 +167,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   }
   if (lock.shared) return encode_answer(locked);
   note_uses(state_, lock.keys);
+  locked.has_waited = has_waited && lock.rank != 0;
   locked.told_us = state_.told_us;
   locked.catalog = shard.catalog_version;
   locked.clock = shard.feed_clock;
@@ -160,6 +176,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   if (lock.collects) locked.offered = offer_entries(state_, lock);
   locked.guards_hold = guards_hold_in_group(state_, lock.guards.view());
   if (lock.db < databases) {
+    locked.may_expire = lock.rank != 0 && lock.wakes && has_key_with_deadline(state_, lock);
     if (lock.budget && state_.budget != nullptr) {
       locked.budget = encode_answer(offer_budget(state_, lock, *lock.budget));
     } else {
@@ -193,7 +210,7 @@ void GroupExecutor::grant_waiting() {
     if (!is_granted) shard_for_write(state_).locks.remove(id);
     if (lock == nullptr) continue;
     const auto refusal = is_barred ? Locked::Outcome::aborted : Locked::Outcome::moved;
-    executor_.answer(Waiter(*next), is_granted ? grant(*lock, *locks) : refuse_lock(refusal));
+    executor_.answer(Waiter(*next), is_granted ? grant(*lock, *locks, true) : refuse_lock(refusal));
   }
 }
 

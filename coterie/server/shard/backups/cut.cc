@@ -200,9 +200,9 @@ void Cut::lock(const Probes::Answers& probes) {
   id_ = attempt_->id();
   obstacle_ = {};
   enter(Stage::locking, patience_ / 20);
-  attempt_->lock(std::move(locks), waits_, [this, named](const Attempt::LockResult& result) {
-    on_locked(result, named | unlocked_);
-  });
+  attempt_->lock(
+      std::move(locks), waits_ ? Waiting::in_order : Waiting::never,
+      [this, named](const Attempt::LockResult& result) { on_locked(result, named | unlocked_); });
 }
 
 // `slots`: those that the answers need not account for.

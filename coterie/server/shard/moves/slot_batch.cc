@@ -204,7 +204,7 @@ void SlotBatch::lock() {
   stage_ = Stage::locking;
   progress_at_ = now();
   attempt_.emplace(coordinator_, state::control_group, patience_);
-  attempt_->lock(locks_of_handover(plan_, *groups_.map(), import_), true,
+  attempt_->lock(locks_of_handover(plan_, *groups_.map(), import_), Waiting::in_order,
                  [this](const Attempt::LockResult& result) { on_locked(result); });
 }
 

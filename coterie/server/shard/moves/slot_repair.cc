@@ -58,7 +58,7 @@ void SlotRepair::turn(Instant now) {
   give_up_at_ = now + options_.patience * (1 + std::ssize(locks) / 8) +
                 groups_.slow_sync() * (syncs_of_a_commit * std::ssize(locks));
   attempt_.emplace(coordinator_, state::control_group, options_.patience);
-  attempt_->lock(std::move(locks), true,
+  attempt_->lock(std::move(locks), Waiting::in_order,
                  [this](const Attempt::LockResult& result) { on_locked(result); });
 }
 

@@ -39,7 +39,8 @@ class Controlled : public ::testing::Test {
     std::map<GroupId, state::Lock> locks;
     locks[group].all = true;
     auto outcome = state::Locked::Outcome::aborted;
-    attempt.lock(locks, true, [&](const Attempt::LockResult& result) { outcome = result.outcome; });
+    attempt.lock(locks, Waiting::in_order,
+                 [&](const Attempt::LockResult& result) { outcome = result.outcome; });
     cluster_.settle();
     return outcome;
   }

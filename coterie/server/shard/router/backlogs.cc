@@ -62,7 +62,8 @@ void Backlogs::lock(Held::iterator entry, bool waits) {
   locks.attempt =
       std::make_unique<Attempt>(routing_.coordinator, queues.home, routing_.options.patience);
   locks.attempt->lock(
-      asked, waits, [this, entry](const Attempt::LockResult& result) { on_locks(entry, result); });
+      asked, waits ? Waiting::in_order : routing_.first_waiting(),
+      [this, entry](const Attempt::LockResult& result) { on_locks(entry, result); });
 }
 
 void Backlogs::on_locks(Held::iterator entry, const Attempt::LockResult& result) {
@@ -73,7 +74,7 @@ void Backlogs::on_locks(Held::iterator entry, const Attempt::LockResult& result)
   if (!locks.round_trip) locks.round_trip = now - locks.asked_at;
   if ((result.outcome == busy || result.outcome == stale_epoch) &&
       locks.attempts < queue_lock_attempts_max)
-    return lock(entry, result.outcome == busy);
+    return lock(entry, result.outcome == busy && result.barrier.rank == 0);
   if (result.outcome != granted) return end(entry);
   bool key_exists = false;
   for (const auto& [group, locked] : result.granted) {

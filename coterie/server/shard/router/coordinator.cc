@@ -154,16 +154,18 @@ uint32_t Attempt::locks_in(GroupId group) const {
 
 GroupId Attempt::waits_for() const { return asked_.empty() ? GroupId() : *asked_.begin(); }
 
-void Attempt::lock(std::map<GroupId, state::Lock> locks, bool waits,
+void Attempt::lock(std::map<GroupId, state::Lock> locks, Waiting waiting,
                    std::function<void(LockResult)> done) {
   const bool first = participants_.empty();
-  COTERIE_ASSERT(first ? locks.contains(home_) : !locks.empty() && !waits);
+  COTERIE_ASSERT(first ? locks.contains(home_) : !locks.empty() && waiting == Waiting::never);
   advance(first ? Phase::fresh : Phase::holding, Phase::locking);
   locks_ = std::move(locks);
-  waits_ = waits;
+  waiting_ = waiting;
   locked_ = std::move(done);
   result_ = {};
-  if (waits && !COTERIE_MUTANT("shard-locks-wait-in-any-order")) return ask(locks_.begin()->first);
+  rank_ = waiting == Waiting::by_rank ? coordinator_.next_rank() : 0;
+  if (waiting == Waiting::in_order && !COTERIE_MUTANT("shard-locks-wait-in-any-order"))
+    return ask(locks_.begin()->first);
   for (const auto& [group, lock] : locks_) ask(group);
 }
 
@@ -174,12 +176,13 @@ void Attempt::ask(GroupId group) {
   lock.home_epoch = home_epoch_;
   lock.is_home = group == home_;
   lock.extends = participants_[group] > 0;
-  lock.waits = waits_;
+  lock.waits = waiting_ != Waiting::never;
+  lock.rank = rank_;
   lock.patience_ms = static_cast<uint32_t>(patience_.ns / 1'000'000);
   lock.catalog = coordinator_.catalog();
   asked_.insert(group);
   locks_slots_ |= lock.all || !lock.slots.empty();
-  has_waited_ |= waits_;
+  has_waited_ |= waiting_ == Waiting::in_order;
   coordinator_.settlements_.send(group);
   lock.told = told_before_;
   send_operation(groups_, group, lock, [this, alive = alive_, group](const Response& reply) {
@@ -201,6 +204,7 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
   locks_.erase(group);
   if (locked && locked->outcome == LockOutcome::granted) {
     ++participants_[group];
+    has_waited_ |= locked->has_waited;
     // The groups that it has locked before may still have the old time (state/time_reset.h).
     if (coordinator_.time_resets() != time_resets_) locked->outcome = LockOutcome::aborted;
   }
@@ -219,6 +223,8 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
     result_.outcome = locked ? locked->outcome : LockOutcome::aborted;
     result_.refused_by = group;
     result_.failure = reply.failure;
+    if (locked) result_.barrier = {locked->rank, locked->holder};
+    coordinator_.learn_rank(result_.barrier.rank);
     // A request that waited when its session was closed has merely lost its place.
     if (!locked && reply.failure != Failure::withdrawn)
       result_.error = static_cast<const Reply&>(reply.bytes);

@@ -16,6 +16,7 @@
 #include "coterie/server/shard/router/earlier_writes.h"
 #include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/shard/router/settlements.h"
+#include "coterie/server/state/sharding/lock_table.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -47,7 +48,7 @@ class Coordinator {
   void send_catalog(GroupId group, Done done);
   uint64_t epoch_of(GroupId group) { return epochs_[group]; }
   void learn_epoch(GroupId group, uint64_t epoch) { epochs_[group] = epoch; }
-  // For state::Stage. Ranks follow the wall clock, so a transaction usually may wait for those before it.
+  // For state::Stage and Lock. Ranks follow the wall clock, so a transaction usually may wait for those before it.
   uint64_t next_rank();
   void learn_rank(uint64_t rank) { rank_ = std::max(rank_, rank); }
   // The latest time that a client of this node was told. Requests carry it to the other groups.
@@ -86,6 +87,13 @@ class Coordinator {
   std::map<std::pair<GroupId, uint64_t>, std::vector<Done>> catalogs_;
 };
 
+// How an attempt waits for locks that others hold. No mix of these ways can deadlock.
+enum class Waiting : uint8_t {
+  never,     // all groups are asked at once, and may answer `busy`
+  by_rank,   // likewise, but each waits for earlier attempts (state::LockTable::barrier)
+  in_order,  // one group after the other, ascending; each waits for anyone
+};
+
 // Destroying it before commit() aborts the transaction. Destroying it later leaves the rest to the
 // resolvers. No callback is called afterwards, and a callback may destroy it.
 class Attempt {
@@ -103,11 +111,12 @@ class Attempt {
     Reply error = {};  // not empty: that group could not be reached
     Failure failure = Failure::none;
     std::map<GroupId, state::Locked> granted = {};
+    state::LockTable::Barrier barrier = {};  // if it has waited by rank, and a group was busy
   };
-  // Of each Lock it fills in the fields up to `catalog`, except `patience_ms`. Without `waits` all groups
-  // are asked at once. With it they are asked in ascending order, and each waits for its locks, so no
-  // deadlock can form. REQUIRES: the first call includes the home, and only the first call waits
-  void lock(std::map<GroupId, state::Lock> locks, bool waits, std::function<void(LockResult)> done);
+  // Of each Lock it fills in the fields up to `catalog`, except `patience_ms`.
+  // REQUIRES: the first call includes the home, and only the first call waits
+  void lock(std::map<GroupId, state::Lock> locks, Waiting waiting,
+            std::function<void(LockResult)> done);
   GroupId waits_for() const;  // a group whose answer is missing; 0: none
 
   enum class Fate : uint8_t { committed, aborted, unknown };
@@ -161,7 +170,8 @@ class Attempt {
       participants_;                      // all that were asked, with the locks that they granted
   std::set<GroupId> asked_;               // whose answers are missing
   std::map<GroupId, state::Lock> locks_;  // that are not answered yet
-  bool waits_ = false;
+  Waiting waiting_ = Waiting::never;
+  uint64_t rank_ = 0;  // while it waits by rank
   LockResult result_;
   std::function<void(LockResult)> locked_;
   int64_t time_ms_ = 0;

@@ -18,6 +18,8 @@ namespace {
 // All groups are locked after so many attempts that have met a lock on a key that they found on their way,
 // or after so many rounds of one attempt.
 constexpr unsigned widenings_max = 3, lock_rounds_max = 16;
+// It waits in order after so many attempts that have met a higher rank, or a transaction without one.
+constexpr unsigned outranked_max = 6, barred_max = 32;
 }  // namespace
 
 Payload with_arguments(const state::CommandView& request, std::span<const std::string_view> args) {
@@ -55,7 +57,7 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
     keys_.insert(feed_->name);
     with_all_groups_ = true;
   }
-  waits_ = with_all_;
+  queues_ = with_all_;
 }
 
 LockPlan::Locks LockPlan::first_locks() {
@@ -111,8 +113,22 @@ void LockPlan::lock_all_groups(Locks& locks) const {
   }
 }
 
+Waiting LockPlan::waiting() const {
+  if (round_ > 1) return Waiting::never;
+  if (queues_) return Waiting::in_order;
+  return with_all_groups_ ? Waiting::never : routing_.first_waiting();
+}
+
+// Whoever waits in order bars those with ranks. If they all joined it, they would never get back to ranks.
+bool LockPlan::may_try_again(const state::LockTable::Barrier& barrier) {
+  if (barrier.rank != 0) return ++outranked_ < outranked_max;
+  return unranked_.meets(barrier.holder) && unranked_.tries() < barred_max;
+}
+
 // The entries of a collection pass through one log only if the home is where they go.
+// The home's keys are free one commit earlier than the others.
 GroupId LockPlan::home_for(const Locks& locks) const {
+  if (plan_.hot_group && locks.contains(plan_.hot_group)) return plan_.hot_group;
   return plan_.collects ? routing_.owner_of_key(feed_->name)
                         : routing_.coordinator.choose_home(locks);
 }
@@ -154,7 +170,8 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
   if (result.outcome == busy && round_ > 1 && ++widenings_ >= widenings_max &&
       !std::exchange(with_all_, true))
     ++routing_.counters.escalations;
-  waits_ |= result.outcome == busy;
+  if (result.outcome == busy)
+    queues_ = waiting() != Waiting::by_rank || !may_try_again(result.barrier);
   if (result.outcome == aborted) return WriteStep{Retry{Retry::Cause::suspicion}, refuser};
   if (result.outcome != granted || has_missed_a_group(result)) return WriteStep{Retry{}, refuser};
   // With all slots locked, no group checks which keys it is asked for.
@@ -178,7 +195,7 @@ WriteStep LockPlan::widen(const Rehearsed& missing) {
   keys_.insert(keys.begin(), keys.end());
   if (!with_all_ && (missing.needs_all || round_ >= lock_rounds_max)) {
     if (plan_.requests.size() > 1) return {Run::Outcome::one_by_one()};
-    with_all_ = waits_ = true;
+    with_all_ = queues_ = true;
     ++routing_.counters.escalations;
     return {write_step::Retry{}};
   }

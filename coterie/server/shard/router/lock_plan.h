@@ -1,7 +1,8 @@
 // What a transaction locks, which grows from one attempt to the next.
 //
-// The first attempt tries all locks at once. After it has met a lock, the later ones wait in the queues,
-// for all the keys that are known by then. One that keeps finding further keys ends by locking all groups.
+// The first attempts ask for all locks at once, and wait by rank. If they keep being refused, the later ones
+// wait in order, for all the keys that are known by then. One that keeps finding further keys ends by locking
+// all groups.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/server/shard/router/lock_wait.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/shard/router/write_steps.h"
 #include "coterie/server/state/data/transaction.h"
@@ -36,13 +38,16 @@ class LockPlan {
 
   unsigned round() const { return round_; }  // of the attempt, from 1
   const std::vector<std::string>& asked(GroupId group) const { return asked_.at(group); }
-  bool waits() const { return waits_; }
+  Waiting waiting() const;  // in this round
+  bool has_to_queue() const { return queues_; }
+  void queue_from_now_on() { queues_ = true; }
   bool has_seals() const { return seals_; }
   bool with_control() const { return with_control_; }
   bool with_all_groups() const { return with_all_groups_; }
   const std::optional<state::FeedName>& feed() const { return feed_; }  // that it collects
 
  private:
+  bool may_try_again(const state::LockTable::Barrier& barrier);
   Locks locks_for(const std::set<std::string>& keys);
   void lock_all_groups(Locks& locks) const;
   bool has_all_keys() const { return !known_.whole_groups.empty() && plan_.shown.empty(); }
@@ -58,10 +63,11 @@ class LockPlan {
   std::vector<state::Guard> guards_;
   std::optional<state::FeedName> feed_;
   uint8_t db_ = 0;
-  bool seals_ = false, watches_ = false, waits_ = false, with_control_ = false, with_all_ = false;
+  bool seals_ = false, watches_ = false, queues_ = false, with_control_ = false, with_all_ = false;
   bool with_all_groups_ = false;  // also those without slots, unless they have retired
   std::set<GroupId> retired_;
-  unsigned widenings_ = 0, round_ = 0;
+  unsigned widenings_ = 0, round_ = 0, outranked_ = 0;
+  LockWait unranked_;
   std::map<GroupId, std::vector<std::string>> asked_;  // the keys of this round
 };
 

@@ -49,6 +49,7 @@ class Run {
     bool stale = false;  // these three as in Request
     std::shared_ptr<const node::ReadBounds> bounds = {};
     Instant too_stale_at = Instant::never();
+    GroupId hot_group = {};  // has the key for which this node's clients contend most; 0: none
   };
   struct Outcome {
     Response response(size_t request) const {
@@ -89,6 +90,9 @@ class Run {
   virtual bool is_committing() const { return false; }
   virtual bool includes_control_group() const { return false; }
   virtual bool is_waiting() const { return false; }  // for other clients
+  // Appends the plan's only request, if an equal one has not got its locks yet. False: nothing has changed.
+  // The outcome may lack its reply all the same.
+  virtual bool join(const Plan& /*plan*/) { return false; }
   // As node::Gateway::unblock, but the answer is given in the next turn.
   virtual bool unblock() { return false; }
 };

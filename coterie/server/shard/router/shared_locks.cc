@@ -17,10 +17,11 @@ void SharedLocks::lock_next() {
   lock.shared = true;
   attempts_.push_back(
       std::make_unique<Attempt>(routing_.coordinator, group, routing_.options.patience));
-  attempts_.back()->lock(std::move(one), true, [this](const Attempt::LockResult& result) {
-    const bool granted = result.outcome == state::Locked::Outcome::granted;
-    granted && !missing_.empty() ? lock_next() : std::exchange(done_, nullptr)(granted);
-  });
+  attempts_.back()->lock(
+      std::move(one), Waiting::in_order, [this](const Attempt::LockResult& result) {
+        const bool granted = result.outcome == state::Locked::Outcome::granted;
+        granted && !missing_.empty() ? lock_next() : std::exchange(done_, nullptr)(granted);
+      });
 }
 
 }  // namespace coterie::shard

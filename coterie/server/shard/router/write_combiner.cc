@@ -29,9 +29,14 @@ size_t bytes_of_plan(const Run::Plan& plan) {
   return bytes;
 }
 
-using NamedKey = std::pair<uint64_t, size_t>;  // its hash, and the position of its request
+struct NamedKey {
+  uint64_t hash;
+  size_t request;  // its position
+  uint16_t slot;
+};
 
-std::vector<NamedKey> keys_named_by(std::span<const Request* const> requests) {
+std::vector<NamedKey> keys_named_by(std::span<const Request* const> requests,
+                                    const Routing& routing) {
   std::vector<NamedKey> keys;
   keys.reserve(requests.size());
   std::vector<std::string_view> args;
@@ -39,7 +44,8 @@ std::vector<NamedKey> keys_named_by(std::span<const Request* const> requests) {
   for (size_t i = 0; i < requests.size(); ++i) {
     requests[i]->view().args(args);
     scope.assign(state::command_table(), *requests[i]->command, args);
-    for (const std::string_view key : scope.keys) keys.emplace_back(hash_of(key), i);
+    for (const std::string_view key : scope.keys)
+      keys.push_back({hash_of(key), i, routing.slot_of(key)});
   }
   return keys;
 }
@@ -67,7 +73,7 @@ class WriteCombiner::Member final : public Run {
         requests_(requests.begin(), requests.end()),
         plan_(std::move(plan)),
         listener_(std::move(listener)),
-        keys_(keys_named_by(requests)) {}
+        keys_(keys_named_by(requests, combiner.routing_)) {}
   ~Member() override { combiner_.withdraw(*this); }
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
@@ -136,9 +142,9 @@ void WriteCombiner::admit(Member& member) {
   const Instant now = time();
   for (; !contentions_.empty() && contentions_.front().first <= now; contentions_.pop_front())
     forget_if_unused(contentions_.front().second, now);
-  std::optional<uint64_t> taken;
+  std::optional<uint64_t> taken;     // the most used of those that are not free
   size_t first = SIZE_MAX, end = 0;  // of the requests with contended keys
-  for (const auto& [hash, request] : member.keys_) {
+  for (const auto& [hash, request, slot] : member.keys_) {
     const auto found = keys_.find(hash);
     if (found == keys_.end() || member.stays_alone_) continue;
     Key& key = found->second;
@@ -148,7 +154,9 @@ void WriteCombiner::admit(Member& member) {
     }
     first = std::min(first, request);
     end = request + 1;
-    if (!taken && (key.users > 0 || !key.queue.empty() || now < key.free_at)) taken = hash;
+    ++key.uses;
+    const bool is_free = key.users == 0 && key.queue.empty() && now >= key.free_at;
+    if (!is_free && (!taken || key.uses > keys_.at(*taken).uses)) taken = hash;
   }
   // A pipeline need not be atomic, and its group executes these without any lock.
   if (end > 0 && member.requests_.size() > 1 &&
@@ -158,9 +166,33 @@ void WriteCombiner::admit(Member& member) {
     return std::exchange(member.listener_.done, nullptr)(std::move(outcome));
   }
   if (!taken) return begin_batch(member);
+  if (join_batch(member, keys_.at(*taken))) return;
   std::list<Member*>& queue = keys_.at(*taken).queue;
   member.queued_for_ = taken;
   member.place_ = queue.insert(queue.end(), &member);
+}
+
+// Workers come back one by one, and would otherwise wait for all other nodes twice.
+bool WriteCombiner::join_batch(Member& member, const Key& key) {
+  const std::shared_ptr<Batch> batch = key.last_batch.lock();
+  if (batch == nullptr || !key.queue.empty() || batch->members.size() >= shared_requests_max ||
+      (batch->members.size() + 1) * bytes_of_plan(member.plan_) > round_bytes_max ||
+      !batch->driver->join(member.plan_))
+    return false;
+  enlist(member, batch);
+  return true;
+}
+
+void WriteCombiner::enlist(Member& member, const std::shared_ptr<Batch>& batch) {
+  COTERIE_ASSERT(member.batch_ == nullptr);
+  member.batch_ = batch;
+  batch->members.push_back(&member);
+  for (const NamedKey& named : member.keys_) {
+    Key& key = keys_[named.hash];
+    ++key.users;
+    if (!member.stays_alone_) key.last_batch = batch;
+  }
+  if (member.queued_for_) leave_queue(member);
 }
 
 void WriteCombiner::leave_queue(Member& member) {
@@ -170,8 +202,21 @@ void WriteCombiner::leave_queue(Member& member) {
   queue.empty() ? forget_if_unused(hash, time()) : queue.front()->listener_.changed();
 }
 
+GroupId WriteCombiner::hot_group_of(const Member& member) const {
+  GroupId group;
+  uint64_t most = 0;
+  for (const auto& [hash, request, slot] : member.keys_) {
+    if (const uint64_t uses = keys_.at(hash).uses; uses > most) {
+      most = uses;
+      group = routing_.owner_of(slot);
+    }
+  }
+  return group;
+}
+
 void WriteCombiner::begin_batch(Member& first) {
-  const auto batch = std::make_shared<Batch>(Batch{{&first}, nullptr, time()});
+  const auto batch = std::make_shared<Batch>(Batch{{}, nullptr, time()});
+  std::vector<Member*> members{&first};
   Run::Plan plan = first.plan_;
   std::vector<const Request*> requests = first.requests_;
   if (first.queued_for_) {
@@ -184,7 +229,7 @@ void WriteCombiner::begin_batch(Member& first) {
       bytes += bytes_of_plan(own);
       if (requests.size() + own.requests.size() > shared_requests_max || bytes > round_bytes_max)
         break;
-      batch->members.push_back(other);
+      members.push_back(other);
       requests.insert(requests.end(), other->requests_.begin(), other->requests_.end());
       plan.requests.insert(plan.requests.end(), own.requests.begin(), own.requests.end());
       plan.tickets.insert(plan.tickets.end(), own.tickets.begin(), own.tickets.end());
@@ -193,13 +238,11 @@ void WriteCombiner::begin_batch(Member& first) {
   }
   plan.deadline = Instant::never();
   const Duration busy = routing_.groups.busy_time();
-  for (Member* member : batch->members) {
-    COTERIE_ASSERT(member->batch_ == nullptr);
-    member->batch_ = batch;
+  for (Member* member : members) {
     plan.deadline = std::min(plan.deadline, member->plan_.deadline + (busy - member->busy_before_));
-    for (const auto& [hash, request] : member->keys_) ++keys_[hash].users;
-    if (member->queued_for_) leave_queue(*member);
+    enlist(*member, batch);
   }
+  plan.hot_group = hot_group_of(first);
   const auto done = [this, own = batch.get()](Run::Outcome outcome) {
     on_outcome(*own, std::move(outcome));
   };
@@ -218,7 +261,7 @@ std::vector<WriteCombiner::Member*> WriteCombiner::end_batch(Batch& batch) {
     member->obstacle_ = driver->obstacle();
     member->includes_control_group_ = driver->includes_control_group();
     member->batch_.reset();
-    for (const auto& [hash, request] : member->keys_) {
+    for (const auto& [hash, request, slot] : member->keys_) {
       Key& key = keys_.at(hash);
       if (--key.users > 0) continue;
       if (members.size() > 1 || !key.queue.empty()) key.free_at = free_at;

@@ -34,14 +34,19 @@ class WriteCombiner {
   struct Batch;
   struct Key {
     unsigned users = 0;  // members of batches that are under way
+    uint64_t uses = 0;   // writes that have named it since it became contended
     Instant free_at{INT64_MIN};
     Instant contended_until{INT64_MIN};
     std::list<Member*> queue;
+    std::weak_ptr<Batch> last_batch;
   };
 
   Instant time() const;
   void admit(Member& member);
+  bool join_batch(Member& member, const Key& key);
+  void enlist(Member& member, const std::shared_ptr<Batch>& batch);
   void leave_queue(Member& member);
+  GroupId hot_group_of(const Member& member) const;  // REQUIRES: it is in a batch
   void begin_batch(Member& first);
   std::vector<Member*> end_batch(Batch& batch);
   void on_outcome(Batch& batch, Run::Outcome outcome);

@@ -117,6 +117,7 @@ void WriteDriver::end_attempt() {
   if (votes_) routing_.coordinator.end(votes_->id());
   votes_.reset();
   if (work_ != nullptr) work_->end_attempt();
+  latecomers_ = 0;
   queries_.reset();
   attempt_.reset();
 }
@@ -314,20 +315,49 @@ void WriteDriver::lock(LockPlan::Locks locks) {
   enter(Phase::locking, time() + routing_.options.patience);
   busy_before_round_ = routing_.groups.busy_time();
   if (!first) listener_.changed();
-  attempt_->lock(std::move(locks), first && work_->locks().waits(),
+  attempt_->lock(std::move(locks), work_->locks().waiting(),
                  [this](const Attempt::LockResult& result) {
                    COTERIE_ASSERT(phase_ == Phase::locking);
+                   drop_latecomers_if_keys_expire(result);
                    follow(work_->take_locks(result, *attempt_, *queries_));
                  });
+}
+
+// Only pops: the locks may have been granted before the request arrived, and with them the times that TIME
+// and a feed would go by.
+bool WriteDriver::join(const Plan& plan) {
+  if (phase_ != Phase::locking || work_->locks().waiting() != Waiting::by_rank || !plan_.blocking ||
+      plan.requests.size() != 1 || plan.requests[0].view() != plan_.requests.back().view() ||
+      !takes_latecomers_ || routing_.control().feeds != nullptr)
+    return false;
+  ++latecomers_;
+  plan_.requests.push_back(plan.requests[0]);
+  plan_.tickets.push_back(plan.tickets[0]);
+  plan_.counted.insert(plan_.counted.end(), plan.counted.begin(), plan.counted.end());
+  queries_.emplace(routing_, *attempt_, work_->known(), true);
+  return true;
+}
+
+// They could see a key that had expired before they came. Without replies, they are sent again.
+void WriteDriver::drop_latecomers_if_keys_expire(const Attempt::LockResult& result) {
+  const size_t count = plan_.requests.size() - std::exchange(latecomers_, 0);
+  if (std::ranges::none_of(result.granted, [](const auto& one) { return one.second.may_expire; }))
+    return;
+  plan_.requests.resize(count);
+  plan_.tickets.resize(count);
+  takes_latecomers_ = false;
 }
 
 void WriteDriver::watch_locks(Instant now) {
   const Duration busy = routing_.groups.busy_time();
   const bool may_take_long = std::exchange(busy_before_round_, busy) != busy ||
-                             work_->locks().waits() || routing_.groups.slow_sync().ns > 0;
+                             work_->locks().has_to_queue() || routing_.groups.slow_sync().ns > 0;
   // Locks must not be held while a group is without a majority.
-  if (!may_take_long || !routing_.groups.leader(obstacle_))
-    return perform(write_step::AwaitGroup{obstacle_});
+  const bool is_led = bool{routing_.groups.leader(obstacle_)};
+  // It may have waited by rank for a long transaction. In order, it holds fewer locks meanwhile.
+  if (!may_take_long && is_led && work_->locks().waiting() == Waiting::by_rank)
+    work_->locks().queue_from_now_on();
+  if (!may_take_long || !is_led) return perform(write_step::AwaitGroup{obstacle_});
   due_at_ = now + routing_.options.patience;
 }
 

@@ -33,6 +33,7 @@ class WriteDriver final : public Run {
   GroupId obstacle() const override { return obstacle_; }
   bool is_committing() const override { return votes_ || phase_ == Phase::committing; }
   bool includes_control_group() const override { return work_ && work_->locks().with_control(); }
+  bool join(const Plan& plan) override;
 
  private:
   enum class Phase : uint8_t {
@@ -86,6 +87,7 @@ class WriteDriver final : public Run {
   void abort_votes();
 
   void lock(LockPlan::Locks locks);
+  void drop_latecomers_if_keys_expire(const Attempt::LockResult& result);
   void watch_locks(Instant now);
   void on_fate(Attempt::Fate fate, const Reply& error);
 
@@ -102,12 +104,14 @@ class WriteDriver final : public Run {
   GroupId obstacle_;
   unsigned tries_ = 0;  // with locks, only those that need a pause
   unsigned suspicions_ = 0;
-  Duration busy_before_;  // Groups::busy_time() when the deadline was set
+  bool takes_latecomers_ = true;  // after some were dropped, replies would go to the wrong clients
+  Duration busy_before_;          // Groups::busy_time() when the deadline was set
 
   // Of the present attempt.
   Instant staged_at_;
   Duration busy_before_round_;
   int64_t groups_to_lock_ = 0;
+  size_t latecomers_ = 0;  // the last requests have joined after it has asked for its locks
   std::optional<VoteTally> votes_;
   std::unique_ptr<Attempt> attempt_;
   std::optional<OwnerQueries> queries_;

@@ -117,7 +117,7 @@ Reply refusal_answer(Refusal refusal, std::string_view command) {
 Reply refusal_of_read(const Obstacle& obstacle, std::string_view command) {
   RoutedOutcome outcome{.refusal = obstacle.refusal, .command = Payload::copy_of(command)};
   if (const GroupTransaction* holder = obstacle.holder)
-    outcome.holder = mix_seed(holder->id.run, holder->id.number) | 1;
+    outcome.holder = hash_of_attempt(holder->id);
   return encode_answer(outcome);
 }
 

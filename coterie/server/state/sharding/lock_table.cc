@@ -126,13 +126,32 @@ uint64_t LockTable::oldest_acknowledged() const {
 std::vector<const GroupTransaction*> LockTable::rivals(const LockSet& wanted) const {
   std::vector<const GroupTransaction*> found;
   for (const LockName name : wanted.names) {
-    if (const GroupTransaction* holder = holder_of(name)) found.push_back(holder);
+    if (const GroupTransaction* holder = writer_of(name)) found.push_back(holder);
+  }
+  for (const TransactionId& id : readers_) {
+    if (const GroupTransaction* reader = find(id); reader->locks.overlaps(wanted))
+      found.push_back(reader);
   }
   for (const auto& [arrival, id] : waiting_) {
     if (const GroupTransaction* other = find(id); other->locks.overlaps(wanted))
       found.push_back(other);
   }
   return found;
+}
+
+std::optional<LockTable::Barrier> LockTable::barrier(const LockSet& wanted, uint64_t rank) const {
+  if (!wanted.slots.empty()) return Barrier{};
+  uint64_t highest = 0;
+  const GroupTransaction* unranked = nullptr;
+  for (const GroupTransaction* other : rivals(wanted)) {
+    // One that a resolver has counted may wait for a group that is down.
+    if (other->counted || !other->locks.slots.empty()) return Barrier{};
+    if (other->is_staged()) continue;
+    if (other->lock_rank == 0) unranked = other;
+    highest = std::max(highest, other->lock_rank);
+  }
+  if (unranked != nullptr) return Barrier{.holder = hash_of_attempt(unranked->id)};
+  return highest >= rank ? std::optional(Barrier{highest}) : std::nullopt;
 }
 
 std::vector<TransactionId> LockTable::waiting() const {

@@ -43,6 +43,7 @@ struct TransactionId {
 
   auto operator<=>(const TransactionId&) const = default;
 };
+uint64_t hash_of_attempt(const TransactionId& id);  // never 0
 
 // --- Commands of clients.
 
@@ -211,6 +212,8 @@ struct Lock {
   std::vector<NameQuestion> questions = {};  // about some of `names`
   ToldTime told = {};                        // as in RoutedHeader
   bool tells_seen = false;                   // a shared one sends Locked::seen back
+  uint64_t rank =
+      0;  // not 0: it waits only as LockTable::barrier() allows, in any order of the groups
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -250,6 +253,10 @@ struct Locked {
       {};  // the answer BudgetOffer, if the Lock has asked for room. It replaces `no_room`
   std::vector<NameVerdict> verdicts = {};  // on the questions
   int64_t told_us = 0;
+  // Only for a Lock with a rank. If it is `busy`, these two are of its LockTable::Barrier.
+  uint64_t rank = 0, holder = 0;
+  bool has_waited = false;
+  bool may_expire = false;  // if it `wakes`: one of the keys has a deadline
 
   static constexpr size_t wire_fields_min = 14;
 };

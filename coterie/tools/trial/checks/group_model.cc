@@ -55,12 +55,37 @@ void GroupModel::follow_told_time() {
   if (raised_ms > now_ms_) set_time(raised_ms);
 }
 
+// A timeout would end the deadlock, and clients would only see a delay.
+bool GroupModel::waits_for_itself(const state::TransactionId& id) const {
+  using Stage = state::GroupTransaction::Stage;
+  std::set<state::TransactionId> awaited;
+  for (std::vector<state::TransactionId> open{id}; !open.empty();) {
+    const state::TransactionId waiter = open.back();
+    open.pop_back();
+    for (const GroupModel* group : others_.all) {
+      const auto& shard = group->state_.data().shard;
+      const state::GroupTransaction* own = shard ? shard->locks.find(waiter) : nullptr;
+      if (own == nullptr || own->stage != Stage::waiting) continue;
+      for (const auto& [other_id, other] : shard->locks.all()) {
+        const bool is_ahead = other.stage == Stage::holding ||
+                              (other.stage == Stage::waiting && other.arrival < own->arrival);
+        if (is_ahead && !(own->shared && other.shared) && other.locks.overlaps(own->locks) &&
+            awaited.insert(other_id).second)
+          open.push_back(other_id);
+      }
+    }
+  }
+  return awaited.contains(id);
+}
+
 void GroupModel::follow(const state::Operation& operation) {
   const auto* commit = std::get_if<state::Commit>(&operation);
   const auto* finish = std::get_if<state::Finish>(&operation);
   if ((commit == nullptr && finish == nullptr) || state_.data().shard == nullptr) return;
   transaction_ = commit != nullptr ? commit->id : finish->id;
   const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
+  if (known != nullptr && waits_for_itself(transaction_))
+    judge_.fail(fmt::format("a transaction of node {} is in a deadlock", transaction_.node));
   if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) return;
   if (finish != nullptr) return follow_part(finish->part);
   if (!known->is_home) return;

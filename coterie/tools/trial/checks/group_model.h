@@ -79,6 +79,7 @@ class GroupModel {
   };
 
   std::optional<state::TransactionId> holder_of(const std::string& key) const;
+  bool waits_for_itself(const state::TransactionId& id) const;
   std::vector<Payload> replies_to(std::vector<state::Step> steps) const;
   void follow_part(const state::Part& part);
   void follow_step(const state::Step& step, const Payload& reply);

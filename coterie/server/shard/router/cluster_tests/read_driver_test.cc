@@ -46,7 +46,7 @@ class UnlockedReads : public ::testing::Test {
     std::map<GroupId, state::Lock> locks;
     locks[group].keys = {key};
     locks[group].shared = shared;
-    attempt->lock(locks, true, [](const Attempt::LockResult&) {});
+    attempt->lock(locks, Waiting::in_order, [](const Attempt::LockResult&) {});
     cluster_.settle();
     return attempt;
   }

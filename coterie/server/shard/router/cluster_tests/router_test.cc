@@ -361,7 +361,7 @@ TEST_F(Routed, CountingTheKeysOfASlotWaitsForItsLock) {
   auto attempt = std::make_unique<Attempt>(router.coordinator(), GroupId(5), seconds(1));
   std::map<GroupId, state::Lock> locks;
   locks[GroupId(5)].all = true;
-  attempt->lock(locks, false, [](const Attempt::LockResult&) {});
+  attempt->lock(locks, Waiting::never, [](const Attempt::LockResult&) {});
   cluster_.settle();
   constexpr node::Ticket ticket = 1'000;
   const std::string_view args[] = {"a"};

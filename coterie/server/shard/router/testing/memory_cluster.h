@@ -63,7 +63,9 @@ class MemoryCluster {
       }
       return led;
     }
-    NodeId leader(GroupId group) const override { return NodeId(cluster_.down == group ? 0 : 1); }
+    NodeId leader(GroupId group) const override {
+      return NodeId(cluster_.down == group && !cluster_.has_leader_while_down ? 0 : 1);
+    }
     void send(NodeId to, Topic /*topic*/, Payload message) override {
       cluster_.messages_.push_back({id_, to, std::move(message)});
     }
@@ -141,7 +143,8 @@ class MemoryCluster {
   }
 
   static constexpr int64_t start_ms = 1'700'000'000'000;
-  GroupId down;   // it executes nothing, and its requests time out
+  GroupId down;  // it executes nothing, and its requests time out
+  bool has_leader_while_down = false;
   GroupId full;   // it refuses writes, as if its disks were full
   NodeId paused;  // it hears nothing, its clock stands, and its requests stay on their way
   uint64_t unanswered_entry =
@@ -237,7 +240,7 @@ class MemoryCluster {
     locks[state::control_group];
     locks[from].slots = slots;
     locks[to].import = import;
-    attempt.lock(locks, true, [&](const Attempt::LockResult& result) {
+    attempt.lock(locks, Waiting::in_order, [&](const Attempt::LockResult& result) {
       ASSERT_EQ(result.outcome, state::Locked::Outcome::granted);
       std::map<GroupId, std::vector<state::Step>> parts;
       parts[from].emplace_back(state::GiveUpStep{slots});
