@@ -141,6 +141,23 @@ void measure_backlog(Meter& meter, const std::string& urgent, const std::string&
   });
 }
 
+// The nodes take turns at these keys.
+void measure_turns(Meter& meter, const std::string& first, const std::string& second) {
+  std::vector<Meter::Client> clients(30);
+  for (uint32_t i = 0; i < clients.size(); ++i) clients[i] = meter.cluster.connect(1 + i % 3);
+  meter.measure("30 clients each run a script with one shared key", [&] {
+    for (const Meter::Client client : clients)
+      meter.cluster.send(client, {script_on("hits", fmt::format("own{}", client))});
+    for (const Meter::Client client : clients) meter.receive(client);
+  });
+  const Words pop{"BLPOP", first, second, "0"}, push{"RPUSH", second, text(100)};
+  meter.measure("30 workers each push a job and take one from two groups, three times", [&] {
+    for (const Meter::Client client : clients)
+      meter.cluster.send(client, {push, pop, push, pop, push, pop});
+    for (const Meter::Client client : clients) meter.receive(client);
+  });
+}
+
 void measure_large_collections(Meter& meter) {
   Words hash{"HSET", "hash"}, list{"RPUSH", "list"}, board{"ZADD", "board"};
   for (int i = 0; i < 5'000; ++i) {
@@ -235,6 +252,7 @@ void measure_sharded(Meter& meter) {
                   return Words{"SINTER", urgent, usual};
                 }));
   meter.measure("`DBSIZE`", meter.leader, {{"DBSIZE"}});
+  measure_turns(meter, urgent, usual);
   measure_shared_keys(meter);
   measure_backlog(meter, urgent, usual);
 }
