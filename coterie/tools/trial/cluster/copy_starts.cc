@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/log/recovery.h"
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/state/containers/reclaim.h"
 
@@ -31,12 +32,18 @@ CopyStarts::CopyStarts(sim::Simulation& simulation, const Plan& plan, const Watc
       left_(plan.copy_starts ? 150 : 0) {}
 
 void CopyStarts::on_step(const ProtocolStep& step) {
+  if (left_ > 0 && step.source == ProtocolStep::Source::disk && is_damaged_(step.actor))
+    once_damaged_.insert(step.actor);
   if (left_ == 0 || step.source != ProtocolStep::Source::disk ||
       !picker_.picks(step, simulation_.now()))
     return;
   --left_;
   simulation_.after({}, [this, node = step.actor] {
     if (broken_ || served_at(simulation_, node) == nullptr || is_damaged_(node)) return;
+    const sim::SimDisk& disk = simulation_.disk(node);
+    if (once_damaged_.contains(node) && disk.exists(store::state_file) &&
+        !disk.all_synced(store::state_file))
+      return;  // it may not be healed durably yet
     if (const Reason reason = start_copy_of(node))
       broken_ = fmt::format("if node {} lost power now, {}", node, *reason);
     state::reclaim_all();

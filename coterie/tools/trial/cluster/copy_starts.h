@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "coterie/tools/trial/cluster/protocol_step.h"
@@ -41,6 +42,7 @@ class CopyStarts {
   Random random_;
   StepPicker picker_;
   int left_;
+  std::set<NodeId> once_damaged_;
   Reason broken_;
 };
 
