@@ -1,6 +1,7 @@
 // The clients of one node that write across groups, and share a key.
 #include <map>
 #include <set>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -145,18 +146,20 @@ TEST(ContendedQueues, WorkersJoinATransactionThatStillWaitsForItsLocks) {
 
 TEST(ContendedQueues, ALatecomerTakesNoJobThatHasExpiredBeforeItCame) {
   Contenders cluster;
+  const Words usual_first{"blpop", "{b}usual", "{a}spare", "3"};
+  cluster.run({"rpush", "{a}spare", "3", "4"});
   cluster.run({"rpush", "{b}usual", "1", "2"});
   cluster.run({"pexpire", "{b}usual", "50"});
   cluster.down = cluster.owner_of("a");
   cluster.has_leader_while_down = true;
-  const node::Ticket early = cluster.submit(pop, 1);
+  const node::Ticket early = cluster.submit(usual_first, 1);
   cluster.settle();
   cluster.pass(milliseconds(100));
-  const node::Ticket late = cluster.submit(pop, 2);
+  const node::Ticket late = cluster.submit(usual_first, 2);
   cluster.settle();
-  cluster.down = {};
+  cluster.log(std::exchange(cluster.down, {})).now_ms -= 100;  // its leader's clock is behind
   EXPECT_NE(cluster.await(early), "");
-  EXPECT_EQ(cluster.await(late), null_array().text());
+  EXPECT_NE(cluster.await(late).find("{a}spare"), std::string::npos) << cluster.reply(late);
   cluster.expect_clean();
 }
 

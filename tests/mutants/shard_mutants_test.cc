@@ -63,7 +63,7 @@ std::vector<Trap> traps() {
   using enum ShardClientKind;
   using F = FaultKind;
   return {{"shard-move-skips-last-round", accounts, {}},
-          {"distance-lock-waits-for-any-rank", accounts, {}},
+          {"distance-lock-waits-for-any-rank", waiters, {}},
           {"shard-ownership-unchecked", lists, {}},
           {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 6},
           {"shard-source-keeps-keys", census, {}},
