@@ -93,21 +93,26 @@ Instant FaultInjector::next_turn(Instant now) const {
 
 // A node whose syncs fail must stop. One whose disk is full must not, unless it is new and cannot
 // even write down which cluster it belongs to.
-bool FaultInjector::expected(const Ending& ending) const {
-  return may_stop_.at(ending.node).kind == FaultKind::sync ||
-         ending.how.find("bootstrap record cannot be written") != std::string::npos;
+std::optional<Instant> FaultInjector::excused_until(const Ending& ending, Instant now) const {
+  const bool is_new = ending.how.find("bootstrap record cannot be written") != std::string::npos;
+  std::optional<Instant> latest;
+  for (const auto& [fault, until] : may_stop_until_) {
+    if (fault.first == ending.node && until >= now && (fault.second == FaultKind::sync || is_new))
+      latest = std::max(latest.value_or(until), until);
+  }
+  return latest;
 }
 
 Result<void> FaultInjector::watch(Instant now) {
   for (const Ending& ending : cluster_.ended()) {
-    const auto may_stop = may_stop_.find(ending.node);
-    if (may_stop == may_stop_.end() || may_stop->second.until < now || !expected(ending)) {
+    const std::optional<Instant> until = excused_until(ending, now);
+    if (!until) {
       return fail(Fault::refused,
                   fmt::format("node {} has ended by itself: {}", ending.node, ending.how));
     }
     note_(fmt::format("node {} has stopped: {}", ending.node, ending.how));
     // While its fault lasts it stays down; afterwards it is late, and started again.
-    if (may_stop->second.until != Instant::never()) COTERIE_CHECK(cluster_.launch(ending.node));
+    if (*until != Instant::never()) COTERIE_CHECK(cluster_.launch(ending.node));
   }
   return {};
 }
@@ -153,10 +158,10 @@ Result<void> FaultInjector::begin_at(const ScheduledFault& fault, uint64_t node)
       cluster_.pause(node);
       return {};
     case FaultKind::sync:
-      may_stop_[node] = {FaultKind::sync, Instant::never()};
+      may_stop_until_[{node, fault.kind}] = Instant::never();
       return cluster_.let_syncs_fail(node, true);
     case FaultKind::full:
-      may_stop_[node] = {FaultKind::full, Instant::never()};
+      may_stop_until_[{node, fault.kind}] = Instant::never();
       return cluster_.fill_disk(node);
     default:
       return {};
@@ -181,11 +186,11 @@ Result<void> FaultInjector::end_at(const ScheduledFault& fault, uint64_t node) {
       return {};
     case FaultKind::sync:
       COTERIE_CHECK(cluster_.let_syncs_fail(node, false));
-      may_stop_[node].until = os::monotonic_now() + stop_patience;
+      may_stop_until_[{node, fault.kind}] = os::monotonic_now() + stop_patience;
       return cluster_.launch(node);
     case FaultKind::full:
       COTERIE_CHECK(cluster_.free_disk(node));
-      may_stop_[node].until = os::monotonic_now() + stop_patience;
+      may_stop_until_[{node, fault.kind}] = os::monotonic_now() + stop_patience;
       return cluster_.launch(node);
     default:
       return cluster_.launch(node);

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "coterie/tools/torture/cluster.h"
@@ -59,12 +60,7 @@ class FaultInjector {
   };
 
   // A fault by which a node may end, and until when.
-  struct MayStop {
-    FaultKind kind = FaultKind::sync;
-    Instant until;
-  };
-
-  bool expected(const Ending& ending) const;
+  std::optional<Instant> excused_until(const Ending& ending, Instant now) const;
   Result<void> begin(const ScheduledFault& fault, Instant now);
   Result<void> end(const Active& active);
   Result<void> begin_at(const ScheduledFault& fault, uint64_t node);
@@ -88,7 +84,7 @@ class FaultInjector {
   Instant whole_since_ = Instant::never();  // while it waits
   Instant last_turn_;
   Instant next_reset_;
-  std::map<uint64_t, MayStop> may_stop_;  // by node
+  std::map<std::pair<uint64_t, FaultKind>, Instant> may_stop_until_;  // by node and cause
 };
 
 }  // namespace coterie::torture
