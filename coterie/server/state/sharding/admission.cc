@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/random.h"
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/sharding/group_probe.h"

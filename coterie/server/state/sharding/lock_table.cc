@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/digest.h"
+#include "coterie/base/random.h"
 #include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
@@ -31,6 +32,8 @@ bool ranges_overlap(const SlotRanges& a, const SlotRanges& b) {
 LockName lock_of_name(std::string_view name) {
   return uint64_t{slots} << slot_shift | hash_of(name) >> 16;
 }
+
+uint64_t hash_of_attempt(const TransactionId& id) { return mix_seed(id.run, id.number) | 1; }
 
 bool LockSet::covers(LockName name) const {
   return std::ranges::binary_search(names, name) ||

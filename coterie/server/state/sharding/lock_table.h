@@ -25,6 +25,7 @@ inline LockName lock_of_key(const Keyspace& keyspace, const KeyPlace& place) {
   return uint64_t{keyspace.slot_of(place)} << 48 | place.hash >> 16;
 }
 LockName lock_of_name(std::string_view name);
+uint64_t hash_of_attempt(const TransactionId& id);  // never 0
 inline constexpr SlotRange all_names{slots, slots};
 
 struct LockSet {

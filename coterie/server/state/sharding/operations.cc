@@ -2,11 +2,8 @@
 #include "coterie/server/state/sharding/operations.h"
 
 #include "coterie/base/codec.h"
-#include "coterie/base/random.h"
 
 namespace coterie::state {
-
-uint64_t hash_of_attempt(const TransactionId& id) { return mix_seed(id.run, id.number) | 1; }
 
 Payload encode(const RoutedHeader& header) { return to_wire(header); }
 Payload encode(const Operation& operation) { return to_wire(operation); }

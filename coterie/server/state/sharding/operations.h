@@ -43,7 +43,6 @@ struct TransactionId {
 
   auto operator<=>(const TransactionId&) const = default;
 };
-uint64_t hash_of_attempt(const TransactionId& id);  // never 0
 
 // --- Commands of clients.
 
@@ -212,8 +211,7 @@ struct Lock {
   std::vector<NameQuestion> questions = {};  // about some of `names`
   ToldTime told = {};                        // as in RoutedHeader
   bool tells_seen = false;                   // a shared one sends Locked::seen back
-  uint64_t rank =
-      0;  // not 0: it waits only as LockTable::barrier() allows, in any order of the groups
+  uint64_t rank = 0;  // not 0: it waits only if it meets no LockTable::Barrier
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -249,8 +247,7 @@ struct Locked {
   OfferedEntries offered = {};
   // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
   uint64_t prefix_rules = 0;
-  Payload budget =
-      {};  // the answer BudgetOffer, if the Lock has asked for room. It replaces `no_room`
+  Payload budget = {};  // a BudgetOffer in place of `no_room`, if the Lock has asked for room
   std::vector<NameVerdict> verdicts = {};  // on the questions
   int64_t told_us = 0;
   // Only for a Lock with a rank. If it is `busy`, these two are of its LockTable::Barrier.
@@ -460,8 +457,7 @@ struct Rehearse {
   // From level 13 on (dry_run_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
   // that copy is not there, no step is answered.
   uint64_t continues = 0;
-  uint64_t keep_as =
-      0;  // not 0: the copy is kept under this name, as it is after the certain steps
+  uint64_t keep_as = 0;  // not 0: the name under which it is kept after the certain steps
   uint32_t certain = 0;  // the later steps rest on guesses
   uint32_t needed = 0;   // not 0: later steps are left out once the replies are large
   std::vector<Crossing> crossings = {};  // by their positions
