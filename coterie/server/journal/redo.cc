@@ -82,14 +82,14 @@ Result<void> mark_damaged(world::Disk& disk, const std::string& prefix, Redo& re
 // One write for all patches that adjoin.
 std::vector<store::Step> writing(world::Disk& disk, const std::string& file,
                                  std::span<const Patch> patches) {
-  const world::Sync sync =
-      COTERIE_MUTANT("disk-journal-redo-not-synced") ? world::Sync::no : world::Sync::yes;
   std::vector<store::Step> steps;
   while (!patches.empty()) {
     size_t count = 1;
     while (count < patches.size() && patches[count - 1].end() == patches[count].offset) ++count;
-    steps.emplace_back([&disk, file, sync, offset = patches[0].offset,
+    steps.emplace_back([&disk, file, offset = patches[0].offset,
                         parts = parts_of(patches.first(count))](world::Disk::Done done) {
+      const world::Sync sync =
+          COTERIE_MUTANT("disk-journal-redo-not-synced") ? world::Sync::no : world::Sync::yes;
       disk.write(file, offset, parts, sync, std::move(done));
     });
     patches = patches.subspan(count);
