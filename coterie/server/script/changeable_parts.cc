@@ -72,6 +72,16 @@ std::vector<Heap::Range> changeable_parts(lua_State* lua, const Heap& heap) {
   return parts;
 }
 
+std::vector<uint32_t> links_of_strings(const lua_State* lua) {
+  std::vector<uint32_t> offsets;
+  const layout::Strings& all = strings_of(lua);
+  for (uint32_t chain = 0; chain < all.chain_count; ++chain) {
+    for (const layout::String* one = all.chains[chain]; one != nullptr; one = one->next)
+      offsets.push_back(Heap::offset_of(static_cast<const void*>(&one->next)));
+  }
+  return offsets;
+}
+
 uint32_t size_of_string_table(const lua_State* lua) { return strings_of(lua).chain_count; }
 
 }  // namespace coterie::script

@@ -136,6 +136,12 @@ void Heap::restore(const Image& image, const std::vector<Range>& parts) {
   for (const auto& [begin, end] : parts) std::memcpy(start() + begin, &image[begin], end - begin);
 }
 
+void Heap::restore_pointers(const Image& image, const std::vector<uint32_t>& offsets) {
+  char* const to = start();
+  const char* const from = image.data();
+  for (const uint32_t offset : offsets) std::memcpy(to + offset, from + offset, sizeof(void*));
+}
+
 Heap::Range Heap::range_of(const void* block, size_t bytes) {
   return {offset_of(block), offset_of(block) + static_cast<uint32_t>(size_class(bytes).bytes)};
 }

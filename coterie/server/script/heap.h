@@ -43,6 +43,7 @@ class Heap {
   void restore(const Image& image);
   void restore(const Image& image,
                const std::vector<Range>& parts);  // REQUIRES: the rest is unchanged
+  void restore_pointers(const Image& image, const std::vector<uint32_t>& offsets);
   // Gives the pages of a large heap back to the system. Only restore() may follow.
   void release();
 

@@ -200,6 +200,7 @@ struct Program {
   std::string source;
   Heap::Image image;
   std::vector<Heap::Range> changeable;  // of the image; empty: not known yet
+  std::vector<uint32_t> string_links;   // known together with those
   std::vector<Function> functions;
   uint64_t load_steps = 0;
   bool of_level_5 = false;    // the image has the libraries of that level
@@ -262,7 +263,7 @@ class Interpreter {
       restore(**program);
       invoke(lua_, invocation, reply);
     });
-    if (run.has_collected || size_of_string_table(lua_) != resident_strings_) resident_ = nullptr;
+    if (run.has_collected) resident_ = nullptr;
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
             invocation.steps_max - run.budget_left()};
@@ -312,6 +313,8 @@ class Interpreter {
   void restore(Program& program) {
     const bool runs_again = std::exchange(resident_, &program) == &program;
     if (runs_again && !program.changeable.empty()) {
+      if (size_of_string_table(lua_) != resident_strings_)
+        heap_.restore_pointers(program.image, program.string_links);
       heap_.restore(program.image, program.changeable);
       if (checked_partial_restores == nullptr) return;
       ++*checked_partial_restores;
@@ -320,7 +323,9 @@ class Interpreter {
     }
     heap_.restore(program.image);
     resident_strings_ = size_of_string_table(lua_);
-    if (runs_again) program.changeable = changeable_parts(lua_, heap_);
+    if (!runs_again) return;
+    program.changeable = changeable_parts(lua_, heap_);
+    program.string_links = links_of_strings(lua_);
   }
 
   // A source is always loaded with the libraries of level 4, and what later levels bring is added

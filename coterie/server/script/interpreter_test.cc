@@ -98,6 +98,16 @@ TEST(History, WhatIsNotCopiedHasNotChanged) {
   }
 }
 
+TEST(History, ARunThatResizesTheTableOfStringsIsStillRestoredInPart) {
+  const std::string_view source =
+      "local all = {} for i = 1, 2000 do all[i] = 'word' .. i end return #all";
+  const Ran first = run_source(source);
+  run_source(source);
+  const uint64_t before = partial_restores;
+  EXPECT_EQ(run_source(source), first);
+  EXPECT_EQ(partial_restores, before + 1);
+}
+
 // Entries of the log depend on all of this. If it fails on a new platform, that platform cannot be
 // in a cluster with the others; if after a change, that change needs a new feature level.
 TEST(History, StepsAndAddressesAreFormat) {
