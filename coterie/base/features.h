@@ -137,6 +137,7 @@ enum class Feature : uint16_t {
   early_commits = 18,
   backlog_pops = 18,
   ranked_locks = 18,
+  delegated_verdicts = 18,
   bundled_frames = 18,
   resting_groups = 18,
   shared_journal = 18,

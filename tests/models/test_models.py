@@ -76,8 +76,10 @@ class StagedCommit(ModelTest, unittest.TestCase):
         "forgets-early": "stale_read",
         "withdraws-counted-vote": "stale_read",
         "commits-while-withdrawing": "stale_read",
+        "delegates-early": "stale_read",
+        "withdraws-after-delegating": "stale_read",
         "absent-means-withdrawn": "failed_but_applied",
-        "aborts-when-in-doubt": "failed_but_applied",
+        "aborts-when-in-doubt": "(failed_but_applied|stale_read)",
         "waits-for-any-rank": "deadlock",
     }
 

@@ -88,6 +88,8 @@ std::vector<Trap> traps() {
           {"shard-snapshot-wants-rising-revisions", creations, {}},
           {"shard-scan-misses-acknowledged-write", pipelines, {}},
           {"shard-staged-script-keys-unlocked", pipelines, {}},
+          {"shard-delegate-ignores-other-votes", pipelines, {}},
+          {"shard-delegates-too-early", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
           {"shard-rehash-without-lock", accounts, {}, first_patient_seed},

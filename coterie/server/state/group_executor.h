@@ -80,6 +80,7 @@ class GroupExecutor {
   void end_transaction(const TransactionId& id, Payload parts_to_keep);
   void release(const TransactionId& id, Payload parts_to_keep);
   void serve_after(std::span<const TransactionId> released);
+  void serve_commands_after(std::span<const TransactionId> released);
   void grant_waiting();
   void wake_awaiters(const LockSet& released);
 
@@ -90,6 +91,9 @@ class GroupExecutor {
   Reply poll(const Poll& poll);
   Reply withdraw(const Withdraw& withdraw);
   Reply settle(const Settle& settle);
+  Reply delegate(const Delegate& delegate);
+  bool carry_out(const Verdict& verdict);
+  void decide(const TransactionId& id, const Terms& others);
 
   void apply_part(const TransactionId& id, const Part& part);
   Reply run_step(const Step& step);

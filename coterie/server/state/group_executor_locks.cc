@@ -237,11 +237,14 @@ void GroupExecutor::release(const TransactionId& id, Payload parts_to_keep) {
 
 // Those who waited for single commands go first: they take no time, so they starve nobody.
 void GroupExecutor::serve_after(std::span<const TransactionId> released) {
-  if (!state_.waiters.empty()) {
-    executor_.serve_waiters();
-    for (const TransactionId& id : released) serve_line_of(id);
-  }
+  serve_commands_after(released);
   grant_waiting();
+}
+
+void GroupExecutor::serve_commands_after(std::span<const TransactionId> released) {
+  if (state_.waiters.empty()) return;
+  executor_.serve_waiters();
+  for (const TransactionId& id : released) serve_line_of(id);
 }
 
 Reply GroupExecutor::commit(const Commit& commit) {

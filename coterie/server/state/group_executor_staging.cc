@@ -4,6 +4,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/stage_dry_run.h"
@@ -93,11 +94,14 @@ GroupTransaction record_of(const Stage& stage) {
 
 Reply GroupExecutor::run_staging(const Origin& origin) {
   const std::optional<StagingOperation> operation = staging_operation_of(origin.request);
-  if (!operation) return reply_error("ERR malformed shard operation");
+  if (!operation ||
+      (std::holds_alternative<Delegate>(*operation) && !state_.has(Feature::delegated_verdicts)))
+    return reply_error("ERR malformed shard operation");
   if (state_.shard == nullptr) state_.shard = std::make_shared<ShardState>();
   if (const auto* one = std::get_if<Stage>(&*operation)) return begin_stage(origin, *one);
   if (const auto* one = std::get_if<Settle>(&*operation)) return settle(*one);
   if (const auto* one = std::get_if<Poll>(&*operation)) return poll(*one);
+  if (const auto* one = std::get_if<Delegate>(&*operation)) return delegate(*one);
   return withdraw(std::get<Withdraw>(*operation));
 }
 
@@ -134,6 +138,7 @@ Reply GroupExecutor::begin_stage(const Origin& origin, const Stage& stage) {
 
 // Its request may have been cancelled, and anything may have changed while it waited.
 void GroupExecutor::resume_stage(const TransactionId& id) {
+  const StagedPart kept = decode_staged_part(state_.shard->locks.find(id)->parts);
   shard_for_write(state_).locks.remove(id);
   const Waiter* next = state_.waiters.next(0, line_of("lock", id), 0);
   if (next == nullptr) return;
@@ -147,6 +152,9 @@ void GroupExecutor::resume_stage(const TransactionId& id) {
       read_stage(state_, executor_, *stage, origin.request.arg(1), commands);
   executor_.answer(waiter, outcome == StageOutcome::staged ? vote(origin, *stage, commands, true)
                                                            : short_vote(state_, outcome));
+  if (!kept.is_delegated || find_staged(state_, id) == nullptr) return;
+  decide(id, kept.terms);
+  serve_commands_after({&id, 1});  // the caller goes on with the transactions behind it
 }
 
 Reply GroupExecutor::vote(const Origin& origin, const Stage& stage, StageCommands& commands,
@@ -203,29 +211,58 @@ Reply GroupExecutor::withdraw(const Withdraw& withdraw) {
   return short_vote(state_, StageOutcome::withdrawn);
 }
 
-// Those who wait are served last, so that none of them meets a lock that this request releases.
-Reply GroupExecutor::settle(const Settle& settle) {
+// False: the transaction has ended before.
+bool GroupExecutor::carry_out(const Verdict& verdict) {
+  const GroupTransaction* known = find_staged(state_, verdict.id);
+  if (known == nullptr || known->stage == GroupTransaction::Stage::committed) return false;
   // The vote has invalidated the cached keys, and nobody has read them since.
   const bool lists =
       state_.activity != nullptr && std::exchange(state_.activity->lists_accesses, false);
+  Payload kept;
+  if (verdict.commits && known->stage == GroupTransaction::Stage::holding) {
+    StagedPart staged = decode_staged_part(known->parts);
+    apply_part(verdict.id, part_of(staged, verdict));
+    if (!COTERIE_MUTANT("shard-applied-vote-not-kept"))
+      kept = encode_staged_part({std::move(staged.participants), verdict.terms});
+  }
+  release(verdict.id, std::move(kept));
+  if (lists) state_.activity->lists_accesses = true;
+  return true;
+}
+
+// Those who wait are served last, so that none of them meets a lock that this request releases.
+Reply GroupExecutor::settle(const Settle& settle) {
   std::vector<TransactionId> ended;
   ended.reserve(settle.verdicts.size());
   for (const Verdict& verdict : settle.verdicts) {
-    const GroupTransaction* known = find_staged(state_, verdict.id);
-    if (known == nullptr || known->stage == GroupTransaction::Stage::committed) continue;
-    Payload kept;
-    if (verdict.commits && known->stage == GroupTransaction::Stage::holding) {
-      StagedPart staged = decode_staged_part(known->parts);
-      apply_part(verdict.id, part_of(staged, verdict));
-      if (!COTERIE_MUTANT("shard-applied-vote-not-kept"))
-        kept = encode_staged_part({std::move(staged.participants), verdict.terms});
-    }
-    release(verdict.id, std::move(kept));
-    ended.push_back(verdict.id);
+    if (carry_out(verdict)) ended.push_back(verdict.id);
   }
-  if (lists) state_.activity->lists_accesses = true;
   serve_after(ended);
   return forget({settle.forgets});
+}
+
+// REQUIRES: it holds its locks
+void GroupExecutor::decide(const TransactionId& id, const Terms& others) {
+  const Terms own = decode_staged_part(find_staged(state_, id)->parts).terms;
+  const Terms votes[] = {own, COTERIE_MUTANT("shard-delegate-ignores-other-votes") ? own : others};
+  const Verdict verdict = verdict_of(id, votes);
+  if (state_.observer != nullptr) state_.observer->decided(verdict);
+  carry_out(verdict);
+}
+
+Reply GroupExecutor::delegate(const Delegate& delegate) {
+  const GroupTransaction* known = find_staged(state_, delegate.id);
+  if (known == nullptr || known->stage == GroupTransaction::Stage::committed) return reply_ok();
+  if (known->stage == GroupTransaction::Stage::holding) {
+    decide(delegate.id, delegate.others);
+    serve_after({&delegate.id, 1});
+  } else {
+    StagedPart kept = decode_staged_part(known->parts);
+    kept.terms = delegate.others;
+    kept.is_delegated = true;
+    shard_for_write(state_).locks.set_parts(delegate.id, encode_staged_part(kept));
+  }
+  return reply_ok();
 }
 
 }  // namespace coterie::state

@@ -197,6 +197,8 @@ void want_values(const StateData& state, const CommandView& request, WantedValue
     const auto operation = staging_operation_of(request);
     if (const auto* settle = operation ? std::get_if<Settle>(&*operation) : nullptr)
       want_for_verdicts(state, *settle, wanted);
+    if (const auto* delegate = operation ? std::get_if<Delegate>(&*operation) : nullptr)
+      want_for_verdicts(state, {{{delegate->id, true, delegate->others}}}, wanted);
   }
   want_values(state, *command, request.db(), args, wanted);
 }

@@ -50,6 +50,7 @@ struct SessionOptions {
   Duration keepalive_interval = seconds(10);
   uint64_t window = state::Limits::session_window;  // numbers sent and not yet answered
   uint64_t window_bytes = state::Limits::session_window_bytes;
+  bool lists_waits = false;  // for Session::take_new_waits()
 };
 
 class Session {
@@ -108,6 +109,8 @@ class Session {
 
   // Replies for tickets, gathered since the last call.
   std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
+  // The tickets whose requests have begun to wait in the state since the last call.
+  std::vector<Ticket> take_new_waits() { return std::exchange(new_waits_, {}); }
   // The unsent requests of clients get this error: the cluster's disks are full, the node stops.
   void answer_unsent(std::string_view error);
   // The same for those that `refuses` picks by their encoding. The session's own requests stay.
@@ -196,6 +199,7 @@ class Session {
   bool replies_full_ = false;  // the state keeps no more until some are acknowledged
   Instant block_sent_{0};      // when a block of this session last went out
   std::vector<std::pair<Ticket, Response>> answers_;
+  std::vector<Ticket> new_waits_;
 };
 
 }  // namespace coterie::node

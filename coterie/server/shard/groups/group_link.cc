@@ -45,7 +45,8 @@ GroupLink::GroupLink(Transport& transport, node::ClientSink& clients, const Link
                 .replica = replica_,
                 .request_timeout = options.request_timeout,
                 .resend_interval = node::in_proportion(node::SessionOptions().resend_interval,
-                                                       options.election_timeout)}),
+                                                       options.election_timeout),
+                .lists_waits = true}),
       name_{options.run, 0} {}
 
 void GroupLink::follow(const state::GroupRecord& record) {

@@ -99,6 +99,7 @@ class GroupLink {
   void take_answers(Answers& answers);
   void end_turn(Now now, Answers& answers);  // the last two once more
   Instant next_deadline() const { return due_at_; }
+  std::vector<CallId> take_new_waits() { return session_.take_new_waits(); }
 
   NodeId leader(Instant now) const { return is_reachable(now) ? leader_ : NodeId(); }
   SessionId session() const { return session_.id(); }

@@ -295,8 +295,11 @@ void NodeGroups::call_back() {
   if (map_) news_.release_messages();
   take_local_answers();
   const Instant now = world_.now().monotonic;
+  std::vector<CallId> waits;
   for (const auto& [group, link] : links_) {
-    if (link->is_due(now)) link->take_answers(answers_);
+    if (!link->is_due(now)) continue;
+    link->take_answers(answers_);
+    for (const CallId id : link->take_new_waits()) waits.push_back(id);
   }
   for (auto& [id, reply] : std::exchange(answers_, {})) {
     const auto found = calls_.find(id);
@@ -304,6 +307,10 @@ void NodeGroups::call_back() {
     const Call call = std::move(found->second);
     calls_.erase(found);
     if (call.done) call.done(map_ ? name_group(call.group, std::move(reply)) : std::move(reply));
+  }
+  for (const CallId id : waits) {
+    if (const auto found = calls_.find(id); found != calls_.end() && found->second.on_wait)
+      std::exchange(found->second.on_wait, nullptr)();
   }
 }
 

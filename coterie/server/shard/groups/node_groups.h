@@ -45,7 +45,13 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void cancel(CallId call) override;
   bool unblock(CallId call) override;
   void divert_traces(CallId call, TraceTaker&& taker) override;
+  void on_wait(CallId call, std::function<void()>&& notify) override {
+    calls_.at(call).on_wait = std::move(notify);
+  }
   bool is_distant(NodeId node) const override { return world_.network().latency(node).is_distant; }
+  Duration round_trip_to(NodeId node) const override {
+    return world_.network().latency(node).round_trip;
+  }
   bool has_lost(NodeId node) const override { return lost_.contains(node); }
   uint64_t links_lost() const override { return links_lost_; }
   const state::ShardMap* map() const override { return map_.get(); }
@@ -129,6 +135,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
     node::Ticket ticket = 0;  // of its first command
     std::vector<node::Ticket> further_tickets = {};
     TraceTaker takes_traces = {};
+    std::function<void()> on_wait = {};
   };
   struct Received {
     NodeId from;

@@ -1,6 +1,7 @@
 // See vote_tally.h.
 #include "coterie/server/shard/router/vote_tally.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/base/assert.h"
@@ -49,10 +50,19 @@ WriteStep VoteTally::after_refusal(GroupId group, state::Vote::Outcome outcome) 
   return {write_step::StageAgain{}, group};
 }
 
-void VoteTally::begin_withdrawal() {
+WriteStep VoteTally::take_wait(GroupId group) {
+  COTERIE_ASSERT(missing_ > 0);
+  waiting_.push_back(group);
+  return conclusion();
+}
+
+std::vector<GroupId> VoteTally::begin_withdrawal() {
   COTERIE_ASSERT(!withdraws_);
   withdraws_ = true;
-  missing_ += stages_.shares().size();
+  std::vector<GroupId> groups = stages_.participants();
+  if (delegate_ && !COTERIE_MUTANT("distance-delegated-votes-withdrawn")) groups = {delegate_};
+  missing_ += groups.size();
+  return groups;
 }
 
 // A vote that is absent proves nothing: resolvers may have committed and forgotten the transaction.
@@ -78,7 +88,13 @@ bool VoteTally::note_doubt(const GroupReply<state::Vote>& reply) {
   return true;
 }
 
-WriteStep VoteTally::conclusion() const {
+WriteStep VoteTally::conclusion() {
+  const bool is_last =
+      silent_.size() == 1 || (!silent_.empty() && COTERIE_MUTANT("shard-delegates-too-early"));
+  if (is_last && !withdraws_ && !delegate_ && std::ranges::count(waiting_, silent_[0]) > 0) {
+    delegate_ = silent_[0];
+    return {write_step::Delegate{delegate_, state::verdict_of(id_, terms_).terms}};
+  }
   if (missing_ > 0) return {write_step::Wait{}};
   if (has_doubt_) return {in_doubt()};
   COTERIE_ASSERT(silent_.empty() && terms_.size() == stages_.shares().size());

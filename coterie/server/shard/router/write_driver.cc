@@ -215,6 +215,9 @@ void WriteDriver::send_stage(size_t index, state::Stage& operation) {
   routing_.groups.divert_traces(call, calls_.guard([&share](size_t position, CallTrace&& trace) {
     if (position < share.traces.size()) share.traces[position] = std::move(trace);
   }));
+  if (routing_.has(Feature::delegated_verdicts))
+    routing_.groups.on_wait(
+        call, calls_.guard([this, group = share.group] { follow(votes_->take_wait(group)); }));
 }
 
 void WriteDriver::on_vote(size_t index, GroupReply<state::Vote> reply) {
@@ -244,14 +247,19 @@ void WriteDriver::watch_votes(Instant now) {
     perform(write_step::Withdraw{});
 }
 
+void WriteDriver::perform(const write_step::Delegate& step) {
+  COTERIE_ASSERT(phase_ == Phase::voting);
+  send_staging(routing_.groups, step.group, state::Delegate{votes_->id(), step.others},
+               [](const Reply& /*reply*/) {});
+}
+
 void WriteDriver::perform(write_step::Withdraw /*step*/) {
   enter(Phase::withdrawing);  // each withdrawal ends with a timeout of its own
-  votes_->begin_withdrawal();
   const Done take = calls_.guard([this](const Response& reply) {
     follow(votes_->take_withdrawal(GroupReply<state::Vote>(reply), is_late()));
   });
-  for (const StagePlan::Share& share : stages_->shares())
-    send_staging(routing_.groups, share.group, state::Withdraw{votes_->id()}, take);
+  for (const GroupId group : votes_->begin_withdrawal())
+    send_staging(routing_.groups, group, state::Withdraw{votes_->id()}, take);
 }
 
 void WriteDriver::perform(const write_step::Settle& step) {

@@ -63,6 +63,7 @@ class WriteDriver final : public Run {
   // Each may destroy this object.
   void follow(WriteStep step);
   void perform(write_step::Wait /*step*/) {}
+  void perform(const write_step::Delegate& step);
   void perform(write_step::Withdraw step);
   void perform(const write_step::Settle& step);
   void perform(write_step::StageAgain step);

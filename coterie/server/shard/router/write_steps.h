@@ -15,6 +15,10 @@ namespace write_step {
 struct Wait {};  // for further replies
 
 // For staged parts.
+struct Delegate {
+  GroupId group;
+  state::Terms others;
+};
 struct Withdraw {};
 struct Settle {
   state::Verdict verdict;  // that commits
@@ -53,8 +57,8 @@ struct Commit {
 }  // namespace write_step
 
 struct WriteStep {
-  std::variant<write_step::Wait, write_step::Withdraw, write_step::Settle, write_step::StageAgain,
-               write_step::Abort, write_step::Retry, write_step::AwaitGroup,
+  std::variant<write_step::Wait, write_step::Delegate, write_step::Withdraw, write_step::Settle,
+               write_step::StageAgain, write_step::Abort, write_step::Retry, write_step::AwaitGroup,
                write_step::RaiseBudget, write_step::LockMore, write_step::AskOwners,
                write_step::Yield, write_step::Commit, Run::Outcome>
       action;

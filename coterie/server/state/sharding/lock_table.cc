@@ -12,6 +12,7 @@ namespace coterie::state {
 namespace {
 
 constexpr unsigned slot_shift = 48;
+constexpr size_t buckets_kept = 2'048;  // a lock on a million keys must not leave its room behind
 
 bool any_name_in(const std::vector<LockName>& names, const SlotRanges& ranges) {
   return std::ranges::any_of(ranges, [&](const SlotRange& range) {
@@ -85,10 +86,11 @@ bool LockTable::is_free(const TransactionId& id, const LockSet& wanted, bool sha
     if (const auto held = names_.find(name); held != names_.end() && held->second != id)
       return false;
   }
-  for (const SlotRange& range : wanted.slots) {
-    for (auto held = names_.lower_bound(uint64_t{range.first} << slot_shift);
-         held != names_.end() && held->first >> slot_shift <= range.last; ++held) {
-      if (held->second != id) return false;
+  if (!wanted.slots.empty()) {
+    for (const auto& [other, one] : transactions_) {
+      if (one.stage == GroupTransaction::Stage::holding && !one.shared && other != id &&
+          any_name_in(one.locks.names, wanted.slots))
+        return false;
     }
   }
   for (const TransactionId& other : slot_holders_) {
@@ -216,6 +218,7 @@ void LockTable::release(GroupTransaction& transaction) {
   if (transaction.stage == GroupTransaction::Stage::waiting) waiting_.erase(transaction.arrival);
   if (transaction.stage != GroupTransaction::Stage::holding) return;
   for (const LockName name : transaction.locks.names) names_.erase(name);
+  if (names_.bucket_count() > std::max(buckets_kept, 16 * names_.size())) names_.rehash(0);
   std::erase(slot_holders_, transaction.id);
   readers_.erase(transaction.id);
   transaction.locks = {};

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -101,6 +103,9 @@ class LockTable {
   void commit(const TransactionId& id, Payload parts);  // releases its locks
   void remove(const TransactionId& id);
   void count(const TransactionId& id) { transactions_.at(id).counted = true; }
+  void set_parts(const TransactionId& id, Payload parts) {
+    transactions_.at(id).parts = std::move(parts);
+  }
 
   // For a snapshot. False: it contradicts those restored before.
   bool restore(GroupTransaction transaction);
@@ -110,7 +115,7 @@ class LockTable {
   void release(GroupTransaction& transaction);
 
   std::map<TransactionId, GroupTransaction> transactions_;
-  std::map<LockName, TransactionId> names_;  // that are held
+  boost::unordered_flat_map<LockName, TransactionId> names_;  // that are held; in no order
   std::vector<TransactionId> slot_holders_;
   std::set<TransactionId> readers_;  // they hold shared locks, which are in neither of these two
   std::map<uint64_t, TransactionId> waiting_;  // by arrival

@@ -93,14 +93,24 @@ struct Settle {
   std::vector<TransactionId> forgets = {};
 };
 
-using StagingOperation = std::variant<Stage, Poll, Withdraw, Settle>;
+// All other participants have voted, so this group settles the transaction as soon as it has voted too
+// (docs/decisions/0116-delegated-verdicts.md). The coordinator must not withdraw the other votes any more.
+struct Delegate {
+  TransactionId id;
+  Terms others = {};
+};
+
+using StagingOperation = std::variant<Stage, Poll, Withdraw, Settle, Delegate>;
 
 // What a group keeps of a staged transaction, in GroupTransaction::parts.
 struct StagedPart {
   std::vector<Participant> participants = {};
   Terms terms = {};
   bool indivisible = false;
-  Payload steps = {};  // as one Part (encode_parts), while it holds its locks
+  Payload steps = {};         // as one Part (encode_parts), while it holds its locks
+  bool is_delegated = false;  // it waits, and `terms` are those of its Delegate
+
+  static constexpr size_t wire_fields_min = 4;
 };
 
 // Whoever has the terms of all participants comes to this verdict.
