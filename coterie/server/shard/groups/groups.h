@@ -133,7 +133,9 @@ class Groups {
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known
 
-  virtual bool is_distant(NodeId /*node*/) const { return false; }  // as in world::Latency
+  // Both as in world::Latency.
+  virtual bool is_distant(NodeId /*node*/) const { return false; }
+  virtual Duration round_trip_to(NodeId /*node*/) const { return {}; }
   // The link to that node has closed and is not back, so the node has probably ended.
   virtual bool has_lost(NodeId /*node*/) const { return false; }
   virtual uint64_t links_lost() const { return 0; }  // how often that has happened

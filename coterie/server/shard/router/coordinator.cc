@@ -94,10 +94,12 @@ void Coordinator::send_catalog(GroupId group, Done done) {
   send_operation(groups_, group, state::SetCatalog{group, key.second, contents}, answer_all);
 }
 
-uint64_t Coordinator::next_rank() {
+uint64_t Coordinator::next_rank(GroupId group) {
   constexpr uint64_t ranks_of_ms = 4'096;
-  const auto now_ms = static_cast<uint64_t>(std::max<int64_t>(groups_.now().wall.ms, 0));
-  return rank_ = std::max(rank_ + 1, now_ms * ranks_of_ms);
+  const Duration way = groups_.round_trip_to(groups_.leader(group)) / 2;
+  const auto arrival_ms =
+      static_cast<uint64_t>(std::max<int64_t>(groups_.now().wall.ms + way.ms(), 0));
+  return rank_ = std::max(rank_ + 1, arrival_ms * ranks_of_ms);
 }
 
 // A home that this node leads saves two hops. The control group has the lowest number, and is the last
@@ -163,7 +165,7 @@ void Attempt::lock(std::map<GroupId, state::Lock> locks, Waiting waiting,
   waiting_ = waiting;
   locked_ = std::move(done);
   result_ = {};
-  rank_ = waiting == Waiting::by_rank ? coordinator_.next_rank() : 0;
+  rank_ = waiting == Waiting::by_rank ? coordinator_.next_rank(home_) : 0;
   if (waiting == Waiting::in_order && !COTERIE_MUTANT("shard-locks-wait-in-any-order"))
     return ask(locks_.begin()->first);
   for (const auto& [group, lock] : locks_) ask(group);

@@ -48,8 +48,9 @@ class Coordinator {
   void send_catalog(GroupId group, Done done);
   uint64_t epoch_of(GroupId group) { return epochs_[group]; }
   void learn_epoch(GroupId group, uint64_t epoch) { epochs_[group] = epoch; }
-  // For state::Stage and Lock. Ranks follow the wall clock, so a transaction usually may wait for those before it.
-  uint64_t next_rank();
+  // For state::Stage and Lock. Ranks follow the time at which the request should reach `group`, so a
+  // transaction usually may wait for those that have come there before it.
+  uint64_t next_rank(GroupId group);
   void learn_rank(uint64_t rank) { rank_ = std::max(rank_, rank); }
   // The latest time that a client of this node was told. Requests carry it to the other groups.
   const state::ToldTime& told_time() const { return told_; }

@@ -181,11 +181,12 @@ void WriteDriver::stage(Instant now) {
   staged_at_ = now;
   busy_before_round_ = routing_.groups.busy_time();
   votes_.emplace(coordinator.begin(), *stages_, plan_.requests.size() > 1);
-  state::Stage operation{.id = votes_->id(),
-                         .rank = coordinator.next_rank(),
-                         .patience_ms = static_cast<uint32_t>(routing_.options.patience.ms()),
-                         .catalog = coordinator.catalog(),
-                         .indivisible = stages_->is_indivisible()};
+  state::Stage operation{
+      .id = votes_->id(),
+      .rank = coordinator.next_rank(plan_.hot_group ? plan_.hot_group : stages_->shares()[0].group),
+      .patience_ms = static_cast<uint32_t>(routing_.options.patience.ms()),
+      .catalog = coordinator.catalog(),
+      .indivisible = stages_->is_indivisible()};
   operation.participants.reserve(stages_->shares().size());
   for (const StagePlan::Share& share : stages_->shares())
     operation.participants.push_back({share.group, coordinator.epoch_of(share.group)});
