@@ -13,6 +13,7 @@ storage_bug(distance-lent-locks-released-undecided BacklogPops.LocksStayWhileThe
 storage_bug(distance-lock-waits-for-any-rank RankedLocks.NodesThatRaceForTwoKeysDoNotDeadlock)
 storage_bug(distance-lock-waits-for-unranked RankedLocks.NeverWaitForATransactionWithoutARank)
 storage_bug(distance-no-probation DistantNodes.AllLeadersLeaveALinkThatKeepsGettingSlowOnlyOnce)
+storage_bug(distance-no-waves DistantNodes.WritesLeaveInWavesOnlyForNearLeaders)
 storage_bug(distance-point-stops-readers DistantNodes.APointOfABackupHoldsUpNoReader)
 storage_bug(distance-pop-ignores-earlier-queue BacklogPops.AnUrgentJobGoesFirst)
 storage_bug(distance-pop-of-expired-queue BacklogPops.AQueueThatHasExpiredByTheTimeOfTheLocksIsNotPopped)

@@ -121,7 +121,11 @@ class Session {
   SessionId id() const { return id_; }
   // The numbers of requests that were sent and whose replies somebody still waits for.
   std::vector<uint64_t> awaited() const;
-  // How many of them wait in the state.
+  // Requests that are not applied yet: those that were sent, and the others.
+  size_t under_way() const { return sent_; }
+  size_t unsent() const { return requests_.size() - sent_; }
+  size_t gathered_bytes() const { return turn_.size(); }  // since the last flush()
+  // How many requests wait in the state.
   size_t waiting() const;
   uint64_t last_sent() const { return next_number() - 1; }
   // Of a request that is not answered yet. 0: nobody waits for it.

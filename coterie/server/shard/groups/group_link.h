@@ -29,6 +29,7 @@
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/groups/message_order.h"
 #include "coterie/server/shard/groups/stream_end.h"
+#include "coterie/server/shard/groups/write_waves.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::state {
@@ -92,6 +93,14 @@ class GroupLink {
   void excuse(Duration time, Now now);           // see node/replica/long_work.h
   void excuse_requests(Duration time, Now now);  // but not the leader's silence
 
+  // For WriteWaves. Writes that are held stay unsent until release_writes(), which returns whether the
+  // next wave should wait for this group.
+  bool has_writes() const { return session_.pending() > 0 || holds_writes_; }
+  bool is_near(const Groups& groups, Instant now) const;
+  void add_to(WriteWaves::Load& load) const;
+  void hold_writes() { holds_writes_ = true; }
+  bool release_writes();
+
   // A node has a link to every group, and most have nothing to do in most turns.
   bool is_due(Instant now) const { return now >= due_at_; }
   void tick(Now now);
@@ -152,6 +161,7 @@ class GroupLink {
   TakerOf taker_of_;
   node::Session session_;
   Instant due_at_{INT64_MIN};
+  bool holds_writes_ = false, is_awaited_ = false;
   std::optional<Instant> keep_alive_at_;
   uint64_t kept_reply_bytes_ = 0;  // which the group keeps until the session's next block
   ClusterId identity_;
@@ -188,5 +198,8 @@ class GroupLink {
 };
 
 using GroupLinks = boost::container::flat_map<GroupId, std::unique_ptr<GroupLink>>;
+
+// Holds or releases the writes of all links, before they are flushed. Returns when it is due again.
+Instant pace_writes(WriteWaves& waves, const GroupLinks& links, const Groups& groups, Instant now);
 
 }  // namespace coterie::shard

@@ -544,6 +544,7 @@ void NodeGroups::tend(Instant now) {
 
 void NodeGroups::run_replicas() {
   const Now now = world_.now();
+  pace_writes(waves_, links_, *this, now.monotonic);
   for (const auto& [group, link] : links_) {
     if (!link->is_due(now.monotonic)) continue;
     link->flush(now);
@@ -575,6 +576,7 @@ Instant NodeGroups::finish_turn() {
     file_.save(control_.cluster(), *map_, now.monotonic);
     next = std::min(next, file_.next_deadline());
   }
+  next = std::min(next, pace_writes(waves_, links_, *this, now.monotonic));
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());

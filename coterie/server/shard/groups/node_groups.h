@@ -203,6 +203,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Reconciler reconciler_{*this, *this, control_, replicas_};
   MessageOrder messages_{clients_, control_.options().replica.request_timeout / 2};
   GroupLinks links_;
+  WriteWaves waves_;
   GroupNews news_{*this, links_, messages_};
   TimeExcuses excuses_{world_, *this, control_, replicas_, links_};
   RestKeeper rest_{world_, control_, beats_, replicas_, links_};
