@@ -158,6 +158,17 @@ void measure_turns(Meter& meter, const std::string& first, const std::string& se
   });
 }
 
+void measure_local_watch(Meter& meter, Meter::Client client, const std::string& key,
+                         const std::string& place) {
+  meter.ask(client, {{"CONFIG", "SET", "local-watch", "yes"}});
+  meter.measure("`WATCH`, `GET`, `EXEC` with `local-watch`" + place, [&] {
+    meter.ask(client, {{"WATCH", key}});
+    meter.ask(client, {{"GET", key}});
+    meter.ask(client, {{"MULTI"}, {"INCR", key}, {"EXEC"}});
+  });
+  meter.ask(client, {{"CONFIG", "SET", "local-watch", "no"}});
+}
+
 void measure_large_collections(Meter& meter) {
   Words hash{"HSET", "hash"}, list{"RPUSH", "list"}, board{"ZADD", "board"};
   for (int i = 0; i < 5'000; ++i) {
@@ -202,6 +213,7 @@ void measure_plain(Meter& meter) {
       meter.ask(at, {{"GET", "a"}});
       meter.ask(at, {{"MULTI"}, {"INCR", "a"}, {"EXEC"}});
     });
+    measure_local_watch(meter, client, "a", place);
     meter.measure(
         std::string("`RPUSH` that wakes a `BLPOP` at another node") + place,
         [&, at = client] {
@@ -252,6 +264,7 @@ void measure_sharded(Meter& meter) {
                   return Words{"SINTER", urgent, usual};
                 }));
   meter.measure("`DBSIZE`", meter.leader, {{"DBSIZE"}});
+  measure_local_watch(meter, meter.leader, a, "");
   measure_turns(meter, urgent, usual);
   measure_shared_keys(meter);
   measure_backlog(meter, urgent, usual);

@@ -175,7 +175,8 @@ void Pipeline::ask_next_recalled() {
 }
 
 void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
-                        std::unique_ptr<ReplyPlan> plan) {
+                        std::unique_ptr<ReplyPlan> plan,
+                        const std::shared_ptr<const node::ReadBounds>& bounds) {
   COTERIE_ASSERT(replies_.log_under_way() == 0);
   decide_reads(Route::read);
   if (plan != nullptr) owner_.begin_plan(replies_.end_sequence(), *plan);
@@ -183,7 +184,8 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
   const uint64_t sequence = owe_reply(args);
   replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = shared_.known_users.caller(owner_.info());
-  const node::Asker asker = asker_of(shared_.primaries, owner_.info());
+  node::Asker asker = asker_of(shared_.primaries, owner_.info());
+  if (bounds != nullptr) asker.bounds = &bounds;
   expect(sequence, shared_.context.gateway().read(asker, command, db, args, stale, caller),
          Route::read);
 }

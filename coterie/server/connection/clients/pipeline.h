@@ -149,9 +149,10 @@ class Pipeline {
   void keep_large_reads_apart(uint64_t window_bytes);
   // Like ask_log(), for a command that may wait for ever, as BLPOP does.
   void block_in_log(const state::CommandDefinition& command, Words args);
-  // Past the log. REQUIRES: nothing is under way through it
+  // Past the log. `bounds` replace those of the client. REQUIRES: nothing is under way through it
   void ask_read(const state::CommandDefinition& command, uint8_t db, Words args, bool stale,
-                std::unique_ptr<ReplyPlan> plan);
+                std::unique_ptr<ReplyPlan> plan,
+                const std::shared_ptr<const node::ReadBounds>& bounds = nullptr);
   // Rule 2: the read takes the route of the next ask_log(), ask_read() or decide_reads(). `args`
   // must be valid until then.
   void defer_read(const state::CommandDefinition& command, Words args);

@@ -221,6 +221,7 @@ std::vector<Parameter> node_parameters() {
       number<&Settings::feature_level_max>("feature-level-max", syntax::integer(0, UINT16_MAX)),
       number<&Settings::snapshot_compression>("snapshot-compression", syntax::yes_or_no),
       number<&Settings::read_leases>("read-leases", syntax::one_of(lease_roles)),
+      number<&Settings::local_watch>("local-watch", syntax::yes_or_no),
       number<&Settings::busy_reply_ms>("busy-reply-threshold", syntax::integer(), "lua-time-limit"),
       {"client-output-buffer-limit", {}, output_limits, set_output_limits},
       number<&Settings::spike_ms>("latency-monitor-threshold", syntax::integer()),

@@ -103,6 +103,18 @@ Outcome run_discard(LocalCall& call) {
   return call.ok();
 }
 
+// With `local-watch`, WATCH reads a replica that has all that this node has answered. If that is outdated,
+// the keys are watched from an earlier moment on, so no change is missed. nullptr: it asks the leader.
+std::shared_ptr<const node::ReadBounds> bounds_of_watch(Services& services) {
+  if (!services.settings().local_watch || !services.view().freshness().complete_at) return nullptr;
+  auto bounds = std::make_shared<node::ReadBounds>();
+  bounds->timeout = milliseconds(node::ReadBounds::timeout_ms_max);
+  std::optional<node::GroupIndexes> answered = services.gateway().group_indexes();
+  bounds->lacks_groups = !answered;
+  if (answered) bounds->after_in_groups = *std::move(answered);
+  return bounds;
+}
+
 Outcome run_watch(LocalCall& call) {
   Client& client = call.client;
   if (client.transaction().active()) return call.refuse("ERR WATCH inside MULTI is not allowed");
@@ -134,8 +146,9 @@ Outcome run_watch(LocalCall& call) {
     return names;
   }();
   const std::vector<std::string_view> args(keys.begin(), keys.end());
-  client.pipeline().ask_read(*revisions, db, args, false,
-                             std::make_unique<ReplyPlan>(std::move(plan)));
+  const auto bounds = bounds_of_watch(call.services);
+  client.pipeline().ask_read(*revisions, db, args, bounds != nullptr,
+                             std::make_unique<ReplyPlan>(std::move(plan)), bounds);
   client.pipeline().hold_what_follows();
   return Outcome::done;
 }

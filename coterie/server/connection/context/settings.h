@@ -174,6 +174,7 @@ struct Settings {
   uint64_t eventual_backlog_bytes_max = 32u << 20;
   bool snapshot_compression = true;
   uint8_t read_leases = 0;
+  bool local_watch = false;
   std::map<std::string_view, std::string> without_effect;  // parameters that are only remembered
   std::string config_file;                                 // its path, for INFO
   RewriteFile rewrite_file;                                // empty: there is no configuration file

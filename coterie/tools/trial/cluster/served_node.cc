@@ -11,11 +11,13 @@ namespace coterie::trial {
 
 namespace {
 server::Settings settings(world::World& world, const server::ConnectionLimits& limits, bool leases,
-                          bool witness) {
+                          const node::NodeOptions& options) {
   server::Settings settings;
   if (leases) settings.read_leases = static_cast<uint8_t>(node::NodeParameters::ReadLeases::all);
   settings.limits = limits;
-  settings.witness = witness;
+  settings.witness = options.replica.raft.witness;
+  settings.local_watch = options.distant_from &&
+                         *options.distant_from < node::usual_distant_from;  // as with --distant
   settings.protected_mode = false;
   settings.want_turn = [&world] { world.want_turn(); };
   return settings;
@@ -24,7 +26,7 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 
 ServedNode::ServedNode(world::World& world, node::NodeOptions options,
                        const server::ConnectionLimits& limits, bool leases, bool governor)
-    : hub_(settings(world, limits, leases, options.replica.raft.witness)) {
+    : hub_(settings(world, limits, leases, options)) {
   if (governor) options.allocator = &allocator_.emplace(world);
   auto started = node::Node::start(world, options, hub_);
   if (!started) {
