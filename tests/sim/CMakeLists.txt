@@ -55,6 +55,7 @@ add_test(NAME sim.removed_node_coordinates COMMAND coterie sim --seed 7125 ${sho
 add_test(NAME sim.sharded_with_two_members COMMAND coterie sim --seed 7301678 --everything --local-delays --quiet)
 add_test(NAME sim.healed_before_the_sync COMMAND coterie sim --seed 7400354 --everything --local-delays --quiet)
 add_test(NAME sim.short_timeout_after_slow_sync COMMAND coterie sim --seed 7400842 --everything --local-delays --quiet)
+add_test(NAME sim.damaged_values_are_a_fault COMMAND coterie sim --seed 7500915 --everything --distant --quiet)
 add_test(NAME sim.import_ends_without_a_group COMMAND coterie sim --seed 7301906 --everything --local-delays --quiet)
 add_test(NAME sim.staged_recipes COMMAND coterie sim --seed 8855 ${short_and_sharded} --everything)
 add_test(NAME sim.stop_before_lost_majority COMMAND coterie sim --seed 9467 ${short_and_sharded} --workload catalog)

@@ -76,7 +76,7 @@ Sharding::Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGrou
       await_(std::move(await)),
       steward_(setting_, steward_client),
       calm_(setting_.plan.faults.empty() && !setting_.plan.ambushes && !setting_.plan.zones &&
-            !setting_.plan.changes_members()) {}
+            !setting_.plan.value_damage && !setting_.plan.changes_members()) {}
 
 std::unique_ptr<Runner> Sharding::talk(uint32_t number, const PlannedClient& client) {
   std::unique_ptr<Workload>& workload = workloads_[*client.across];
