@@ -12,6 +12,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${COTERIE_HOT_LIS
 file(STRINGS ${COTERIE_HOT_LIST} COTERIE_HOT_SOURCES REGEX "^[^#]")
 # The profile covers only these folders. The others move bulk data, generate load or run experiments, and are always optimized.
 set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|trial|workload)))/")
+# Outside those folders, these are not on the path of bulk data.
+set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|dialer|dispatcher.*|login|node_view|once_writer|redis_url.*|router|warning)\\.cc$")
 
 # What compiles fastest. At -O0, g++ takes longer, because it emits every small function of a template.
 set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
@@ -28,7 +30,7 @@ endif()
 function(coterie_kind_of_source variable source)
   file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
   string(REGEX REPLACE "^.*/planted_bugs/" "" name ${name})
-  if(name MATCHES "${COTERIE_PROFILED_FOLDERS}" AND NOT name IN_LIST COTERIE_HOT_SOURCES)
+  if(name MATCHES "${COTERIE_PROFILED_FOLDERS}|${COTERIE_UNHURRIED_SOURCES}" AND NOT name IN_LIST COTERIE_HOT_SOURCES)
     set(${variable} cold PARENT_SCOPE)
   else()
     set(${variable} hot PARENT_SCOPE)
