@@ -9,12 +9,13 @@
 
 namespace coterie {
 
-uint64_t hash_of_pieces(std::span<const std::string_view> pieces) {
+uint64_t hash_of_pieces(const std::function<std::string_view(uint64_t offset)>& piece_at) {
   const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
                                                                        XXH3_freeState);
   COTERIE_ASSERT(state != nullptr);
   XXH3_64bits_reset(state.get());
-  for (const std::string_view piece : pieces)
+  std::string_view piece;
+  for (uint64_t offset = 0; !(piece = piece_at(offset)).empty(); offset += piece.size())
     XXH3_64bits_update(state.get(), piece.data(), piece.size());
   return XXH3_64bits_digest(state.get());
 }

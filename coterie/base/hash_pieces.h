@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <functional>
 #include <string_view>
 
 namespace coterie {
 
-// Equal to hash_of() of the pieces joined together.
-uint64_t hash_of_pieces(std::span<const std::string_view> pieces);
+// Equal to hash_of() of the pieces joined together. piece_at(offset) gives the next, which is empty at the end.
+uint64_t hash_of_pieces(const std::function<std::string_view(uint64_t offset)>& piece_at);
 
 }  // namespace coterie

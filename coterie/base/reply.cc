@@ -90,10 +90,16 @@ void ReplyBuilder::bulk(std::string_view bytes) {
 void ReplyBuilder::bulk_of_pieces(std::span<const std::string_view> pieces) {
   size_t size = 0;
   for (const std::string_view piece : pieces) size += piece.size();
-  if (!has_room(size)) return;
-  char* place = append_line(out_, "$", size, size + line_end.size());
+  char* place = bulk_to_fill(size);
+  if (place == nullptr) return;
   for (const std::string_view piece : pieces) place = put(place, piece);
-  put(place, line_end);
+}
+
+char* ReplyBuilder::bulk_to_fill(size_t size) {
+  if (!has_room(size)) return nullptr;
+  char* place = append_line(out_, "$", size, size + line_end.size());
+  put(place + size, line_end);
+  return place;
 }
 
 void ReplyBuilder::copy_deferred(size_t bytes_max) {

@@ -32,8 +32,10 @@ class ReplyBuilder {
   void integer(int64_t value);
   void bulk(std::string_view bytes);
   void bulk_of_pieces(std::span<const std::string_view> pieces);  // one string; never deferred
-  void null();                                                    // RESP2 $-1, RESP3 _
-  void null_array();                                              // RESP2 *-1, RESP3 _
+  // The same for one of this size, whose bytes the caller writes at once. nullptr: the reply is too large.
+  char* bulk_to_fill(size_t size);
+  void null();        // RESP2 $-1, RESP3 _
+  void null_array();  // RESP2 *-1, RESP3 _
   void array(size_t elements);
   void map(size_t pairs);      // RESP2: an array of 2 * pairs
   void set(size_t members);    // RESP2: an array

@@ -30,8 +30,7 @@ constexpr Shortfall known[] = {
     {"plain", "vector set", "vsim"},
     {"sharded", ".*", "rename|renamenx"},
     {"under_a_feed", "list", "ltrim @key 1 -2"},
-    {"tiered", "string|list|hash|timed hash|set|sorted set|places|document|vector set|filter",
-     ".*"},
+    {"tiered", "string|document|vector set|filter", ".*"},
 };
 
 }  // namespace

@@ -88,8 +88,10 @@ std::shared_ptr<state::StoredValues> scratch_values() {
   if (!shared.expired()) return shared.lock();
   auto values = std::make_shared<state::StoredValues>(std::make_unique<ScratchFile>());
   shared = values;
-  values->limits = {
-      .cache_bytes = 8u << 20, .cache_bytes_max = 16u << 20, .unstored_bytes_max = 8u << 20};
+  values->limits = {.cache_bytes = 8u << 20,
+                    .cache_bytes_max = 16u << 20,
+                    .unstored_bytes_max = 8u << 20,
+                    .changing_bytes_max = 64u << 20};
   return values;
 }
 

@@ -8,6 +8,7 @@
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
@@ -37,7 +38,8 @@ constexpr CommandDefinition lost_value_definitions[] = {
 
 bool has_missing_content(const Value& value) {
   if (value.is_stored()) return value.stored().is_missing;
-  if (!value.is(ValueType::stream)) return false;
+  if (!value.is(ValueType::stream))
+    return value.has_stored_leaves() && CollectionTrees::of(value).missing_block() != nullptr;
   bool is_missing = false;
   value.stream().get().entries.blocks().visit(0, [&](const StreamBlock& block) {
     is_missing = block.packed.is_stored() && block.packed.stored().is_missing;

@@ -13,10 +13,12 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/lost_values.h"
+#include "coterie/server/state/needed_elements.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
@@ -110,6 +112,13 @@ void want_for_stream(const Stream& stream, Needs needs, std::span<const std::str
   const auto after =
       group != nullptr ? Result<StreamId>(group->last_delivered) : streams::parse_id(args[id_at]);
   if (after) want_blocks(stream.entries, StreamRange::after(*after), rising, count, wanted);
+}
+
+// For removing its first fields.
+void want_expiring(const Value& hash, WantedValues& wanted) {
+  constexpr uint64_t usual_fields = 16;
+  if (hash.is_stored()) wanted.add(hash.stored());
+  if (hash.has_stored_leaves()) CollectionTrees::of(hash).want_ranks(0, usual_fields, wanted);
 }
 
 // A transaction, also one within a routed request, nests no deeper than this.
@@ -223,6 +232,12 @@ void want_values(const StateData& state, const CommandDefinition& command, uint8
     if (record.value.is_stored()) wanted.add(record.value.stored());
     if (record.value.is(ValueType::stream))
       want_for_stream(record.value.stream().get(), inner->needs, args, at + keys, wanted);
+    if (!record.value.has_stored_leaves()) return;
+    want_elements(record.value, *inner, args.subspan(at), wanted);
+    // What a request cannot foresee must not end the process, so one lost block makes the whole key unusable.
+    if (state.stored_values != nullptr && state.stored_values->is_beyond_repair) {
+      if (StoredValue* lost = CollectionTrees::of(record.value).missing_block()) wanted.add(*lost);
+    }
   });
 }
 
@@ -247,7 +262,7 @@ void visit_expiring_hashes(const StateData& state, const Entry& entry,
 }
 
 void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted) {
-  visit_expiring_hashes(state, entry, [&](const Value& hash) { want_content(hash, 0, 0, wanted); });
+  visit_expiring_hashes(state, entry, [&](const Value& hash) { want_expiring(hash, wanted); });
   if (is_indexing(state))
     state.keyspace.visit_next_to_index(
         [&](const Record& record) { want_content(record.value, 0, 0, wanted); });
@@ -285,8 +300,7 @@ uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition&
     return 0;
   uint64_t bytes = 0;
   visit_named_records(state, command, db, args, [&](const Record& record, size_t, size_t) {
-    if (!record.value.is(ValueType::stream))
-      bytes += record.footprint().storable_at(state.feature_level);
+    if (record.value.can_be_stored()) bytes += record.footprint().storable_at(state.feature_level);
   });
   return bytes;
 }

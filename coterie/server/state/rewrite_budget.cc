@@ -11,6 +11,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/needed_elements.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/staging.h"
@@ -32,6 +33,15 @@ void visit_encoded_commands(std::string_view rest, const Visit& visit) {
     rest.remove_prefix(command->size_bytes());
     visit(*command);
   }
+}
+
+// What a change of so many elements writes again. 0 stands for both ends.
+uint64_t bytes_of_elements(const Value& value, Footprint bytes, uint64_t elements) {
+  if (value.can_be_stored() || bytes.storable == 0) return bytes.storable;
+  const bool has_two_orders = value.is(ValueType::sorted_set) || value.has_field_deadlines();
+  const uint64_t block = 2 * storable::block_bytes + bytes.heap / value.elements();
+  const uint64_t blocks = elements == 0 ? 2 : std::min(elements, value.elements());
+  return std::min(bytes.storable, blocks * (has_two_orders ? 3 : 1) * block);
 }
 
 constexpr CommandDefinition rewrite_definitions[] = {
@@ -81,7 +91,7 @@ struct RewriteBudget::Rewrites {
       const KeyPlace place(key);
       const Record* record = state.keyspace.find(lock->db, place, state.now_ms);
       if (record != nullptr && !record->value.is(ValueType::stream))
-        add(place.hash + lock->db, record->footprint().storable);
+        add(place.hash + lock->db, bytes_of_elements(record->value, record->footprint(), 0));
     }
   }
 
@@ -98,6 +108,11 @@ struct RewriteBudget::Rewrites {
         if (record == nullptr) continue;
         if (record->value.is(ValueType::stream)) {
           add_blocks(command, args, place.hash + db, record->value.stream().get());
+        } else if (!record->value.can_be_stored()) {
+          // Only the ends are the same for all requests.
+          const uint64_t elements = changed_elements(record->value, command, args.subspan(at));
+          add(mix_seed(place.hash + db, elements == 0 ? 0 : counted.size() + added.size() + 1),
+              bytes_of_elements(record->value, record->footprint(), elements));
         } else if (!record->value.is(ValueType::string) || is_script || command.has(flag_denyoom)) {
           add(place.hash + db, record->footprint().storable);
         }
@@ -189,7 +204,9 @@ bool RewriteBudget::take(Rewrites& rewrites) {
 uint64_t rewritten_bytes(const StateData& state, const Entry& entry) {
   uint64_t expiring = 0;
   visit_expiring_hashes(state, entry, [&](const Value& hash) {
-    if (hash.is_stored()) expiring += hash.footprint().storable;
+    if (hash.is_stored() || hash.has_stored_leaves())
+      expiring +=
+          bytes_of_elements(hash, hash.footprint(), Limits::expired_fields_removed_per_entry_max);
   });
   if (entry.kind != EntryKind::commands) return expiring;
   RewriteBudget budget(UINT64_MAX);

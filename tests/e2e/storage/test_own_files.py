@@ -112,7 +112,7 @@ class OwnFiles(ClusterTest):
 
     def test_scripts_and_expiry_go_on_beside_a_lost_hash(self):
         for shards in (0, 2):
-            cluster = self.cluster(1, ["--tiering", "yes", "--tiering-cache", "0"], shards=shards)
+            cluster = self.cluster(1, ["--tiering", "yes", "--tiering-cache", "0", "--snapshot-compression", "no"], shards=shards)
             node, client = cluster[1], cluster[1].client()
             client.config_set("script-steps-at-once", 100_000)
             client.execute_command("FEED", "CREATE", "changes", "PREFIX", "{a}runs")

@@ -26,7 +26,7 @@ struct TieringFigure {
 
 inline constexpr TieringFigure tiering_figures[] = {
     {"stored_values", &TieringStatus::stored_values,
-     "Distinct values and blocks of streams in the value files."},
+     "Distinct values and blocks in the value files."},
     {"stored_bytes", &TieringStatus::stored_bytes, "What those take there."},
     {"file_bytes", &TieringStatus::file_bytes,
      "The size of the value files, with their unused parts."},

@@ -20,7 +20,7 @@ std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
                 [&io](world::LogLevel level, const std::string& line) { io.log(level, line); },
                 [&io](const std::string& reason) { io.stop(reason); },
                 io.group() == only_group ? "" : file_of_group(io.group(), ""),
-                log.has_wide_sectors()},
+                log.has_wide_sectors(), options.codec},
       options.tiering, ceiling.at_level(feature_level_known), log.reserve_bytes());
 }
 
@@ -107,6 +107,8 @@ void Replica::tend_values(Now now) {
   ceiling().heard_tiering(core_.options.raft.node, wants_tiering());
   Tiering& tiering = *core_.tiering;
   tiering.store().values()->has_no_peers = core_.raft.membership().members.size() == 1;
+  tiering.store().files().set_compression(snapshotter_.compresses() &&
+                                          core_.state.has(Feature::compressed_values));
   if (!tiering.exchange().is_idle()) exchange_values(now);
   if (tiering.is_in_use(core_.state) &&
       tiering.end_turn(core_.state, core_.pressure, snapshotter_.disk_budget().is_tight(),

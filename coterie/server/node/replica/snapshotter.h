@@ -40,6 +40,7 @@ class Snapshotter {
   // Of this node's disk. Once in each turn, also before the log is recovered.
   FreeSpace measure_space();
   void set_compression(bool on) { compresses_snapshots_ = on; }
+  bool compresses() const { return compresses_snapshots_; }
   // In each turn of a shutdown, until it is true: the files are checked, and damaged ones replaced.
   bool is_ready_to_stop(Instant now);
   // The log is being closed: what its disk completes from now on changes nothing here.

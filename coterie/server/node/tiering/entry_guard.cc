@@ -127,6 +127,9 @@ auto EntryGuard::readable_hashes(const state::State& state, const Entry& entry)
       is_any_cold |= !value.is_cached();
       if (!value.is_cached()) return --left > 0;
     }
+    if (hash.value.has_stored_leaves() && !hash.expired(time_ms) && !store_.damaged().empty() &&
+        state::has_missing_content(hash.value))
+      return is_any_lost = true;
     listed.push_back(std::to_string(db));
     bytes += listed.emplace_back(hash.key()).size();
     return --left > 0 && bytes < listed_bytes_max;

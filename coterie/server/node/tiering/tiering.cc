@@ -47,6 +47,7 @@ Tiering::Tiering(TieringIo io, TieringOptions options, uint64_t ceiling, uint64_
       options_(with_memory(std::move(options))),
       ceiling_(ceiling > 0 ? ceiling : ceiling_if_unknown),
       store_(io_, options_, reserve_bytes) {
+  values().block_bytes = options_.block_bytes;
   // For loading a checkpoint, while it is not known what the keys will take.
   values().limits.unstored_bytes_max = ceiling_ / 16;
   values().limits.changing_bytes_max = options_.burst_bytes / 4;
@@ -108,7 +109,7 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   const state::Footprint keys = footprint_of_keys(state);
   const state::Footprint arriving = state::import_footprint(state.data());
   const uint64_t storable = keys.storable + arriving.storable - arriving.unstored;
-  const TieredMemory own{bytes_above(state.memory_bytes(), storable) +
+  const TieredMemory own{bytes_above(state.memory_bytes(), storable) + keys.directory +
                              values().retired() * state::storable::overhead_bytes,
                          storable};
   TieredMemory& all = *options_.memory;
@@ -156,6 +157,9 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
                      : state.settings().tiering ? ceiling_
                                                 : UINT64_MAX,
                      stores_ ? options_.burst_bytes / 4 : UINT64_MAX, keys.unstored};
+  // Blocks that are not needed leave a third of the ceiling to the cache.
+  values().limits.directory_bytes_max =
+      bytes_above(keys.directory + ceiling_ / 3 * 2, all.fixed_bytes);
 }
 
 void Tiering::begin_sweep_if_due(const state::State& state, Instant now) {
@@ -170,7 +174,8 @@ void Tiering::begin_sweep_if_due(const state::State& state, Instant now) {
       sweep_.emplace(values(), load);
   } else if (options_.cache_bytes == 0) {
     if (is_asked || has_changed) sweep_.emplace(values(), store_all);
-  } else if (is_asked || keys.unstored > share_bytes_ / 4) {
+  } else if (is_asked || keys.unstored > share_bytes_ / 4 ||
+             (has_changed && state::ValueSweep::is_crowded(state.data().keyspace, values()))) {
     sweep_.emplace(values(), state::ValueSweep::Goal::store);
   }
   if (!sweep_) return;

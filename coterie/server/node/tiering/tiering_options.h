@@ -12,6 +12,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/log/keyring.h"
 #include "coterie/server/state/values/stored_value.h"
+#include "coterie/server/world/block_codec.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::node {
@@ -31,8 +32,9 @@ struct TieringOptions {
   uint64_t burst_bytes = 16u << 20;     // by which one turn may exceed that
   uint64_t overflow_bytes = 16u << 20;  // further memory for changed values while the disk is full
   uint32_t file_bytes = 64u << 20;
-  Duration first_scrub = seconds(10);           // after the start
-  Duration scrub_pause = seconds(6 * 60 * 60);  // between two rounds
+  uint64_t block_bytes = state::storable::block_bytes;  // only tests choose less
+  Duration first_scrub = seconds(10);                   // after the start
+  Duration scrub_pause = seconds(6 * 60 * 60);          // between two rounds
   Duration repair_patience = seconds(10);  // before a replica gives up on values that no peer has
   std::shared_ptr<TieredMemory> memory = {};
   // A command needs a value that cannot be read, so the process must end at once. Only a simulation returns,
@@ -47,8 +49,9 @@ struct TieringIo {
   std::function<uint64_t()> entropy;
   std::function<void(world::LogLevel, const std::string&)> log;
   std::function<void(const std::string&)> stop;
-  std::string file_prefix = {};  // for messages
-  bool wide_sectors = false;     // as in LogOptions
+  std::string file_prefix = {};              // for messages
+  bool wide_sectors = false;                 // as in LogOptions
+  const world::BlockCodec* codec = nullptr;  // null: no value is compressed
 };
 
 }  // namespace coterie::node

@@ -6,13 +6,16 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/tools/sim/run_length_codec.h"
 
 namespace coterie::node {
 namespace {
 
 class TieredCluster : public testing::NodeCluster {
  public:
-  explicit TieredCluster(uint64_t nodes, uint64_t seed = 1) : NodeCluster(nodes, seed) {
+  explicit TieredCluster(uint64_t nodes, uint64_t seed = 1, uint16_t level = feature_level_known)
+      : NodeCluster(nodes, seed) {
+    options.replica.feature_level = level;
     options.replica.tiering = {
         .on = true,
         .cache_bytes = 0,
@@ -122,6 +125,21 @@ TEST(Tiering, AReturningFollowerFetchesOnlyWhatItLacks) {
   EXPECT_EQ(cluster.get(away, 50), TieredCluster::reply(50));
   EXPECT_EQ(cluster.status(away).fetched_values, 10u);
   EXPECT_EQ(cluster.status(away).repaired_values, 0u);
+}
+
+TEST(Tiering, ValuesAreCompressedOnceOlderVersionsCannotReturn) {
+  for (const bool is_older : {true, false}) {
+    const auto level = static_cast<uint16_t>(first_level_of(Feature::compressed_values) - is_older);
+    TieredCluster cluster(1, 1, level);
+    cluster.options.replica.codec = &sim::run_length_codec();
+    cluster.restart(1);
+    const std::string zeros(2'000, '\0');
+    ASSERT_TRUE(cluster.set(1, "0", zeros));
+    cluster.save(1);
+    EXPECT_EQ(cluster.status(1).stored_bytes > zeros.size(), is_older);
+    cluster.restart(1);
+    EXPECT_EQ(cluster.get(1, 0), "$2000\r\n" + zeros + "\r\n");
+  }
 }
 
 TEST(Tiering, ACheckpointWaitsUntilItsValuesAreDurable) {

@@ -13,6 +13,8 @@ constexpr uint32_t value_buffer_bytes = 256u << 10;
 constexpr uint64_t unsynced_value_bytes_max = 32u << 20;
 constexpr uint64_t value_file_bytes_max = 1u << 30;  // far more than is ever written
 constexpr int value_read_tries = 3;
+constexpr char compressed_value_mark = '\xff';  // where a content has its type
+constexpr size_t compressed_value_bytes_least = 200, value_content_bytes_max = 256u << 20;
 }  // namespace
 
 Result<void> ValueFiles::open(std::span<const world::FileInfo> directory) {
@@ -84,6 +86,19 @@ void ValueFiles::scan(ValueFile& file) {
   ++appended_;
 }
 
+// The content itself, unless compressing saves an eighth. Data that do not compress are tried less and less often.
+std::string_view ValueFiles::compressed(std::string_view content, std::string& room) {
+  constexpr unsigned skipped_max = 7;
+  if (!compresses_ || io_.codec == nullptr || content.size() < compressed_value_bytes_least)
+    return content;
+  if (skipped_tries_++ < vain_tries_ / 8) return content;
+  skipped_tries_ = 0;
+  room.assign(1, compressed_value_mark);
+  const bool pays = io_.codec->compress(content, room) && room.size() <= content.size() / 8 * 7;
+  vain_tries_ = pays ? 0 : std::min(vain_tries_ + 1, 8 * skipped_max);
+  return pays ? room : content;
+}
+
 std::optional<state::FilePlace> ValueFiles::append(const state::ValueName& name,
                                                    std::string_view content,
                                                    uint64_t free_bytes_least) {
@@ -101,8 +116,9 @@ std::optional<state::FilePlace> ValueFiles::append(const state::ValueName& name,
     buffer_.append(open_->format.header());
   }
   const auto offset = static_cast<uint32_t>(open_->size + buffer_.size());
+  std::string room;
   const store::IndexEntry entry =
-      open_->format.encode(buffer_, offset, {name.high, name.low}, content);
+      open_->format.encode(buffer_, offset, {name.high, name.low}, compressed(content, room));
   open_->entries.push_back(entry);
   appended_ += entry.bytes;
   const state::FilePlace place{open_->format.number, offset, entry.bytes};
@@ -214,7 +230,13 @@ std::optional<Payload> ValueFiles::content_of(const Result<Payload>& record,
   if (!record || file == files_.end()) return std::nullopt;
   std::optional<store::ValueRecord> decoded = file->second.format.decode(*record, place.offset);
   if (!decoded || decoded->name != std::array{name.high, name.low}) return std::nullopt;
-  return std::move(decoded->content);
+  const std::string_view content = decoded->content.view();
+  if (!content.starts_with(compressed_value_mark)) return std::move(decoded->content);
+  std::string plain;
+  if (io_.codec == nullptr ||
+      !io_.codec->decompress(content.substr(1), value_content_bytes_max, plain))
+    return std::nullopt;
+  return Payload::copy_of(plain);
 }
 
 void ValueFiles::remove(ValueFile& file) {

@@ -42,6 +42,8 @@ class ValueFiles {
   // From its index, or else from all its records that are whole. Waits for the disk.
   std::vector<store::IndexEntry> entries_of(ValueFile& file);
 
+  // Whether later records may be compressed, which older versions cannot read.
+  void set_compression(bool compresses) { compresses_ = compresses; }
   // None: the disk has less room than that, or has failed.
   std::optional<state::FilePlace> append(const state::ValueName& name, std::string_view content,
                                          uint64_t free_bytes_least);
@@ -69,6 +71,7 @@ class ValueFiles {
 
  private:
   bool is_in_buffer(const state::FilePlace& range) const;
+  std::string_view compressed(std::string_view content, std::string& room);
   bool write(ValueFile& file, std::string_view bytes);
   bool flush();
   bool flush_whole_sectors();
@@ -83,7 +86,9 @@ class ValueFiles {
   PayloadBuilder buffer_;  // the end of that file
   bool is_full_ = false;   // the disk has refused it
   uint64_t appended_ = 0, durable_ = 0;
-  size_t syncs_ = 0;  // under way
+  bool compresses_ = false;
+  unsigned vain_tries_ = 0, skipped_tries_ = 0;  // of compressing; both in a row
+  size_t syncs_ = 0;                             // under way
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -187,8 +187,7 @@ void ValueStore::note_damage(state::StoredValue& value, const std::string& reaso
             fmt::format("{} is damaged ({}): check the disk", describe(value.place), reason));
   damaged_.insert(value.name);
   value.is_missing = true;
-  if (value.is_cached())
-    move(value, state::encode_content(value.summary(), value.content()).view());
+  if (value.is_cached()) move(value, state::encode_cached_content(value).view());
 }
 
 std::string ValueStore::describe(const state::FilePlace& place) const {

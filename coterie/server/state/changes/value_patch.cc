@@ -136,7 +136,9 @@ bool patch_sorted_set(RecordFields& fields, const ChangeNote& note, const Sorted
 uint64_t common_length(const ListValue& before, const ListValue& after, uint64_t length,
                        uint64_t most, bool of_back) {
   std::vector<ElementText> old_run, new_run;
-  for (uint64_t step = 2; length < most; step = std::min<uint64_t>(2 * step, 1'024)) {
+  // The texts of a longer run could leave the cache.
+  const uint64_t step_max = before.has_stored_leaves() || after.has_stored_leaves() ? 2 : 1'024;
+  for (uint64_t step = 2; length < most; step = std::min(2 * step, step_max)) {
     const uint64_t count = std::min(step, most - length);
     const auto read_run = [&](const ListValue& list, std::vector<ElementText>& run) {
       run.clear();

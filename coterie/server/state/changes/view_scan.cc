@@ -159,9 +159,10 @@ void visit_from_rank(const ViewRead& read, uint64_t first, const Visit& visit) {
 uint64_t want_rest(const Value& value, const PlaceInValue& from, WantedValues& wanted) {
   const bool is_in_stream =
       value.is(ValueType::stream) && from.size() == 2 && value.stream().get().entries.size() > 0;
-  return want_content(value,
-                      is_in_stream ? value.stream().get().entries.block_of({from[0], from[1]}) : 0,
-                      view_reply_bytes / 4 * 5, wanted);
+  uint64_t first = is_in_stream ? value.stream().get().entries.block_of({from[0], from[1]}) : 0;
+  if (value.has_stored_leaves() && !from.empty())
+    first = from[0] / (value.is(ValueType::paged_string) ? PagedString::page_bytes : 1);
+  return want_content(value, first, view_reply_bytes / 4 * 5, wanted);
 }
 
 }  // namespace

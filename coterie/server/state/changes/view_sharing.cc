@@ -110,9 +110,11 @@ std::optional<uint64_t> unshared_of_collection(const Value& before, const Value&
   if (before.is(ValueType::sorted_set) && are_trees(before.sorted_set(), after.sorted_set()))
     return 2 * unshared_elements(before.sorted_set().by_member(), after.sorted_set().by_member(),
                                  steps);
-  if (before.is(ValueType::paged_string))
-    return unshared_pages(before.as<PagedString>(), after.as<PagedString>(), steps);
-  return std::nullopt;
+  if (!before.is(ValueType::paged_string)) return std::nullopt;
+  const PagedString &a = before.as<PagedString>(), &b = after.as<PagedString>();
+  return a.has_stored_leaves() || b.has_stored_leaves()
+             ? unshared_elements(a.pages(), b.pages(), steps)
+             : unshared_pages(a, b, steps);
 }
 
 uint64_t unshared_of_same_type(const Value& before, const Value& after, uint64_t& steps) {
@@ -132,12 +134,14 @@ uint64_t unshared_of_same_type(const Value& before, const Value& after, uint64_t
 uint64_t unshared_bytes(const Value& before, const Value& after, uint64_t& steps) {
   const uint64_t bytes = before.content_bytes();
   if (before.is_stored()) return std::min(bytes, storable::overhead_bytes);
-  if (before.type() != after.type() || after.is_stored()) return bytes;
+  const Footprint own = before.has_stored_leaves() ? before.footprint() : Footprint{.heap = bytes};
+  const uint64_t in_memory = own.heap - own.storable + own.unstored + own.directory;
+  if (before.type() != after.type() || after.is_stored()) return in_memory;
   uint64_t own_steps = 0;
   const uint64_t unshared = unshared_of_same_type(before, after, own_steps);
   steps += own_steps;
   // A few long elements may have gone.
-  return std::max(unshared, bytes - std::min(bytes, after.content_bytes()));
+  return std::min(in_memory, std::max(unshared, bytes - std::min(bytes, after.content_bytes())));
 }
 
 }  // namespace coterie::state

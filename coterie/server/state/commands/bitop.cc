@@ -160,10 +160,7 @@ void bitop(Execution& x) {
   for (const std::string_view key : keys) {
     const auto record = find_string(x, key);
     if (!record) return;
-    const Record* source = sources.emplace_back(*record);
-    const bool is_stored = source != nullptr && source->value.is_stored();
-    size = std::max<uint64_t>(size,
-                              is_stored ? source->value.string_size() : StringText(source).size());
+    size = std::max(size, length_of_string(sources.emplace_back(*record)));
   }
   if (size == 0) {
     x.delete_key(x.arg(1));

@@ -125,6 +125,7 @@ constexpr CommandDefinition dump_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .traits = trait_depends_on_time,
      .family = Family::generic,
      .tips = tip_nondeterministic_output,

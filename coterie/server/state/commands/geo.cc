@@ -133,6 +133,16 @@ class Search final : public LargeReply {
     x.note_work((100 + query.shape.vertices.size()) * candidates_);
   }
 
+  // What the matches take at most.
+  static uint64_t bytes_of_matches(const SortedSetValue& places, const geo::Query& query) {
+    uint64_t count = 0;
+    const geo::Area area(query.center, query.shape);
+    for (const geo::ScoreRange& scores : area.ranges())
+      count += places.rank_of_score(scores.below, false) - places.rank_of_score(scores.from, false);
+    if (query.any) count = std::min<uint64_t>(count, query.count.value_or(UINT64_MAX));
+    return count * (places.heap_bytes() / places.size() + 2 * sizeof(Match));
+  }
+
   Cost cost() const override {
     return {candidates_,
             candidates_ == 0 ? 0 : places_.content_bytes() / places_.size() * candidates_};
@@ -232,6 +242,9 @@ void search(Execution& x) {
   const bool reads = x.command().kind == CommandClass::read;
   const auto query = geo::parse_query(syntax, !reads, x.args(), places, x.feature_level());
   if (!query) return reply_error(x, query.error());
+  if (*record != nullptr && x.settings().tiering && !(*record)->value.can_be_stored() &&
+      !x.may_gather(Search::bytes_of_matches(places, *query), (*record)->value.footprint()))
+    return;
   if (reads) return x.reply_large<Search>(x, places, *query);
   Search found(x, places, *query);
   if (query->destination) {
@@ -257,6 +270,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::scored_members,
      .family = Family::geo,
      .script_cost = {CostUnit::words, 200},
      .summary = "Adds places to a sorted set, or moves them.",
@@ -268,6 +282,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::geo,
      .summary = "Longitude and latitude of members.",
      .arguments = "key [member ...]",
@@ -278,6 +293,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::geo,
      .summary = "The standard geohashes of members.",
      .arguments = "key [member ...]",
@@ -288,6 +304,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::geo,
      .script_cost = {CostUnit::words, 200},
      .summary = "The distance between two members.",

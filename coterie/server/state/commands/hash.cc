@@ -2,8 +2,11 @@
 // commands/hash_expiry.cc. Fields are answered in an order that is the same on every node.
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/scan_elements.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/decimal.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -108,7 +111,18 @@ void hexists(Execution& x) {
 void hlen(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  x.reply().integer(*record == nullptr ? 0 : live_fields(x, (*record)->value.hash()));
+  if (*record == nullptr) return x.reply().integer(0);
+  const Value& value = (*record)->value;
+  x.reply().integer((*record)->has_expired_fields(x.expiry_ms())
+                        ? live_fields(x, value.hash())
+                        : static_cast<int64_t>(value.elements()));
+}
+
+void want_expired_fields(const StateData& state, uint8_t db, std::span<const std::string_view> args,
+                         WantedValues& wanted) {
+  const Record* record = state.keyspace.find(db, KeyPlace(args[0]), state.now_ms);
+  if (record != nullptr && record->has_expired_fields(state.now_ms))
+    want_content(record->value, 0, 1, wanted);
 }
 
 // The fields, the values, or both.
@@ -220,6 +234,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
      .family = Family::hash,
      .summary = "Sets fields of a hash.",
@@ -230,6 +245,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_insert>,
+     .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
      .family = Family::hash,
      .summary = "Sets a field of a hash that does not exist.",
@@ -240,6 +256,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
      .family = Family::hash,
      .summary = "Sets fields of a hash; HSET with the reply OK.",
@@ -250,6 +267,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 3,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::hash,
      .summary = "The value of a field of a hash.",
      .arguments = "key field",
@@ -259,6 +277,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -3,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::hash,
      .summary = "The values of several fields of a hash.",
      .arguments = "key field [field ...]",
@@ -268,6 +287,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_fast,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::named_elements,
      .traits = trait_names_elements,
      .family = Family::hash,
      .summary = "Deletes fields of a hash.",
@@ -278,6 +298,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_large_reply,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .family = Family::hash,
      .tips = tip_nondeterministic_output_order,
      .summary = "All fields and values of a hash.",
@@ -288,6 +309,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 3,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro>,
+     .needs = Needs::named_elements,
      .family = Family::hash,
      .summary = "Whether a field of a hash exists.",
      .arguments = "key field",
@@ -300,12 +322,14 @@ constexpr CommandDefinition hash_definitions[] = {
      .family = Family::hash,
      .summary = "The number of fields of a hash.",
      .arguments = "key",
-     .run = hlen},
+     .run = hlen,
+     .wants_values = want_expired_fields},
     {.number = 409,
      .name = "hkeys",
      .arity = 2,
      .flags = flag_readonly | flag_large_reply,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .family = Family::hash,
      .tips = tip_nondeterministic_output_order,
      .summary = "All fields of a hash.",
@@ -316,6 +340,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_large_reply,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .family = Family::hash,
      .tips = tip_nondeterministic_output_order,
      .summary = "All values of a hash.",
@@ -326,6 +351,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_access | key_update>,
+     .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
      .family = Family::hash,
      .summary = "Adds to the integer at a field of a hash.",
@@ -337,6 +363,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro>,
+     .needs = Needs::named_elements,
      .family = Family::hash,
      .summary = "The length in bytes of the value of a field.",
      .arguments = "key field",
@@ -347,6 +374,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
+     .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
      .family = Family::hash,
      .summary = "Adds to the decimal number at a field of a hash, exactly.",
@@ -369,6 +397,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::scanned_elements,
      .family = Family::hash,
      .tips = tip_nondeterministic_output,
      .script_cost = {CostUnit::scanned, 10},

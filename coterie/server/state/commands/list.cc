@@ -7,6 +7,7 @@
 
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/values/blocks.h"
 
 namespace coterie::state {
 
@@ -26,6 +27,23 @@ void ListValue::set(uint64_t rank, std::string_view element) {
   large.texts.add(element.size());
   *place = Bytes(element);
   pack_if_small();
+}
+
+void ListValue::trim(uint64_t first, uint64_t count) {
+  const auto drop = [&](uint64_t rank, uint64_t most) {
+    if (has_stored_leaves() && tree::leaf_at(tree().root(), rank).leaf->count <= most) {
+      Large& large = form_.large_for_write();
+      const LeafType& type = LeafType::of(LeafKind::list);
+      tree::Node* leaf = type.take_leaf(large.tree.root_for_write(), rank);
+      large.texts -= texts_of_leaf(leaf, type);
+      type.release(leaf);
+    } else {
+      erase_at(rank);
+    }
+  };
+  while (size() > first + count) drop(size() - 1, size() - first - count);
+  while (size() > count) drop(0, size() - count);
+  if (!is_packed()) pack_if_small();
 }
 
 namespace {
@@ -90,7 +108,7 @@ void rpop(Execution& x) { pop(x, End::right); }
 void llen(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::list);
   if (!record) return;
-  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.list().size()));
+  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.elements()));
 }
 
 void write_list(const Value& value, const Range& range, ReplyBuilder& reply) {
@@ -276,15 +294,15 @@ void ltrim(Execution& x) {
   Value& value = edit.change();
   edit.notify("ltrim");
   const Range kept = clip_range(*start, *stop, value.list().size());
-  if (kept.count < value.list().size() / 2) {  // the less work is to build what is kept
+  // The less work is to build what is kept, unless that would take it from the disk.
+  if (kept.count < value.list().size() / 2 && (kept.count == 0 || !value.has_stored_leaves())) {
     Value fresh(ValueType::list);
     value.list().visit(kept.first, kept.count,
                        [&](const ElementText& element) { fresh.list().push_back(element.view()); });
     value = std::move(fresh);
     return;
   }
-  while (value.list().size() > kept.first + kept.count) value.list().pop_back();
-  while (value.list().size() > kept.count) value.list().pop_front();
+  value.list().trim(kept.first, kept.count);
 }
 
 constexpr CommandDefinition list_definitions[] = {
@@ -329,6 +347,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = -2,
      .flags = flag_write | flag_fast,
      .keys = one_key<key_rw | key_access | key_delete>,
+     .needs = Needs::first_elements,
      .family = Family::list,
      .summary = "Removes and returns the first elements of a list.",
      .arguments = "key [count]",
@@ -338,6 +357,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = -2,
      .flags = flag_write | flag_fast,
      .keys = one_key<key_rw | key_access | key_delete>,
+     .needs = Needs::last_elements,
      .family = Family::list,
      .summary = "Removes and returns the last elements of a list.",
      .arguments = "key [count]",
@@ -347,6 +367,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro>,
+     .needs = Needs::key_only,
      .family = Family::list,
      .summary = "The length of a list.",
      .arguments = "key",
@@ -356,6 +377,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 4,
      .flags = flag_readonly | flag_large_reply,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_range,
      .family = Family::list,
      .summary = "A range of elements of a list.",
      .arguments = "key start stop",
@@ -365,6 +387,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 3,
      .flags = flag_readonly,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::one_rank,
      .family = Family::list,
      .summary = "The element of a list at an index.",
      .arguments = "key index",
@@ -374,6 +397,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 4,
      .flags = flag_write | flag_denyoom,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::one_rank,
      .family = Family::list,
      .summary = "Sets the element of a list at an index.",
      .arguments = "key index element",
@@ -383,6 +407,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 4,
      .flags = flag_write,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::matching_elements,
      .family = Family::list,
      .script_cost = {CostUnit::values, 1, true},
      .summary = "Removes elements that equal a value.",
@@ -393,6 +418,7 @@ constexpr CommandDefinition list_definitions[] = {
      .arity = 4,
      .flags = flag_write,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::rising_range,
      .family = Family::list,
      .summary = "Keeps a range of a list and removes the rest.",
      .arguments = "key start stop",

@@ -40,6 +40,7 @@ class ElementScan {
   static std::optional<ElementScan> begin(Execution& execution, const Record* record,
                                           std::string_view names_only = {});
 
+  static uint64_t place_of_cursor(uint64_t cursor) { return cursor << dropped_bits; }
   const ScanOptions& options() const { return options_; }
   bool is_whole() const { return is_whole_; }  // it begins at 0, and COUNT covers all elements
 
@@ -85,10 +86,6 @@ class ElementScan {
   template <class Ordered>
   static uint64_t position_at(const Ordered& elements, uint64_t rank) {
     return elements.place_at(rank) >> dropped_bits;
-  }
-  template <class Traits>
-  static uint64_t position_at(const CowTree<Traits>& tree, uint64_t rank) {
-    return Traits::place(Traits::probe(*tree.at(rank))) >> dropped_bits;
   }
 
   ScanOptions options_;

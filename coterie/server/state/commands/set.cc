@@ -103,7 +103,7 @@ void smembers(Execution& x) {
 void scard(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::set);
   if (!record) return;
-  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.set().size()));
+  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.elements()));
 }
 
 void spop(Execution& x) {
@@ -116,6 +116,7 @@ void spop(Execution& x) {
   if (refuse_other_type(x, edit, ValueType::set)) return;
   if (!edit) return counted ? x.reply().set(0) : x.reply().null();
   count = std::min(count, edit.record().value.set().size());
+  if (!x.may_gather(count * sizeof(uint64_t), edit.record().value.footprint())) return;
   if (counted) x.reply().set(count);
   if (count == 0) return;
   SetValue& set = edit.change().set();
@@ -186,6 +187,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_insert>,
+     .needs = Needs::named_elements,
      .traits = trait_names_elements,
      .family = Family::set,
      .summary = "Adds members to a set.",
@@ -196,6 +198,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_fast,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::named_elements,
      .traits = trait_names_elements,
      .family = Family::set,
      .summary = "Removes members from a set.",
@@ -206,6 +209,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = 3,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro>,
+     .needs = Needs::named_elements,
      .family = Family::set,
      .summary = "Whether a value is a member of a set.",
      .arguments = "key member",
@@ -215,6 +219,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = -3,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::set,
      .summary = "Whether values are members of a set.",
      .arguments = "key member [member ...]",
@@ -224,6 +229,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_large_reply,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .family = Family::set,
      .tips = tip_nondeterministic_output_order,
      .summary = "All members of a set.",
@@ -234,6 +240,7 @@ constexpr CommandDefinition set_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro>,
+     .needs = Needs::key_only,
      .family = Family::set,
      .summary = "The number of members of a set.",
      .arguments = "key",
@@ -267,6 +274,7 @@ constexpr CommandDefinition set_definitions[] = {
      .feature_level = 3,
      .keys = keys_of_smove,
      .split = Split::move_member,
+     .needs = Needs::last_word,
      .quota = QuotaUse::moved_member,
      .family = Family::set,
      .summary = "Moves a member to another set.",
@@ -278,6 +286,7 @@ constexpr CommandDefinition set_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::scanned_elements,
      .family = Family::set,
      .tips = tip_nondeterministic_output,
      .script_cost = {CostUnit::scanned, 10},

@@ -26,40 +26,39 @@ std::optional<std::vector<SetSource>> find_sets(Execution& x,
   return sets;
 }
 
-// At most `limit` members; 0: all.
-Value intersection(const Execution& x, std::vector<SetSource> sets, uint64_t limit) {
-  Value result(ValueType::set);
-  std::ranges::stable_sort(sets, {}, &SetSource::size);
+// Calls add(member) -> bool for the common members, until it returns false. REQUIRES: the smallest set is first
+template <class Add>
+void intersect_sets(const Execution& x, const std::vector<SetSource>& sets, bool may_stop,
+                    const Add& add) {
   sieve(
-      sets, limit > 0, std::identity(),
+      sets, may_stop, std::identity(),
       [](const SetSource& other, std::string_view member, double) { return other.score(member); },
       [&](std::string_view member, std::optional<double> common) {
         if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));
-        if (common) result.set().add(member);
-        return limit == 0 || result.set().size() < limit;
+        return !common || add(member);
       });
-  return result;
 }
 
 // None: the error has been answered.
 std::optional<Value> combined_sets(Execution& x, SetCombination how,
                                    std::span<const std::string_view> keys) {
-  const auto sets = find_sets(x, keys);
+  auto sets = find_sets(x, keys);
   if (!sets) return std::nullopt;
-  if (how == SetCombination::common) return intersection(x, *sets, 0);
+  if (how == SetCombination::common) std::ranges::stable_sort(*sets, {}, &SetSource::size);
   Value result(ValueType::set);
-  const auto add = [&](std::string_view member, double) { return result.set().add(member), true; };
-  if (how == SetCombination::difference) {
-    visit_difference(*sets, add);
-    return result;
+  Footprint read = sets->front().footprint();
+  bool fits = true;
+  const auto add = [&](std::string_view member, double = 0) {
+    result.set().add(member);
+    return fits = x.may_gather(result.set().heap_bytes(), read);
+  };
+  if (how == SetCombination::common) intersect_sets(x, *sets, false, add);
+  if (how == SetCombination::difference) visit_difference(*sets, add);
+  for (size_t i = 0; how == SetCombination::all && i < sets->size() && fits; ++i) {
+    if (i > 0) read += (*sets)[i].footprint();
+    (*sets)[i].visit(0, add);
   }
-  Footprint read;
-  for (const SetSource& set : *sets) {
-    set.visit(0, add);
-    read += set.footprint();
-    if (!x.may_gather(result.footprint().heap, read)) return std::nullopt;
-  }
-  return result;
+  return fits ? std::optional(std::move(result)) : std::nullopt;
 }
 
 void read_combined_sets(Execution& x, SetCombination how) {
@@ -92,8 +91,12 @@ void sintercard(Execution& x) {
     if (*given < 0) return x.reply().error("ERR LIMIT can't be negative");
     limit = static_cast<uint64_t>(*given);
   }
-  const auto sets = find_sets(x, *keys);
-  if (sets) x.reply().integer(static_cast<int64_t>(intersection(x, *sets, limit).set().size()));
+  auto sets = find_sets(x, *keys);
+  if (!sets) return;
+  std::ranges::stable_sort(*sets, {}, &SetSource::size);
+  uint64_t count = 0;
+  intersect_sets(x, *sets, limit > 0, [&](std::string_view) { return ++count != limit; });
+  x.reply().integer(static_cast<int64_t>(count));
 }
 
 constexpr KeySpecification keys_of_sinterstore[] = {
@@ -145,6 +148,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
      .family = Family::set,
      .tips = tip_nondeterministic_output_order,
@@ -158,6 +162,7 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_sunionstore,
+     .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
      .family = Family::set,
      .script_cost = {CostUnit::values, 40},

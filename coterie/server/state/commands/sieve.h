@@ -80,7 +80,7 @@ void sieve(std::span<const SetSource> sources, bool may_stop, const Start& start
   }
 }
 
-// Calls add(member, score) for the members of the first source that no other has.
+// Calls add(member, score) -> bool for the members of the first source that no other has, until it returns false.
 template <class Add>
 void visit_difference(std::span<const SetSource> sources, const Add& add) {
   sieve(
@@ -89,8 +89,7 @@ void visit_difference(std::span<const SetSource> sources, const Add& add) {
         return other.score(member) ? std::nullopt : std::optional(score);
       },
       [&](std::string_view member, std::optional<double> score) {
-        if (score) add(member, *score);
-        return true;
+        return !score || add(member, *score);
       });
 }
 

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/string_handlers.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
@@ -17,6 +18,7 @@
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -76,7 +78,8 @@ struct Texts {
   std::deque<Bytes> copied;
   std::vector<ScoredMember> members;
 
-  std::string_view keep(const ElementText& text) {
+  std::string_view keep(const ElementText& text, bool leaves_memory) {
+    if (leaves_memory) return copied.emplace_back(text.view()).view();
     return text.is_printed() ? printed.emplace_back(text).view() : text.view();
   }
 };
@@ -124,8 +127,8 @@ class Lookups {
     std::string_view field;
     if (!expand_pattern(pattern, element, key_, field)) return std::nullopt;
     const Record* record = x_.find(key_);
-    met_paged_string_ =
-        field.empty() && record != nullptr && record->value.is(ValueType::paged_string);
+    if (field.empty() && record != nullptr && record->value.is(ValueType::paged_string))
+      return joined_pages(StringText(record));
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
       return std::nullopt;
     const Value& value = record->value;
@@ -134,7 +137,15 @@ class Lookups {
     const auto text =
         field.empty() ? ElementText(value.string()) : value.hash().find(field, x_.expiry_ms());
     if (!text) return std::nullopt;
-    return value.is_stored() ? texts_.copied.emplace_back(text->view()).view() : texts_.keep(*text);
+    return texts_.keep(*text, value.is_stored() || value.has_stored_leaves());
+  }
+
+  Found joined_pages(const StringText& text) {
+    met_paged_string_ = text.size() > Limits::value_bytes_max;
+    if (met_paged_string_) return std::nullopt;
+    std::string whole(text.size(), '\0');
+    text.copy(0, whole.size(), whole.data());
+    return texts_.keep(ElementText(whole), true);
   }
 
   const Execution& x_;
@@ -161,7 +172,8 @@ std::vector<Item> items_of(const Execution& x, const Value& value, const Range& 
     if (x.has(Feature::noted_work)) x.note_work(60 + element.size() / 2);
     items.push_back({element, 0, element, items.size()});
   };
-  const auto keep_and_add = [&](const ElementText& element) { add(texts.keep(element)); };
+  const bool leaves_memory = value.has_stored_leaves();
+  const auto keep_and_add = [&](const ElementText& one) { add(texts.keep(one, leaves_memory)); };
   if (value.is(ValueType::list)) {
     value.list().visit(range.first, range.count, keep_and_add);
   } else if (value.is(ValueType::set)) {
@@ -244,11 +256,26 @@ Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options
   return results;
 }
 
+// False: the error has been answered.
+bool has_room_to_sort(Execution& x, const SortOptions& options) {
+  const Record* record = x.keyspace().find(x.db(), KeyPlace(x.arg(0)), x.expiry_ms());
+  if (record == nullptr || record->value.can_be_stored()) return true;
+  const Value& value = record->value;
+  if (!value.is(ValueType::list) && !value.is(ValueType::set) && !value.is(ValueType::sorted_set))
+    return true;
+  const uint64_t size = value.elements();
+  const bool takes_range = options.unsorted && !value.is(ValueType::set);
+  const uint64_t count = takes_range ? std::min(static_cast<uint64_t>(options.count), size) : size;
+  const Footprint bytes = value.footprint();
+  return x.may_gather(count * (bytes.heap / size + sizeof(Item)), bytes);
+}
+
 void sort(Execution& x) {
   auto options = parse_sort_options(x.args().subspan(1), x.command().kind == CommandClass::write);
   if (!options) return reply_error(x, options.error());
   if (const StateData* state = x.context().state)
     options->lookups_bytes_max = std::min(options->lookups_bytes_max, working_bytes(*state));
+  if (!has_room_to_sort(x, *options)) return;
   Texts texts;
   const auto results = sorted(x, *options, texts);
   if (!results) return reply_error(x, results.error());
@@ -266,14 +293,15 @@ void want_sorted_values(const StateData& state, uint8_t db, Words args, WantedVa
   constexpr uint64_t name_bytes_max = 1u << 20;
   const auto want = [&](std::string_view key) {
     const Record* record = state.keyspace.find(db, KeyPlace(key), state.now_ms);
-    if (record != nullptr && record->value.is_stored()) wanted.add(record->value.stored());
+    if (record != nullptr) want_content(record->value, 0, 0, wanted);
     return record;
   };
   const Record* source = want(args[0]);
   auto options = parse_sort_options(args.subspan(1), true);
   if (source == nullptr || !options) return;
   const Value& value = source->value;
-  if (value.is_stored() && !value.stored().is_cached()) return wanted.ask_for_second_look();
+  if (value.has_stored_leaves() && !value.can_be_stored()) return;
+  if (!wanted.are_ready()) return wanted.ask_for_second_look();
   if (options->by) options->get.insert(options->get.begin(), *options->by);
   std::string key;
   uint64_t bytes = 0;

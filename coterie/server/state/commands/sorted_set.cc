@@ -143,8 +143,7 @@ void zrem(Execution& x) {
 void zcard(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
-  x.reply().integer(
-      *record == nullptr ? 0 : static_cast<int64_t>((*record)->value.sorted_set().size()));
+  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.elements()));
 }
 
 std::optional<double> find_score(const Record* record, std::string_view member) {
@@ -237,15 +236,15 @@ void zscan(Execution& x) {
   if (!scan) return;
   const SortedSetValue::MemberTree members = (*record)->value.sorted_set().by_member();
   scan->limit_by(members);
-  std::vector<const ScoredMember*> found;
-  scan->visit(members, [&](const ScoredMember& element) { found.push_back(&element); });
+  size_t found = 0;
+  scan->visit(members, [&](const ScoredMember&) { ++found; });
   const bool with_scores = !scan->options().no_values;
-  scan->reply_header(x.reply(), found.size() * (with_scores ? 2 : 1));
-  for (const ScoredMember* element : found) {
+  scan->reply_header(x.reply(), found * (with_scores ? 2 : 1));
+  scan->visit(members, [&](const ScoredMember& element) {
     char text[32];
-    x.reply().bulk(element->member.view());
-    if (with_scores) x.reply().bulk({text, print_double(element->score, text)});
-  }
+    x.reply().bulk(element.member.view());
+    if (with_scores) x.reply().bulk({text, print_double(element.score, text)});
+  });
 }
 
 constexpr CommandDefinition sorted_set_definitions[] = {
@@ -255,6 +254,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::scored_members,
      .traits = trait_names_elements | trait_names_member,
      .family = Family::sorted_set,
      .summary = "Adds members to a sorted set, or changes their scores.",
@@ -266,6 +266,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
+     .needs = Needs::raised_member,
      .traits = trait_names_elements | trait_names_member,
      .family = Family::sorted_set,
      .summary = "Adds to the score of a member.",
@@ -277,6 +278,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::named_elements,
      .traits = trait_names_elements | trait_names_member,
      .family = Family::sorted_set,
      .summary = "Removes members from a sorted set.",
@@ -288,6 +290,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro>,
+     .needs = Needs::key_only,
      .family = Family::sorted_set,
      .summary = "The number of members of a sorted set.",
      .arguments = "key",
@@ -298,6 +301,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::sorted_set,
      .summary = "The score of a member.",
      .arguments = "key member",
@@ -308,6 +312,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_elements,
      .family = Family::sorted_set,
      .summary = "The scores of members.",
      .arguments = "key member [member ...]",
@@ -319,6 +324,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_pairs,
      .family = Family::sorted_set,
      .summary = "How many members have lower scores.",
      .arguments = "key member [WITHSCORE]",
@@ -330,6 +336,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::named_pairs,
      .family = Family::sorted_set,
      .summary = "How many members have higher scores.",
      .arguments = "key member [WITHSCORE]",
@@ -340,6 +347,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_delete>,
+     .needs = Needs::first_elements,
      .family = Family::sorted_set,
      .summary = "Removes and returns the members with the lowest scores.",
      .arguments = "key [count]",
@@ -350,6 +358,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_delete>,
+     .needs = Needs::last_elements,
      .family = Family::sorted_set,
      .summary = "Removes and returns the members with the highest scores.",
      .arguments = "key [count]",
@@ -371,6 +380,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::scanned_elements,
      .family = Family::sorted_set,
      .tips = tip_nondeterministic_output,
      .script_cost = {CostUnit::scanned, 10},

@@ -32,8 +32,8 @@ struct Query {
   std::vector<SetSource> sources;
   Aggregate aggregate = Aggregate::sum;
   bool scores = false;
-  uint64_t limit = 0;    // of what is counted; 0: none
-  uint64_t visited = 0;  // members, by an intersection
+  uint64_t limit = 0;                // of what is counted; 0: none
+  uint64_t visited = 0, common = 0;  // members, by an intersection
 };
 
 // The sources that the arguments name, from the one with their number on. Gives the first argument
@@ -129,21 +129,30 @@ double aggregated(Aggregate how, double a, double b) {
 // False: the error has been answered.
 bool unite(Execution& x, const Query& query, SortedSetValue& result) {
   Footprint read;
+  bool fits = true;
   for (const SetSource& source : query.sources) {
+    read += source.footprint();
     source.visit(0, [&](std::string_view member, double score) {
       const auto old = result.score(member);
       const double own = weighted(source, score, query.aggregate);
       old ? result.update(member, aggregated(query.aggregate, *old, own))
           : result.insert(member, own);
-      return true;
+      return fits = x.may_gather(result.heap_bytes(), read);
     });
-    read += source.footprint();
-    if (!x.may_gather(result.heap_bytes(), read)) return false;
+    if (!fits) break;
   }
-  return true;
+  return fits;
 }
 
-void intersect(Query& query, SortedSetValue& result) {
+// Likewise.
+bool intersect_or_subtract(Execution& x, Query& query, SortedSetValue& result) {
+  const Footprint read = query.sources[0].footprint();
+  bool fits = true;
+  const auto add = [&](std::string_view member, double score) {
+    result.insert(member, score);
+    return fits = x.may_gather(result.heap_bytes(), read);
+  };
+  if (query.how == Combination::difference) return visit_difference(query.sources, add), fits;
   const Aggregate how = query.aggregate;
   sieve(
       query.sources, query.limit > 0,
@@ -155,14 +164,10 @@ void intersect(Query& query, SortedSetValue& result) {
       },
       [&](std::string_view member, std::optional<double> score) {
         ++query.visited;
-        if (score) result.insert(member, *score);
-        return query.limit == 0 || result.size() < query.limit;
+        if (!score) return true;
+        return query.only_count ? ++query.common != query.limit : add(member, *score);
       });
-}
-
-void subtract(const Query& query, SortedSetValue& result) {
-  visit_difference(query.sources,
-                   [&](std::string_view member, double score) { result.insert(member, score); });
+  return fits;
 }
 
 // None: the error has been answered.
@@ -173,18 +178,10 @@ std::optional<Value> combined(Execution& x, Query& query) {
                      [](const SetSource& a, const SetSource& b) { return a.size() < b.size(); });
   }
   Value result(ValueType::sorted_set);
-  switch (query.how) {
-    case Combination::all:
-      if (!unite(x, query, result.sorted_set())) return std::nullopt;
-      break;
-    case Combination::common:
-      intersect(query, result.sorted_set());
-      break;
-    case Combination::difference:
-      subtract(query, result.sorted_set());
-      break;
-  }
-  return result;
+  const bool fits = query.how == Combination::all
+                        ? unite(x, query, result.sorted_set())
+                        : intersect_or_subtract(x, query, result.sorted_set());
+  return fits ? std::optional(std::move(result)) : std::nullopt;
 }
 
 void combine(Execution& x, Query query) {
@@ -197,7 +194,7 @@ void combine(Execution& x, Query query) {
   const SortedSetValue& set = result->sorted_set();
   if (query.only_count && x.has(Feature::noted_work))
     x.note_work(20 * query.visited * query.sources.size());
-  if (query.only_count) return x.reply().integer(static_cast<int64_t>(set.size()));
+  if (query.only_count) return x.reply().integer(static_cast<int64_t>(query.common));
   if (query.scores) {
     x.reply().pairs(set.size());
   } else {
@@ -247,6 +244,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
+     .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
      .script_cost = {CostUnit::values, 40},
@@ -285,6 +283,7 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_zunionstore,
+     .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
      .script_cost = {CostUnit::values, 40},

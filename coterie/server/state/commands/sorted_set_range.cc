@@ -1,6 +1,7 @@
 // Commands on ranges of a sorted set (values/sorted_set.h): by rank, by score, or by member among
 // equal scores; read, counted, removed, or stored under another key.
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -56,6 +57,9 @@ std::optional<MemberBound> parse_member_bound(std::string_view text) {
 uint64_t members_below(const SortedSetValue& set, const MemberBound& bound, bool or_equal) {
   if (bound.kind == MemberBound::Kind::lowest) return 0;
   if (bound.kind == MemberBound::Kind::highest) return set.size();
+  // The tree knows where its blocks begin, so this reads only one.
+  if (const auto score = set.has_stored_leaves() ? set.only_score() : std::nullopt)
+    return set.rank_of(*score, std::string(bound.member).append(or_equal ? 1 : 0, '\0'));
   uint64_t first = 0, end = set.size();
   while (first < end) {
     const uint64_t middle = first + (end - first) / 2;
@@ -210,10 +214,15 @@ void write_forwards(const Value& value, const Range& range, ReplyBuilder& reply)
 // The range counts from the end.
 template <bool scores>
 void write_backwards(const Value& value, const Range& range, ReplyBuilder& reply) {
+  constexpr uint64_t at_once = 64;  // the range may be larger than memory
   const SortedSetValue& set = value.sorted_set();
-  const auto elements = set.range(set.size() - range.first - range.count, range.count);
-  for (auto one = elements.rbegin(); one != elements.rend(); ++one)
-    write_member({one->member.view(), one->score}, scores, reply);
+  for (uint64_t done = 0; done < range.count;) {
+    const uint64_t count = std::min(at_once, range.count - done);
+    done += count;
+    const auto elements = set.range(set.size() - range.first - done, count);
+    for (auto one = elements.rbegin(); one != elements.rend(); ++one)
+      write_member({one->member.view(), one->score}, scores, reply);
+  }
 }
 
 void reply_members(Execution& x, RangeQuery query) {
@@ -256,12 +265,15 @@ void zrangestore(Execution& x) {
   if (*record != nullptr) {
     const SortedSetValue& set = (*record)->value.sorted_set();
     const Ranks ranks = selected(query, set);
+    const Footprint source = (*record)->value.footprint();
+    bool fits = true;
     set.visit(ranks.first, [&](ScoredView element) {
       if (result.elements() == ranks.count()) return false;
       if (x.has(Feature::noted_work)) x.note_work(40 * (1 + element.member.size() / 64));
       result.sorted_set().insert(element.member, element.score);
-      return true;
+      return fits = x.may_gather(result.sorted_set().heap_bytes(), source);
     });
+    if (!fits) return;
   }
   store_result(x, x.arg(0), std::move(result));
 }
@@ -303,6 +315,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_range,
      .family = Family::sorted_set,
      .summary = "A range of members, by rank, score or name.",
      .arguments = "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
@@ -313,6 +326,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_zrangestore,
+     .needs = Needs::rising_range,
      .family = Family::sorted_set,
      .script_cost = {CostUnit::values, 4, true},
      .summary = "Stores a range of members.",
@@ -324,6 +338,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::falling_range,
      .family = Family::sorted_set,
      .summary = "A range of members by rank, from the highest score.",
      .arguments = "key start stop [WITHSCORES]",
@@ -334,6 +349,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_scores,
      .family = Family::sorted_set,
      .summary = "The members with scores in a range.",
      .arguments = "key min max [WITHSCORES] [LIMIT offset count]",
@@ -344,6 +360,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::falling_scores,
      .family = Family::sorted_set,
      .summary = "The members with scores in a range, from the highest.",
      .arguments = "key max min [WITHSCORES] [LIMIT offset count]",
@@ -354,6 +371,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_names,
      .family = Family::sorted_set,
      .summary = "The members with names in a range, all scores being equal.",
      .arguments = "key min max [LIMIT offset count]",
@@ -364,6 +382,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::falling_names,
      .family = Family::sorted_set,
      .summary = "The members with names in a range, from the last.",
      .arguments = "key max min [LIMIT offset count]",
@@ -374,6 +393,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_write,
      .feature_level = 3,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::rising_range,
      .family = Family::sorted_set,
      .summary = "Removes a range of members by rank.",
      .arguments = "key start stop",
@@ -384,6 +404,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_write,
      .feature_level = 3,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::rising_scores,
      .family = Family::sorted_set,
      .summary = "Removes the members with scores in a range.",
      .arguments = "key min max",
@@ -394,6 +415,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_write,
      .feature_level = 3,
      .keys = one_key<key_rw | key_delete>,
+     .needs = Needs::rising_names,
      .family = Family::sorted_set,
      .summary = "Removes the members with names in a range, all scores being equal.",
      .arguments = "key min max",
@@ -404,6 +426,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_scores,
      .family = Family::sorted_set,
      .summary = "How many members have scores in a range.",
      .arguments = "key min max",
@@ -414,6 +437,7 @@ constexpr CommandDefinition sorted_set_range_definitions[] = {
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_names,
      .family = Family::sorted_set,
      .summary = "How many members have names in a range, all scores being equal.",
      .arguments = "key min max",

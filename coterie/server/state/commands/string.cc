@@ -34,7 +34,7 @@ std::string digest_of(const Record& string) {
   const StringText text(string.value);
   const uint64_t hash = string.value.is(ValueType::string)
                             ? hash_of(string.value.string())
-                            : hash_of_pieces(text.pieces({0, text.size()}));
+                            : hash_of_pieces([&](uint64_t at) { return text.piece_at(at); });
   return fmt::format("{:0{}x}", hash, digest_digits);
 }
 
@@ -148,9 +148,7 @@ class StringsReply final : public LargeReply {
       const Record* record = x.find(key);
       const bool is_string = record != nullptr && holds_string(record->value);
       records_.emplace_back(is_string ? record : nullptr);
-      if (is_string)
-        bytes_ +=
-            record->value.is_stored() ? record->value.string_size() : StringText(record).size();
+      if (is_string) bytes_ += length_of_string(record);
     }
   }
 
@@ -262,7 +260,7 @@ void append(Execution& x) {
 void strlen(Execution& x) {
   const auto record = find_string(x, x.arg(0));
   if (!record) return;
-  x.reply().integer(static_cast<int64_t>(StringText(*record).size()));
+  x.reply().integer(static_cast<int64_t>(length_of_string(*record)));
 }
 
 void delifeq(Execution& x) {
@@ -411,6 +409,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_fast,
      .keys = one_key<key_ro>,
+     .needs = Needs::key_only,
      .family = Family::string,
      .summary = "The length in bytes of the value of a key.",
      .arguments = "key",

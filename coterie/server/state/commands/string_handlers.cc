@@ -7,9 +7,26 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/data/cluster_settings.h"
+
 namespace coterie::state {
 
 namespace {
+
+// LCS reads no longer string, so it still finds each of its own in one piece. This is format.
+constexpr uint64_t whole_bitmap_bytes_max = 512u << 10;
+
+bool stores_pages(const Execution& x) {
+  return x.has(Feature::cold_collections) && x.settings().tiering;
+}
+
+bool needs_pages(const Execution& x, std::string_view key, uint64_t size) {
+  if (size <= whole_bitmap_bytes_max || !x.has(Feature::long_strings)) return false;
+  if (size > Limits::value_bytes_max || (x.command().family == Family::bitmap && stores_pages(x)))
+    return true;
+  const Record* record = x.peek(key);
+  return record != nullptr && record->value.is(ValueType::paged_string);
+}
 
 void overwrite_in_pages(Execution& x, std::string_view key, uint64_t offset,
                         std::string_view bytes) {
@@ -39,11 +56,8 @@ std::string_view StringText::piece_at(uint64_t offset, uint64_t most) const {
   return paged_ == nullptr ? whole_.substr(offset, most) : paged_->piece_at(offset).substr(0, most);
 }
 
-std::vector<std::string_view> StringText::pieces(const Range& range) const {
-  std::vector<std::string_view> all;
-  for (uint64_t done = 0; done < range.count; done += all.back().size())
-    all.push_back(piece_at(range.first + done, range.count - done));
-  return all;
+void StringText::write_bulk(const Range& range, ReplyBuilder& reply) const {
+  if (char* place = reply.bulk_to_fill(range.count)) copy(range.first, range.count, place);
 }
 
 void StringText::copy(uint64_t offset, uint64_t count, char* out) const {
@@ -75,7 +89,9 @@ bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
     if (end <= size) return true;
     // The new part of a string in one piece is first built beside it.
     if (end <= Limits::value_bytes_max && !x.may_use(end - size)) return false;
-    return x.may_grow(estimate_of_string(end) - estimate_of_string(size));
+    const uint64_t growth = estimate_of_string(end) - estimate_of_string(size);
+    const bool is_stored = end > Limits::value_bytes_max && stores_pages(x);
+    return x.may_grow(growth, is_stored ? growth - growth / 64 : 0);
   }
   if (!x.has(Feature::long_strings)) {
     x.reply().error(errors::too_large);
@@ -89,8 +105,7 @@ bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
 void overwrite_string(Execution& x, std::string_view key, uint64_t size, uint64_t offset,
                       std::string_view bytes) {
   const uint64_t end = offset + bytes.size();
-  if (std::max(size, end) > Limits::value_bytes_max && x.has(Feature::long_strings))
-    return overwrite_in_pages(x, key, offset, bytes);
+  if (needs_pages(x, key, std::max(size, end))) return overwrite_in_pages(x, key, offset, bytes);
   Edit edit = x.edit_bytes(key, offset, bytes.size());
   if (!edit) return x.put(key, offset == 0 ? bytes : std::string(offset, '\0').append(bytes));
   Value& value = edit.change();

@@ -1,11 +1,11 @@
 // What the commands on strings and bitmaps share. A string is one piece of memory up to
-// Limits::value_bytes_max, and lies in pages (values/paged_string.h) once it has grown beyond that.
+// Limits::value_bytes_max, and lies in pages (values/paged_string.h) once it has grown beyond that. With
+// tiering, a bitmap does so much earlier, so that a bit costs only its page.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "coterie/server/state/commands/handlers.h"
 
@@ -28,7 +28,7 @@ inline std::string_view text_as_number(const Value& string) {
   return string.is(ValueType::string) ? string.string() : "";
 }
 
-// Looks at a string of either kind. Valid until that is changed.
+// Looks at a string of either kind. Valid until that is changed, and a piece only as blocks.h says.
 class StringText {
  public:
   explicit StringText(const Value& string);
@@ -41,7 +41,7 @@ class StringText {
   // As much from an offset on as is one piece of memory, but no more than `most` bytes. It is empty
   // from the end of the string on.
   std::string_view piece_at(uint64_t offset, uint64_t most = UINT64_MAX) const;
-  std::vector<std::string_view> pieces(const Range& range) const;  // REQUIRES: it is within
+  void write_bulk(const Range& range, ReplyBuilder& reply) const;  // REQUIRES: it is within
   // Copies as many bytes from an offset on; behind the end of the string they are zeros.
   void copy(uint64_t offset, uint64_t count, char* out) const;
   bool operator==(std::string_view other) const;
@@ -55,7 +55,13 @@ class StringText {
 inline void write_whole_string(const Value& string, ReplyBuilder& reply) {
   if (string.is(ValueType::string)) return string.write_string(reply);
   const StringText text(string);
-  reply.bulk_of_pieces(text.pieces({0, text.size()}));
+  text.write_bulk({0, text.size()}, reply);
+}
+
+// It reads no stored value. An absent key (nullptr) has the length 0.
+inline uint64_t length_of_string(const Record* record) {
+  return record != nullptr && record->value.is_stored() ? record->value.string_size()
+                                                        : StringText(record).size();
 }
 
 // The memory that a string of so many bytes takes.

@@ -18,7 +18,7 @@ void getrange(Execution& x) {
   const StringText text(*record);
   const bool backwards = *start < 0 && *end < 0 && *start > *end;
   const Range part = backwards ? Range{} : clip_part(*start, *end, text.size());
-  x.reply().bulk_of_pieces(text.pieces(part));
+  text.write_bulk(part, x.reply());
 }
 
 void setrange(Execution& x) {
@@ -44,6 +44,7 @@ constexpr CommandDefinition string_range_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_range,
      .family = Family::string,
      .summary = "A part of a string.",
      .arguments = "key start end",
@@ -54,6 +55,7 @@ constexpr CommandDefinition string_range_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
+     .needs = Needs::rising_range,
      .family = Family::string,
      .summary = "A part of a string; the same as GETRANGE.",
      .arguments = "key start end",
@@ -64,6 +66,7 @@ constexpr CommandDefinition string_range_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = one_key<key_rw | key_update>,
+     .needs = Needs::one_rank,
      .family = Family::string,
      .summary = "Overwrites a part of a string.",
      .arguments = "key offset value",

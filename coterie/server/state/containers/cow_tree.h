@@ -21,6 +21,8 @@
 //     static Probe probe(const Element&);
 //     static uint64_t place(const Probe&);
 //     static constexpr bool uniform_places = true;  // optional: they spread evenly over 32 bits
+//     static constexpr bool tied_places = true;     // optional: equal ones are ordered by Probe::name()
+//     using Storage = LeafStorage;                  // optional: leaves may be on the disk
 //   };
 //
 // Uniform places take half the memory, and are found by one interpolation and a few steps from there
@@ -30,7 +32,8 @@
 // If comparing probes reads memory outside the leaf, a probe may have `bool is_of(const Element&)`,
 // which recognizes its element without doing so. That is tried first.
 //
-// Pointers to elements are valid until the next change of this tree or of one that shares with it.
+// Pointers to elements are valid until the next change of this tree or of one that shares with it. If
+// the tree has stored leaves, values/blocks.h limits that further.
 #pragma once
 
 #include <algorithm>
@@ -44,6 +47,8 @@
 namespace coterie::state {
 
 class Mover;  // mover.h
+template <class Traits>
+class TreeSplice;  // tree_splice.h
 
 template <class Traits>
 class CowTree {
@@ -123,6 +128,9 @@ class CowTree {
   // True when both are one tree in memory: nothing was changed since one was copied from the other.
   bool shares_all_with(const CowTree& other) const { return root_ == other.root_; }
   const tree::Node* root() const { return root_; }  // for tree_difference.h; nullptr: it is empty
+  bool has_stored_leaves() const { return N::storable && tree::stored_part(root_).leaves > 0; }
+  // For values/blocks.h, which exchanges leaves for others with the same elements.
+  tree::Node*& root_for_write() { return root_; }
   // How many elements from `rank` on lie in a node that `other` shares, and are there its elements
   // from `other_rank` on. REQUIRES: both ranks exist
   uint64_t shared_run(uint64_t rank, const CowTree& other, uint64_t other_rank) const;
@@ -136,6 +144,7 @@ class CowTree {
   Element* find_unshared(const Probe& probe);  // nullptr: there is none, or a copy shares it
 
  private:
+  friend class TreeSplice<Traits>;
   using N = tree::Nodes<Traits>;
   using Node = tree::Node;
   using Inner = typename N::Inner;
@@ -202,11 +211,22 @@ class CowTree {
       unsigned i = search.count_below(node.places, node.count);
       if (i < node.count && node.places[i] == sought) {
         i = first_not(i, node.count, [&](unsigned j) {
-          return node.places[j] == sought &&
-                 !(probe < Traits::probe(first_element(node.children[j])));
+          return node.places[j] == sought && !is_before(node.children[j]);
         });
       }
       return search.descend(node, i);
+    }
+    // REQUIRES: the node begins at the place that is sought
+    bool is_before(const Node* node) const {
+      while (node->height > 0) node = N::inner(node).children[0];
+      if constexpr (N::storable && requires { Traits::tied_places; }) {
+        if (N::is_stored(node)) {
+          const tree::StoredLeaf& leaf = tree::stored_leaf(node);
+          const int order = probe.name().substr(0, leaf.prefix_bytes).compare(leaf.prefix());
+          if (order != 0 || leaf.is_prefix_whole) return order < 0;
+        }
+      }
+      return probe < Traits::probe(*N::elements(N::readable(node)));
     }
     unsigned position(const Node* leaf) {
       const Place* places = N::places(leaf);
@@ -244,11 +264,17 @@ class CowTree {
     }
     return begin;
   }
-  static const Element& first_element(const Node* node) {
-    while (node->height > 0) node = N::inner(node).children[0];
-    return *N::elements(node);
-  }
 
+  // Due before each change: brings the leaf that it concerns back from the disk.
+  template <class Locator>
+  void prepare([[maybe_unused]] const Locator& where) {
+    if constexpr (N::storable) {
+      if (has_stored_leaves()) [[unlikely]]
+        load_leaf(where);
+    }
+  }
+  template <class Locator>
+  [[gnu::noinline]] void load_leaf(const Locator& where);
   template <class Locator>
   static Node* insert_into(Node*& slot, bool last, Locator& where, Element& element, Element*& at,
                            bool& inserted);
@@ -256,6 +282,7 @@ class CowTree {
   static Node* insert_into_leaf(Node*& slot, bool last, Locator& where, Element& element,
                                 Element*& at, bool& inserted);
   static Node* insert_child(Inner& node, bool last, unsigned position, Node* child);
+  static Node* join(Node* left, Node* right);  // under a new root
   template <class Locator>
   static void erase_from(Node*& slot, Locator& where, Element& out);
   static void shrink_child(Inner& node, unsigned i);

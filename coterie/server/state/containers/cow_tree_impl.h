@@ -4,7 +4,7 @@
 // have height h - 1; an inner node knows total and first place of each child; a root that is an
 // inner node has two children at least. A tree that grows at its end or its front leaves full
 // leaves behind; elsewhere nodes split in halves. A node that falls below a quarter joins a neighbour if
-// both together fill no more than half a node.
+// both together fill no more than half a node, and neither is a stored leaf.
 #pragma once
 
 #include "coterie/server/state/containers/cow_tree.h"
@@ -17,7 +17,7 @@ auto CowTree<Traits>::at(uint64_t rank) const -> const Element* {
   ByRank where{.rank = rank};
   while (node->height > 0) node = N::inner(node).children[where.child(N::inner(node))];
   COTERIE_ASSERT(where.rank < node->count);
-  return N::elements(node) + where.rank;
+  return N::elements(N::readable(node)) + where.rank;
 }
 
 template <class Traits>
@@ -26,13 +26,37 @@ uint64_t CowTree<Traits>::place_at(uint64_t rank) const {
   ByRank where{.rank = rank};
   while (where.rank > 0 && node->height > 0)
     node = N::inner(node).children[where.child(N::inner(node))];
-  return where.rank == 0 ? N::first_place(node) : N::places(node)[where.rank];
+  if (where.rank == 0) return N::first_place(node);
+  if (N::is_stored(node) && where.rank + 1 == node->count)
+    return tree::stored_leaf(node).last_place;
+  return N::places(N::readable(node))[where.rank];
+}
+
+template <class Traits>
+template <class Locator>
+void CowTree<Traits>::load_leaf(const Locator& where) {
+  // Making room may cut the leaves anew, so the search is repeated after that.
+  for (bool has_room = false;; has_room = true) {
+    Locator own = where;
+    const Node* node = root_;
+    uint64_t first = 0;
+    while (node->height > 0) {
+      const Inner& here = N::inner(node);
+      const unsigned i = own.child(here);
+      for (unsigned j = 0; j < i; ++j) first += here.totals[j];
+      node = here.children[i];
+    }
+    if (!N::is_stored(node)) return;
+    if (has_room || !Traits::Storage::make_room(root_, node))
+      return Traits::Storage::load(root_, first);
+  }
 }
 
 template <class Traits>
 auto CowTree<Traits>::at_for_write(uint64_t rank) -> Element* {
   Node** slot = &root_;
   ByRank where{.rank = rank};
+  prepare(where);
   for (;;) {
     N::unshare(*slot);
     if ((*slot)->height == 0) break;
@@ -50,6 +74,7 @@ auto CowTree<Traits>::find(const Probe& probe, uint64_t place) const -> const El
   ByProbe<Probe> where{probe, place};
   const Node* node = root_;
   while (node->height > 0) node = N::inner(node).children[where.child(N::inner(node))];
+  node = N::readable(node);
   const unsigned position = where.position(node);
   return where.found ? N::elements(node) + position : nullptr;
 }
@@ -59,6 +84,7 @@ template <class Probe>
 auto CowTree<Traits>::find_for_write(const Probe& probe, uint64_t place) -> Element* {
   if (root_ == nullptr) return nullptr;
   ByProbe<Probe> where{probe, place};
+  prepare(where);
   Node** slot = &root_;
   for (;;) {
     N::unshare(*slot);
@@ -102,20 +128,25 @@ auto CowTree<Traits>::insert_at(uint64_t rank, Element element) -> Element* {
 template <class Traits>
 template <class Locator>
 auto CowTree<Traits>::insert_with(Locator& where, Element& element, bool& inserted) -> Element* {
+  prepare(where);
   if (root_ == nullptr) root_ = N::new_leaf(1);
   Element* at = nullptr;
   Node* right = insert_into(root_, true, where, element, at, inserted);
-  if (right != nullptr) {
-    Inner* root = N::new_inner(root_->height + 1u);
-    root->count = 2;
-    root->children[0] = root_;
-    root->children[1] = right;
-    describe_child(*root, 0);
-    describe_child(*root, 1);
-    root->recount();
-    root_ = root;
-  }
+  if (right != nullptr) root_ = join(root_, right);
   return at;
+}
+
+template <class Traits>
+tree::Node* CowTree<Traits>::join(Node* left, Node* right) {
+  Inner* root = N::new_inner(left->height + 1u);
+  root->count = 2;
+  root->children[0] = left;
+  root->children[1] = right;
+  describe_child(*root, 0);
+  describe_child(*root, 1);
+  root->recount();
+  if constexpr (N::storable) tree::recount_stored(*root);
+  return root;
 }
 
 // Returns the new right neighbour when the node had to be split. `last`: no node of its height follows it.
@@ -199,6 +230,10 @@ tree::Node* CowTree<Traits>::insert_child(Inner& node, bool last, unsigned posit
   if (right != nullptr) {
     right->recount();
     node.recount();
+    if constexpr (N::storable) {
+      if (node.stored.leaves > 0) tree::recount_stored(*right);
+      node.stored.remove(right->stored);
+    }
   }
   return right;
 }
@@ -232,6 +267,7 @@ template <class Traits>
 template <class Locator>
 auto CowTree<Traits>::erase_with(Locator& where) -> Element {
   Element out = Element();
+  prepare(where);
   erase_from(root_, where, out);
   while (root_->height > 0 && root_->count == 1) {
     Node* child = N::inner(root_).children[0];
@@ -281,8 +317,9 @@ void CowTree<Traits>::shrink_child(Inner& node, unsigned i) {
   const unsigned most = child->height == 0 ? leaf_max : tree::inner_max;
   if (child->count >= most / 4) return;
   const auto fits = [&](unsigned left) {
-    return node.children[left]->count + node.children[left + 1]->count <=
-           static_cast<int>(most / 2);
+    const Node *a = node.children[left], *b = node.children[left + 1];
+    return a->count + b->count <= static_cast<int>(most / 2) && !N::is_stored(a) &&
+           !N::is_stored(b);
   };
   if (i + 1u < node.count && fits(i)) return merge(node, i);
   if (i > 0 && fits(i - 1)) merge(node, i - 1);
@@ -300,6 +337,7 @@ void CowTree<Traits>::merge(Inner& node, unsigned left) {
     N::move_elements(into, into->count, from, 0, from->count);
   } else {
     N::inner(into).take_children(into->count, N::inner(from), 0, from->count);
+    N::inner(into).stored.add(N::inner(from).stored);
   }
   into->count = static_cast<uint16_t>(into->count + from->count);
   if (into->height > 0) N::inner(into).recount();
@@ -324,6 +362,11 @@ uint64_t CowTree<Traits>::rank_of_place(uint64_t place) const {
     for (unsigned j = 0; j < i; ++j) before += here.totals[j];
     node = here.children[i];
   }
+  if (N::is_stored(node)) {
+    if (place <= N::first_place(node)) return before;
+    if (place > tree::stored_leaf(node).last_place) return before + node->count;
+    node = N::readable(node);
+  }
   const Place* places = N::places(node);
   return before +
          static_cast<uint64_t>(std::lower_bound(places, places + node->count, place) - places);
@@ -342,7 +385,7 @@ uint64_t CowTree<Traits>::rank_of(const Probe& probe) const {
     for (unsigned j = 0; j < i; ++j) before += here.totals[j];
     node = here.children[i];
   }
-  return before + where.position(node);
+  return before + where.position(N::readable(node));
 }
 
 template <class Traits>
@@ -410,11 +453,7 @@ uint64_t CowTree<Traits>::digest_of(const Node* node) {
   if (allowance.elements <= 0) return allowance.interrupted = true, 0;
   uint64_t result = 0;
   if (node->height == 0) {
-    const Element* all = N::elements(node);
-    for (unsigned i = 0; i < node->count; ++i) {
-      const uint64_t element = Traits::digest(all[i]);
-      result = Traits::ordered ? result + element : tree::follow(result, tree::reduce(element), 1);
-    }
+    result = N::digest_of_leaf(node);
     allowance.elements -= node->count;
   } else {
     const Inner& here = N::inner(node);

@@ -4,7 +4,7 @@
 // A leaf is one piece of memory: header, the places of its elements (ordered trees only: what is
 // searched lies densely), the elements. It grows by size classes to leaf_max elements. An inner node has
 // room for inner_max children, and for each the number of elements below it and the place of the
-// first.
+// first. A stored leaf stands for elements that are on the disk (values/blocks.h).
 #pragma once
 
 #include <algorithm>
@@ -12,12 +12,18 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <string_view>
 #include <type_traits>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/containers/size_class.h"
+#include "coterie/server/state/containers/tree_digest.h"
+
+namespace coterie::state {
+struct StoredValue;  // values/stored_value.h
+}
 
 namespace coterie::state::tree {
 
@@ -27,16 +33,50 @@ inline constexpr unsigned capacity_bits = 11;
 struct Node {
   uint32_t references = 1;
   uint16_t count = 0;                     // elements, or children
-  uint16_t capacity : capacity_bits = 0;  // of a leaf
+  uint16_t capacity : capacity_bits = 0;  // of a leaf; 0: it is a StoredLeaf
   uint16_t height : 4 = 0;                // 0: a leaf
   uint16_t digest_known : 1 = false;
   uint64_t digest = 0;
+
+  bool is_stored_leaf() const { return capacity == 0 && height == 0; }
 };
 static_assert(sizeof(Node) == 16);
+
+// It never changes, and its digest is always known. It may have more elements than other leaves.
+struct StoredLeaf : Node {
+  static constexpr size_t prefix_bytes_max = 48;
+
+  // The beginning of the first element's name, if places are often equal. It follows this object.
+  std::string_view prefix() const {
+    return {reinterpret_cast<const char*>(this + 1), prefix_bytes};
+  }
+
+  uint64_t first_place = 0;  // where other leaves have theirs
+  uint64_t last_place = 0;
+  StoredValue* block = nullptr;  // a counted reference
+  // As estimate::Texts counts the texts of the elements.
+  uint32_t slab_bytes = 0;
+  uint16_t long_texts = 0;
+  uint8_t prefix_bytes = 0;
+  bool is_prefix_whole = false;
+};
+
+// Sums over stored leaves.
+struct StoredPart {
+  uint64_t leaves = 0, elements = 0, slab_bytes = 0;
+
+  void add(const StoredPart& more) {
+    leaves += more.leaves, elements += more.elements, slab_bytes += more.slab_bytes;
+  }
+  void remove(const StoredPart& less) {
+    leaves -= less.leaves, elements -= less.elements, slab_bytes -= less.slab_bytes;
+  }
+};
 
 template <class Place>
 struct Inner : Node {
   uint64_t total = 0;  // elements below
+  StoredPart stored;
   Place places[inner_max];
   Node* children[inner_max];
   uint64_t totals[inner_max];
@@ -57,6 +97,28 @@ struct Inner : Node {
   }
 };
 
+// Trees with stored leaves have places of this size.
+using WideInner = Inner<uint64_t>;
+
+inline const StoredLeaf& stored_leaf(const Node* node) {
+  return *static_cast<const StoredLeaf*>(node);
+}
+// nullptr stands for an empty tree.
+inline StoredPart stored_part(const Node* node) {
+  if (node == nullptr) return {};
+  if (node->height > 0) return static_cast<const WideInner*>(node)->stored;
+  if (!node->is_stored_leaf()) return {};
+  return {1, node->count, stored_leaf(node).slab_bytes};
+}
+inline void recount_stored(WideInner& node) {
+  node.stored = {};
+  for (unsigned i = 0; i < node.count; ++i) node.stored.add(stored_part(node.children[i]));
+}
+
+template <class Traits>
+concept HasStorage = requires {
+  typename Traits::Storage;
+};
 template <class Traits>
 concept HasUniformPlaces = Traits::uniform_places;
 template <class Element>
@@ -77,6 +139,7 @@ struct Nodes {
   using Place = std::conditional_t<uniform, uint32_t, uint64_t>;
   static constexpr size_t place_bytes = Traits::ordered ? sizeof(Place) : 0;
   using Inner = tree::Inner<Place>;
+  static constexpr bool storable = HasStorage<Traits>;
 
   static Inner& inner(Node* node) { return *static_cast<Inner*>(node); }
   static const Inner& inner(const Node* node) { return *static_cast<const Inner*>(node); }
@@ -102,9 +165,29 @@ struct Nodes {
     return node->height == 0 ? places(node)[0] : inner(node).places[0];
   }
 
+  static bool is_stored(const Node* node) { return storable && node->is_stored_leaf(); }
+  // The leaf itself, or one with the elements of a stored leaf, for which it may wait for the disk.
+  static const Node* readable(const Node* leaf) {
+    if constexpr (storable) {
+      if (is_stored(leaf)) [[unlikely]]
+        return Traits::Storage::content(leaf);
+    }
+    return leaf;
+  }
+  // While the result exists, what readable() gives for this leaf stays in memory.
+  static auto pin([[maybe_unused]] const Node* leaf) {
+    if constexpr (storable) {
+      return typename Traits::Storage::Pin(leaf);
+    } else {
+      return nullptr;
+    }
+  }
+
   // Calls visit(const Element&) -> bool from an index on, until it returns false, as this then does.
   template <class Visit>
   static bool visit_leaf(const Node* leaf, unsigned first, Visit&& visit) {
+    [[maybe_unused]] const auto pinned = pin(leaf);
+    leaf = readable(leaf);
     const Element* all = elements(leaf);
     [[maybe_unused]] unsigned prefetched = first;
     for (unsigned i = first; i < leaf->count; ++i) {
@@ -115,6 +198,15 @@ struct Nodes {
       if (!visit(all[i])) return false;
     }
     return true;
+  }
+
+  static uint64_t digest_of_leaf(const Node* leaf) {
+    uint64_t result = 0;
+    for (unsigned i = 0; i < leaf->count; ++i) {
+      const uint64_t element = Traits::digest(elements(leaf)[i]);
+      result = Traits::ordered ? result + element : follow(result, reduce(element), 1);
+    }
+    return result;
   }
 
   // With room for `least` elements, and what else its size class holds. REQUIRES: least <= leaf_max
@@ -142,6 +234,9 @@ struct Nodes {
   static void release(Node* node) {
     if (--node->references > 0) return;
     if (node->height > 0) return reclaim_in_steps(node, release_last_child);
+    if constexpr (storable) {
+      if (is_stored(node)) return Traits::Storage::destroy(node);
+    }
     visit_leaf(node, 0, [](const Element& element) { return element.~Element(), true; });
     note_freed(node->count);
     free_shell(node);
@@ -154,7 +249,7 @@ struct Nodes {
     return true;
   }
 
-  // Makes the node in `slot` this tree's own, to be changed.
+  // Makes the node in `slot` this tree's own, to be changed. REQUIRES: it is no stored leaf
   static void unshare(Node*& slot) {
     if (slot->references > 1) replace_by_copy(slot);
     slot->digest_known = false;
@@ -165,6 +260,7 @@ struct Nodes {
       Inner* node = new_inner(slot->height);
       node->count = slot->count;
       node->total = inner(slot).total;
+      node->stored = inner(slot).stored;
       node->take_children(0, inner(slot), 0, slot->count);
       for (unsigned i = 0; i < node->count; ++i) ++node->children[i]->references;
       copy = node;

@@ -17,6 +17,9 @@ template <class Traits>
 void defragment_node(Mover& mover, Node*& node) {
   using N = Nodes<Traits>;
   if (node->height > 0) return mover.offer(node, sizeof(typename N::Inner));
+  if constexpr (N::storable) {
+    if (N::is_stored(node)) return Traits::Storage::defragment(node, mover);
+  }
   if (size_class(N::leaf_bytes(node->count)) < size_class(N::leaf_bytes(node->capacity))) {
     N::resize_leaf(node, node->count);
     mover.count_copy(N::leaf_bytes(node->count));
@@ -50,6 +53,7 @@ template <class Traits>
 template <class Probe>
 auto CowTree<Traits>::find_unshared(const Probe& probe) -> Element* {
   ByProbe<Probe> where{probe, Traits::place(probe)};
+  if (has_stored_leaves()) return nullptr;  // the search could wait for the disk
   for (Node* node = root_; node != nullptr && node->references == 1;) {
     if (node->height == 0) {
       const unsigned position = where.position(node);
@@ -70,10 +74,13 @@ std::pair<tree::Node*, uint64_t> CowTree<Traits>::defragment_path(Mover& mover, 
     if (where.rank == 0) tree::defragment_node<Traits>(mover, *slot);
     if ((*slot)->height == 0) break;
     Inner& node = N::inner(*slot);
-    const unsigned i = where.child(node), most = node.height == 1 ? leaf_max : tree::inner_max;
+    const unsigned i = where.child(node);
+    const int most = node.height == 1 ? leaf_max : tree::inner_max;
     while (where.rank == 0 && i + 1 < node.count) {
       const Node &left = *node.children[i], &right = *node.children[i + 1];
-      if (left.references > 1 || right.references > 1 || left.count > most - right.count) break;
+      if (left.references > 1 || right.references > 1 || left.count + right.count > most ||
+          N::is_stored(&left) || N::is_stored(&right))
+        break;
       mover.count_copy(N::leaf_bytes(left.count));
       merge(node, i);
     }
@@ -93,7 +100,7 @@ bool CowTree<Traits>::defragment(Mover& mover, [[maybe_unused]] Each&& each) {
   for (uint64_t rank = tree::resumed_rank(mover, *this); rank < size();) {
     const auto [node, first] = defragment_path(mover, rank);
     bool is_within_element = false;
-    if (node->references > 1 || std::is_null_pointer_v<Each>) {
+    if (node->references > 1 || N::is_stored(node) || std::is_null_pointer_v<Each>) {
       rank += N::total(node) - first;
       mover.end_part();
     } else if constexpr (!std::is_null_pointer_v<Each>) {

@@ -41,12 +41,20 @@ struct Tree {
 };
 
 // Sums over the texts of a large collection. Texts above `packed_bytes_max` cannot be packed.
-template <uint64_t packed_bytes_max = 0>
-struct Texts {
+struct TextSums {
   uint64_t bytes = 0;
   uint64_t slabs = 0;  // their slab_bytes()
   uint64_t too_long = 0;
 
+  void operator+=(const TextSums& more) {
+    bytes += more.bytes, slabs += more.slabs, too_long += more.too_long;
+  }
+  void operator-=(const TextSums& less) {
+    bytes -= less.bytes, slabs -= less.slabs, too_long -= less.too_long;
+  }
+};
+template <uint64_t packed_bytes_max = 0>
+struct Texts : TextSums {
   void add(uint64_t size) {
     bytes += size;
     slabs += slab_bytes(size);

@@ -38,9 +38,7 @@ class TreeDifference {
   template <class Same, class Visit>
   bool visit_candidates(Same&& same, Visit&& visit) const {
     if (before_.size() == 1 && after_.size() == 1) return visit_one_leaf(same, visit);
-    const auto of_leaf = [&](const Node* leaf) {
-      return std::all_of(N::elements(leaf), N::elements(leaf) + leaf->count, visit);
-    };
+    const auto of_leaf = [&](const Node* leaf) { return N::visit_leaf(leaf, 0, visit); };
     return std::ranges::all_of(before_, of_leaf) && std::ranges::all_of(after_, of_leaf);
   }
 
@@ -81,8 +79,10 @@ class TreeDifference {
   // The usual case, in which nearly all elements of the leaf are as they were.
   template <class Same, class Visit>
   bool visit_one_leaf(Same& same, Visit& visit) const {
-    const Element *old_first = N::elements(before_[0]), *old_end = old_first + before_[0]->count;
-    const Element *new_first = N::elements(after_[0]), *new_end = new_first + after_[0]->count;
+    [[maybe_unused]] const auto old_pin = N::pin(before_[0]), new_pin = N::pin(after_[0]);
+    const Element* old_first = N::elements(N::readable(before_[0]));
+    const Element* new_first = N::elements(N::readable(after_[0]));
+    const Element *old_end = old_first + before_[0]->count, *new_end = new_first + after_[0]->count;
     while (old_first < old_end && new_first < new_end && same(*old_first, *new_first))
       ++old_first, ++new_first;
     while (old_first < old_end && new_first < new_end && same(old_end[-1], new_end[-1]))

@@ -144,6 +144,7 @@ void ChangeJournal::store_if_short(Value& before) {
   const uint64_t bytes = before.footprint().unstored;
   copied_bytes_ += bytes;
   if (bytes == 0 || copied_bytes_ <= values->limits.changing_bytes_max) return;
+  if (!before.can_be_stored()) return;
   if (StoredRef stored = values->store(before)) before = Value(std::move(stored));
 }
 

@@ -197,6 +197,12 @@ uint64_t tiered_bytes_of_command_max(const StateData& state) {
   return state.settings.memory_ceiling == 0 ? UINT64_MAX : 2 * working_bytes(state);
 }
 
+uint64_t cache_room_bytes(const StateData& state) {
+  const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.node.elsewhere;
+  return bytes_above(state.settings.memory_ceiling,
+                     state.keyspace.memory_bytes() - tiered_bytes(state) + elsewhere);
+}
+
 uint64_t counted_bytes(const StateData& state) {
   const uint64_t on_disk = state.settings.maxmemory == 0 ? tiered_bytes(state) : 0;
   return empty_state_bytes + state.keyspace.footprint().at(state.feature_level) -

@@ -30,6 +30,7 @@ uint64_t tiered_bytes(const StateData& state, Footprint keys);
 uint64_t tiered_bytes(const StateData& state);  // of all keys
 // What one command may read of such values.
 uint64_t tiered_bytes_of_command_max(const StateData& state);
+uint64_t cache_room_bytes(const StateData& state);  // what the keys leave of the ceiling
 
 // From level 18 on, a cluster with tiering and a maxmemory above its ceiling keeps both limits: maxmemory
 // for all data, and the ceiling for what must stay in memory.

@@ -42,7 +42,7 @@ class ListEdits : public ValueEdits {
 
  private:
   void put_next_element(EditWriter& out, uint64_t gap_end) {
-    const Bytes& element = *after_.at(at_.after);
+    const Bytes element = *after_.at(at_.after);
     const uint64_t old_rank = old_rank_of(element, gap_end);
     if (old_rank == gap_end) {
       out.put(EditKind::list_insert, at_.after++, element.view());
@@ -67,8 +67,9 @@ class ListEdits : public ValueEdits {
       return *before_.at(at_.before) == element ? at_.before : gap_end;
     if (at_.before >= index_valid_until_) index_gap(gap_end);
     const auto found = old_ranks_.find(element.view().data());
+    // The address may be that of a block which has left the cache.
     const bool usable = found != old_ranks_.end() && found->second >= at_.before &&
-                        before_.at(found->second)->size() == element.size();
+                        same_bytes(*before_.at(found->second), element);
     return usable ? found->second : gap_end;
   }
 

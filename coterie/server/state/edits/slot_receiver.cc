@@ -57,7 +57,7 @@ bool SlotReceiver::take(std::string_view bytes, int64_t now_ms, StoredValues* va
   if (!take_whole_edits(bytes, now_ms)) return false;
   if (!bytes.empty()) cut_ = Bytes(bytes);
   keyspace_.take_removed_streams();
-  if (open_ && open_->value.is(ValueType::stream)) store_if_short();
+  if (open_ && !open_->value.can_be_stored()) store_if_short();
   // Its trees keep their digests, so that closing a large key does not have to read all of it.
   if (open_ && !open_->value.is(ValueType::string)) open_->value.digest();
   return true;

@@ -18,20 +18,29 @@ struct TreePosition {
   void skip(uint64_t elements) { before += elements, after += elements; }
 };
 
-// The elements from a rank to the end of its leaf. Empty at the end of the tree.
+// The elements from a rank to the end of its leaf.
 template <class Traits>
-std::span<const typename Traits::Element> rest_of_leaf(const CowTree<Traits>& of, uint64_t rank) {
+struct RestOfLeaf {
   using Nodes = tree::Nodes<Traits>;
-  if (rank >= of.size()) return {};
-  const tree::Node* node = of.root();
-  while (node->height > 0) {
-    const auto& inner = Nodes::inner(node);
-    unsigned child = 0;
-    for (; rank >= inner.totals[child]; ++child) rank -= inner.totals[child];
-    node = inner.children[child];
+
+  RestOfLeaf(const CowTree<Traits>& of, uint64_t rank) : first(rank) {
+    if (rank >= of.size()) return;
+    for (leaf = of.root(); leaf->height > 0;) {
+      const auto& inner = Nodes::inner(leaf);
+      unsigned child = 0;
+      for (; first >= inner.totals[child]; ++child) first -= inner.totals[child];
+      leaf = inner.children[child];
+    }
   }
-  return {Nodes::elements(node) + rank, static_cast<size_t>(node->count - rank)};
-}
+  std::span<const typename Traits::Element> read() const {
+    if (leaf == nullptr) return {};
+    return {Nodes::elements(Nodes::readable(leaf)) + first,
+            static_cast<size_t>(leaf->count - first)};
+  }
+
+  const tree::Node* leaf = nullptr;  // nullptr: at the end of the tree
+  uint64_t first;
+};
 
 template <class Traits>
 bool stands_before(const typename Traits::Element& a, const typename Traits::Element& b) {
@@ -47,12 +56,15 @@ template <class Traits, class Same, class Visit>
 bool visit_changes(const CowTree<Traits>& before, const CowTree<Traits>& after, TreePosition& at,
                    EditWriter& out, const Same& same, const Visit& visit) {
   for (; out.has_room(); out.charge(EditWriter::work_of_element)) {
-    const auto old_rest = rest_of_leaf(before, at.before), new_rest = rest_of_leaf(after, at.after);
-    if (old_rest.empty() && new_rest.empty()) return true;
-    if (old_rest.data() == new_rest.data()) {
+    const RestOfLeaf<Traits> old_leaf(before, at.before), new_leaf(after, at.after);
+    if (old_leaf.leaf == nullptr && new_leaf.leaf == nullptr) return true;
+    if (old_leaf.leaf == new_leaf.leaf && old_leaf.first == new_leaf.first) {
       at.skip(before.shared_run(at.before, after, at.after));
       continue;
     }
+    [[maybe_unused]] const auto old_pin = tree::Nodes<Traits>::pin(old_leaf.leaf),
+                                new_pin = tree::Nodes<Traits>::pin(new_leaf.leaf);
+    const auto old_rest = old_leaf.read(), new_rest = new_leaf.read();
     size_t equal = 0;
     while (equal < old_rest.size() && equal < new_rest.size() &&
            same(old_rest[equal], new_rest[equal]))

@@ -30,6 +30,7 @@ class WholeValueEdits : public ValueEdits {
     }
     return true;
   }
+  uint64_t blocks_done() const override { return written_; }
 
  private:
   const Value& value_;

@@ -16,7 +16,7 @@ class ValueEdits {
   virtual ~ValueEdits() = default;
   // Goes on while `out` has room. True: all are written.
   virtual bool write(EditWriter& out) = 0;
-  virtual uint64_t blocks_done() const { return 0; }  // of a stream
+  virtual uint64_t blocks_done() const { return 0; }  // of a stream, or elements of a whole value
 };
 
 // They begin with an empty value of the type. `value` may be one that is only half edited.

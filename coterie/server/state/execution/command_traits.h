@@ -122,14 +122,32 @@ enum class Split : uint8_t {
 // What a command needs of the keys that it names, which a node with tiering fetches ahead
 // (needed_values.h). Limits depend on whether it needs a value at all, so that is part of the format.
 enum class Needs : uint8_t {
-  value,            // unless it only overwrites. Of a stream, the first and the last entry
-  key_only,         // its type, deadline or name
+  value,     // unless it only overwrites. Of a stream, list or sorted set in blocks, both ends
+  key_only,  // its type, deadline, name or length
   value_by_option,  // with GET or a condition on the value. Args: key value [option ...]
   stream_header,    // no entry
-  rising_range,     // of a stream. Args: key start end [COUNT count]
-  falling_range,    // args: key end start [COUNT count]
+  rising_range,     // of ids, ranks or bytes. Args: key start end [option ...]
+  falling_range,    // args: key end start [option ...]; ranks count from the end instead
   later_entries,    // those after the id that is given for each stream
   group_entries,    // the new or pending ones. Args: GROUP group consumer ...
+  // The others concern the blocks of a collection (needed_elements.h). The arguments follow the key.
+  all_elements,
+  first_elements,  // as many as a count says
+  last_elements,
+  one_rank,           // args: index ...; of a string an offset
+  one_bit,            // args: offset ...
+  matching_elements,  // of a list. Args: count element
+  named_elements,     // args: name ...
+  named_pairs,        // args: name value ...
+  last_word,          // it names an element
+  listed_fields,      // args: ... FIELDS count field [value] ...
+  scored_members,     // args: [option ...] score member ...; or two coordinates for each score
+  raised_member,      // args: increment member
+  scanned_elements,   // args: cursor [option ...]
+  rising_scores,      // args: min max [option ...]
+  falling_scores,     // args: max min [option ...]
+  rising_names,
+  falling_names,
 };
 
 // What counts against memory quotas (quota_checks.h). It is part of the format.

@@ -15,6 +15,7 @@
 #include "coterie/server/state/execution/key_witness.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/search/index.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -131,12 +132,18 @@ bool Execution::may_use(uint64_t bytes) {
 }
 
 bool Execution::may_gather(uint64_t bytes, Footprint sources) {
-  if (!has(Feature::bounded_loads) || context_.state == nullptr) return true;
-  const uint64_t most = tiered_bytes_of_command_max(state()),
-                 on_disk = tiered_bytes(state(), sources);
-  if (on_disk <= most || bytes <= most + sources.heap - on_disk) return true;
+  if (!has(Feature::bounded_loads) || context_.state == nullptr || !state().settings.tiering)
+    return true;
+  uint64_t most = tiered_bytes_of_command_max(state());
+  const uint64_t on_disk = tiered_bytes(state(), sources);
+  if (on_disk <= most) return true;
+  // The result from a large collection may also take the place of half the cache.
+  most += std::min(sources.lately_storable, cache_room_bytes(state()) / 2);
+  if (state().stored_values != nullptr) state().stored_values->gathered_bytes = bytes;
+  if (bytes <= most + sources.heap - on_disk) return true;
   reply_.error(fmt::format(
-      "OOM with tiering, the result may take {} bytes: name fewer keys at a time", most));
+      "OOM with tiering, the result may take {} bytes: name fewer keys or elements at a time",
+      most));
   return false;
 }
 

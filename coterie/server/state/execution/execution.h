@@ -168,7 +168,8 @@ class Execution {
   bool may_grow(uint64_t bytes, uint64_t tiered);  // as in has_room_for()
   // The same for a temporary result that is not part of the data.
   bool may_use(uint64_t bytes);
-  // The same for a result of `bytes` that is drawn from values which, with tiering, may exceed memory.
+  // The same for a result of `bytes` that is drawn from values which, with tiering, may exceed memory. It is
+  // due again as the result grows.
   bool may_gather(uint64_t bytes, Footprint sources);
 
   // Changing. REQUIRES: the command's class is write or blocking (asserted).

@@ -13,6 +13,7 @@ namespace {
 // A record is also copied when its value goes to the disk or comes back, or the node installs a snapshot.
 bool is_only_copied(const Record& old, const Record& now) {
   const bool is_quick = old.value.is_stored() || now.value.is_stored() ||
+                        old.value.has_stored_leaves() || now.value.has_stored_leaves() ||
                         std::max(old.value.content_bytes(), now.value.content_bytes()) <= 4'096;
   return old.revision == now.revision && old.deadline_ms() == now.deadline_ms() && is_quick &&
          old.value.digest() == now.value.digest();

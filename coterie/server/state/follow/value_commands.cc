@@ -73,7 +73,7 @@ class HashDelta : public ValueCommands {
     };
     const auto put = [&](const HashField* old, const HashField* now) {
       if (now != nullptr) {
-        put_field(out, *now);
+        write_field(out, key_, after_, now->text(), target_);
       } else if (!after_.find(old->field.view(), INT64_MIN)) {  // or else it is in the other tree
         out.command("HDEL", key_, old->field.view());
       }
@@ -86,13 +86,6 @@ class HashDelta : public ValueCommands {
   }
 
  private:
-  void put_field(CommandWriter& out, const HashField& one) const {
-    out.command("HSET", key_, one.field.view(), one.value.view());
-    const int64_t deadline_ms = after_.deadline_ms(one.field.view());
-    if (deadline_ms != no_deadline && target_.has_field_deadlines())
-      out.command("HPEXPIREAT", key_, deadline_ms, "FIELDS", "1", one.field.view());
-  }
-
   const std::string_view key_;
   const HashValue &before_, &after_;
   const rdb::Target target_;
@@ -128,6 +121,14 @@ bool are_trees(const Collection& before, const Collection& after) {
 }
 
 }  // namespace
+
+void write_field(CommandWriter& out, std::string_view key, const HashValue& hash,
+                 const FieldText& one, rdb::Target target) {
+  out.command("HSET", key, one.field.view(), one.value.view());
+  const int64_t deadline_ms = hash.deadline_ms(one.field.view());
+  if (deadline_ms != no_deadline && target.has_field_deadlines())
+    out.command("HPEXPIREAT", key, deadline_ms, "FIELDS", "1", one.field.view());
+}
 
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
                                            const Value& after, rdb::Target target) {

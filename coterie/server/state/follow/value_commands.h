@@ -34,7 +34,11 @@ std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& va
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
                                            const Value& after, rdb::Target target);
 
-// The same for the types that have a file of their own. REQUIRES: no list is packed
+// Sets one field of the hash, with its deadline.
+void write_field(CommandWriter& out, std::string_view key, const HashValue& hash,
+                 const FieldText& one, rdb::Target target);
+
+// Deltas of the types that have a file of their own. REQUIRES: no list is packed
 std::unique_ptr<ValueCommands> list_delta(std::string_view key, const ListValue& before,
                                           const ListValue& after);
 std::unique_ptr<ValueCommands> stream_delta(std::string_view key, const Stream& before,

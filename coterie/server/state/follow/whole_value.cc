@@ -1,4 +1,5 @@
-// A whole value (value_commands.h) is sent as an export writes it, with RESTORE.
+// A whole value (value_commands.h) is sent as an export writes it, with RESTORE. One that may not fit into
+// memory is sent element by element.
 #include <algorithm>
 #include <deque>
 #include <optional>
@@ -6,6 +7,7 @@
 
 #include "coterie/server/state/follow/value_commands.h"
 #include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state::follow {
@@ -82,11 +84,55 @@ class WholeValue : public ValueCommands {
   uint64_t bytes_ = 0, checksum_ = 0;
 };
 
+class AllElements : public ValueCommands {
+ public:
+  AllElements(std::string_view key, const Value& value, rdb::Target target)
+      : key_(key), value_(value), target_(target) {}
+
+  Progress write(CommandWriter& out) override {
+    const auto want = [&](WantedValues& wanted) {
+      want_content(value_, rank_, dump_step_bytes, wanted);
+    };
+    const uint64_t step = 1 + dump_step_bytes / CollectionTrees::of(value_).average_element_bytes();
+    for (uint64_t end = rank_; rank_ < value_.elements(); ++rank_) {
+      if (!out.has_room() || (rank_ == end && !out.has_values(want))) return Progress::paused;
+      if (rank_ == end) end += step;
+      if (rank_ == 0) out.command("UNLINK", key_);
+      write_element(out);
+    }
+    return Progress::done;
+  }
+
+ private:
+  void write_element(CommandWriter& out) const {
+    if (value_.is(ValueType::list))
+      return out.command("RPUSH", key_, value_.list().at(rank_).view());
+    if (value_.is(ValueType::set)) return out.command("SADD", key_, value_.set().at(rank_).view());
+    if (value_.is(ValueType::sorted_set)) {
+      const ScoredMember one = value_.sorted_set().at(rank_);
+      return out.command("ZADD", key_, one.score, one.member.view());
+    }
+    if (value_.is(ValueType::paged_string)) {
+      const uint64_t offset = rank_ * PagedString::page_bytes;
+      return out.command("SETRANGE", key_, offset, value_.as<PagedString>().piece_at(offset));
+    }
+    const FieldText one = value_.hash().at(rank_);
+    write_field(out, key_, value_.hash(), one, target_);
+  }
+
+  const std::string_view key_;
+  const Value& value_;
+  const rdb::Target target_;
+  uint64_t rank_ = 0;
+};
+
 }  // namespace
 
 std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& value, int64_t now_ms,
                                            rdb::Target target) {
   if (value.is(ValueType::vector_set)) return whole_vector_set(key, value);
+  if (value.has_stored_leaves() && !value.can_be_stored())
+    return std::make_unique<AllElements>(key, value, target);
   return std::make_unique<WholeValue>(key, value, now_ms, target);
 }
 

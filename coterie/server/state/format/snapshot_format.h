@@ -55,12 +55,15 @@ enum class FrameKind : uint8_t {
   prefixes = 105,       // the prefix rules, if there have ever been any
   budget = 106,  // the group's shares of the limits on memory, and what transactions have reserved
   offer = 110,   // the offer that the waiter in the next frame has
-  stored_record = 120,   // a key whose value is in the value files
-  stored_blocks = 121,   // likewise, the next blocks of the stream before
-  increment = 122,       // the other keys are in an older snapshot, which follows the end
-  changed_ranges = 123,  // which keys an increment has
-  indexes = 130,         // the definitions of the search indexes, and their backlogs
-  end = 255,             // u64 bytes before this frame, u32 CRC32C of them; the last frame
+  stored_record = 120,    // a key whose value is in the value files
+  stored_blocks = 121,    // likewise, the next blocks of the stream before
+  increment = 122,        // the other keys are in an older snapshot, which follows the end
+  changed_ranges = 123,   // which keys an increment has
+  record_by_trees = 124,  // a key whose collection follows tree by tree
+  named_leaves = 125,     // its next leaves, which are in the value files
+  leaf_elements = 126,    // its next elements
+  indexes = 130,          // the definitions of the search indexes, and their backlogs
+  end = 255,              // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 
 inline constexpr size_t frame_size_bytes = 4;

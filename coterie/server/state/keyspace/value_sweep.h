@@ -21,28 +21,37 @@ class ValueSweep {
 
   ValueSweep(StoredValues& values, Goal goal) : values_(values), goal_(goal) {}
 
+  static bool is_crowded(const Keyspace& keyspace, const StoredValues& values);
   Goal goal() const { return goal_; }
   // Does about as much work as moving `bytes`. REQUIRES: as StoredValues::trim()
   Outcome step(Keyspace& keyspace, uint64_t bytes);
   // For a value that is in no keyspace yet. Of a stream, only the blocks from that rank on.
-  void move_whole(Value& value, uint64_t first_block);
+  // `is_growing`: as for store_leaves().
+  void move_whole(Value& value, uint64_t first_block, bool is_growing = false);
 
  private:
-  bool may_have_work(Footprint bytes) const { return goal_ != Goal::store || bytes.unstored > 0; }
+  bool may_have_work(Footprint bytes) const {
+    return goal_ != Goal::store || bytes.unstored > 0 || (is_crowded_ && bytes.directory > 0);
+  }
   bool is_due(const Record& record) const;
   bool step_in_slot(Keyspace& keyspace);  // false: the slot is done
-  // Both return whether the value has changed.
+  bool goes_into_blocks(const Value& value) const;
+  // These return whether the value may have changed.
   bool move(Value& value);
   bool move_blocks(Value& stream);
+  bool move_leaves(Value& collection);
 
   StoredValues& values_;
   Goal goal_;
   uint8_t db_ = 0;
   uint16_t slot_ = 0;
   uint64_t rank_ = 0;
-  uint64_t block_ = 0;  // not 0: the stream at `rank_` is done up to this block
+  uint64_t block_ = 0;  // not 0: the value at `rank_` is done up to this block or position
   int64_t work_left_ = 0;
-  bool has_failed_ = false;
+  bool has_failed_ = false, is_growing_ = false;
+  // Whether memory has room for more blocks of collections that could be stored whole, or lacks it for those
+  // that there are.
+  bool has_room_for_blocks_ = false, is_crowded_ = false;
 };
 
 // For a reader of all keys that stands at this record, and is about to write so many bytes.

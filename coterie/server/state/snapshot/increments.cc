@@ -71,11 +71,12 @@ bool SnapshotParts::read_ranges(snapshot::FrameReader& in) {
 
 bool SnapshotParts::counts(snapshot::FrameKind kind, snapshot::FrameReader in, size_t bytes) {
   using enum snapshot::FrameKind;
-  if (kind == record || kind == timed_hash || kind == stored_record) {
+  if (kind == record || kind == timed_hash || kind == stored_record || kind == record_by_trees) {
     const uint64_t place = is_in_first() ? 0 : RecordTraits::place({key_of_frame(kind, in)});
     key_counts_ =
         std::ranges::none_of(newer_, [&](const auto& one) { return one.second.covers(place); });
-  } else if (kind != elements && kind != stored_blocks) {
+  } else if (kind != elements && kind != stored_blocks && kind != named_leaves &&
+             kind != leaf_elements) {
     return is_in_first() || kind == increment || kind == changed_ranges || kind == end;
   }
   if (key_counts_) key_bytes_ += bytes;

@@ -59,9 +59,10 @@ struct SnapshotLoader::Impl {
   Result<void> take_limits(FrameKind kind, FrameReader& in);
   Result<void> take_code(FrameKind kind, FrameReader& in);
   Result<void> take_slots(FrameKind kind, FrameReader& in);
-  Result<void> take_record(FrameReader& in);
+  Result<void> take_record(FrameKind kind, FrameReader& in);
   Result<void> take_elements(FrameReader& in);
   Result<void> take_stored(FrameKind kind, FrameReader& in);
+  Result<void> take_leaves(FrameKind kind, FrameReader& in);
   Result<void> complete_record();
   Result<void> take_session(FrameReader& in);
   Result<void> take_kept_replies(FrameReader& in);

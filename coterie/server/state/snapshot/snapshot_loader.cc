@@ -31,7 +31,13 @@ namespace {
 bool is_always_read(FrameKind kind) {
   using enum FrameKind;
   return kind == header || kind == end || kind == increment || kind == changed_ranges ||
-         kind == stored_record || kind == stored_blocks;
+         kind == stored_record || kind == stored_blocks || kind == named_leaves;
+}
+
+bool continues_key(FrameKind kind, bool is_by_trees) {
+  using enum FrameKind;
+  return is_by_trees ? kind == named_leaves || kind == leaf_elements
+                     : kind == elements || kind == stored_blocks;
 }
 
 uint8_t last_type_at(uint16_t feature_level) {
@@ -114,7 +120,7 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   FrameReader in(whole.substr(snapshot::frame_size_bytes + 1));
   if (begun == (kind == FrameKind::header))
     return tl::unexpected(malformed("its header out of place"));
-  if (elements_missing > 0 && kind != FrameKind::elements && kind != FrameKind::stored_blocks)
+  if (elements_missing > 0 && !continues_key(kind, stored.trees.has_value()))
     return tl::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
     return tl::unexpected(malformed("a ONCE client cut short"));
@@ -142,13 +148,10 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_users(in);
     case FrameKind::record:
     case FrameKind::timed_hash:
-      timed_hash = kind == FrameKind::timed_hash;
-      return take_record(in);
+    case FrameKind::record_by_trees:
+      return take_record(kind, in);
     case FrameKind::elements:
       return take_elements(in);
-    case FrameKind::stored_record:
-    case FrameKind::stored_blocks:
-      return take_stored(kind, in);
     case FrameKind::session:
       return take_session(in);
     case FrameKind::kept_reply:
@@ -202,6 +205,12 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_structure(FrameKind kind, FrameReader& in) {
   switch (kind) {
+    case FrameKind::stored_record:
+    case FrameKind::stored_blocks:
+      return take_stored(kind, in);
+    case FrameKind::named_leaves:
+    case FrameKind::leaf_elements:
+      return take_leaves(kind, in);
     case FrameKind::header:
       return take_header(in);
     case FrameKind::increment:
@@ -302,7 +311,8 @@ Result<void> SnapshotLoader::Impl::take_slots(FrameKind kind, FrameReader& in) {
       malformed(arriving ? "malformed slots that are arriving" : "malformed slots or locks"));
 }
 
-Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
+Result<void> SnapshotLoader::Impl::take_record(FrameKind kind, FrameReader& in) {
+  timed_hash = kind == FrameKind::timed_hash;
   db = in.get<uint8_t>();
   const auto type = in.get<uint8_t>();
   record.revision = Revision(in.get<uint64_t>());
@@ -320,7 +330,10 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
     return tl::unexpected(malformed("a stream where there can be none"));
   if (timed_hash && (!record.value.is(ValueType::hash) || !state.has(Feature::field_expiry)))
     return tl::unexpected(malformed("deadlines of fields where there can be none"));
-  return take_elements(in);
+  if (kind != FrameKind::record_by_trees) return take_elements(in);
+  return malformed_unless(
+      state.has(Feature::cold_collections) && stored.begin_trees(in, db, record, elements_missing),
+      "a malformed collection");
 }
 
 Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
@@ -344,6 +357,16 @@ Result<void> SnapshotLoader::Impl::take_stored(FrameKind kind, FrameReader& in) 
   if (!is_read)
     return tl::unexpected(malformed("a stored value that is malformed or out of place"));
   return keep == Keep::all && elements_missing == 0 ? complete_record() : Result<void>();
+}
+
+Result<void> SnapshotLoader::Impl::take_leaves(FrameKind kind, FrameReader& in) {
+  Value* collection = keep == Keep::all ? &record.value : nullptr;
+  if (!stored.read_leaves(kind, in, collection, elements_missing))
+    return tl::unexpected(malformed("leaves that are malformed or out of place"));
+  if (collection == nullptr) return {};
+  if (kind == FrameKind::leaf_elements)
+    stored.store_if_short(state, record.value, elements_missing == 0);
+  return elements_missing > 0 ? Result<void>() : complete_record();
 }
 
 Result<void> SnapshotLoader::Impl::complete_record() {

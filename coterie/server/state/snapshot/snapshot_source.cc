@@ -66,6 +66,7 @@ struct SnapshotSource::Impl {
     return out.size() + passed_bytes >= size_bytes;
   }
   void put_elements(FrameWriter& frame, const Value& of);
+  void put_leaves(FrameWriter& frame);
   void put_sessions(FrameWriter& frame);
   void put_session_replies(FrameWriter& frame, const Session& session);
   void put_waiter(FrameWriter& frame);
@@ -101,7 +102,8 @@ struct SnapshotSource::Impl {
   Value value;           // the record's that is being written
   snapshot::ElementWriter::Bookmark bookmark;
   bool in_value = false;
-  uint64_t in_session = 0;  // the session whose replies are being written; 0: none
+  bool is_by_trees = false;  // `element` is then a position
+  uint64_t in_session = 0;   // the session whose replies are being written; 0: none
   uint64_t next_session = 0;
   std::string_view tail;  // the rest of the last frame's last byte string
   Bytes tail_owner;
@@ -155,10 +157,15 @@ void SnapshotSource::want_values(size_t size_bytes, WantedValues& wanted) const 
   const Impl& at = *impl_;
   if (at.state.stored_values == nullptr) return;
   at.imports.want_values(wanted);
-  if (at.checkpoint != 0) return;
+  // Below level 18, a checkpoint holds the contents of blocks.
+  if (at.checkpoint != 0 && (at.is_by_trees || !at.value.has_stored_leaves())) return;
   const uint64_t most = size_bytes + FrameWriter::tail_bytes_least;
-  const uint64_t bytes = at.in_value ? want_content(at.value, at.element - 1, most, wanted) : 0;
-  if (bytes < most) want_records(at.state.keyspace, at.db, at.slot, at.rank, most - bytes, wanted);
+  const uint64_t bytes =
+      at.is_by_trees ? CollectionTrees::of(at.value).want_positions(at.element, most, wanted)
+      : at.in_value  ? want_content(at.value, at.element - 1, most, wanted)
+                     : 0;
+  if (bytes < most && at.checkpoint == 0)
+    want_records(at.state.keyspace, at.db, at.slot, at.rank, most - bytes, wanted);
 }
 
 void SnapshotSource::release_sent_keys() {
@@ -178,7 +185,7 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
     if (!tail.empty()) {
       stream_tail(out, size_bytes);
     } else if (in_value) {
-      put_elements(frame, value);
+      is_by_trees ? put_leaves(frame) : put_elements(frame, value);
     } else {
       switch (stage) {
         case Stage::header:
@@ -328,6 +335,13 @@ void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) 
   if (checkpoint != 0 && record.value.is_stored() &&
       (!record.has_field_deadlines() || state.has(Feature::cold_field_deadlines)))
     return write_stored_record(frame, db, record, checkpoint, indexes);
+  if (is_written_by_trees(state, record.value, checkpoint)) {
+    write_record_by_trees(frame, db, record, checkpoint, indexes);
+    value = record.value;
+    element = 0;
+    in_value = is_by_trees = true;
+    return;
+  }
   frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));
@@ -356,6 +370,14 @@ void SnapshotSource::Impl::put_elements(FrameWriter& frame, const Value& of) {
   }
   if (element < of.elements()) return;
   in_value = false;
+  value = Value();
+}
+
+void SnapshotSource::Impl::put_leaves(FrameWriter& frame) {
+  const CollectionTrees trees = CollectionTrees::of(value);
+  element = write_leaves(frame, trees, element, checkpoint);
+  if (element < trees.positions()) return;
+  in_value = is_by_trees = false;
   value = Value();
 }
 

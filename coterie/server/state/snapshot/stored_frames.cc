@@ -13,21 +13,34 @@ namespace coterie::state {
 
 namespace {
 
-void keep_for(StoredValue& value, uint32_t checkpoint) {
-  value.checkpoint = std::max(value.checkpoint, checkpoint);
-}
-
 void write_name(snapshot::FrameWriter& frame, StoredValue& value, uint32_t checkpoint) {
-  keep_for(value, checkpoint);
+  value.keep_for(checkpoint);
   write_summary(frame, value.summary());
 }
 
 StoredRef read_name(snapshot::FrameReader& in, const StoredFrames& frames, bool of_block) {
   const std::optional<ValueSummary> summary = read_summary(in);
-  if (!summary || frames.checkpoint == 0 ||
+  if (!summary || frames.checkpoint == 0 || summary->is_block() ||
       (static_cast<ValueType>(summary->type) == ValueType::stream) != of_block)
     return {};
   return frames.values->adopt(*summary, frames.checkpoint);
+}
+
+// An index cannot read the value when the checkpoint is loaded.
+void write_documents(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
+                     std::span<const std::shared_ptr<search::Index>> indexes) {
+  for (const auto& index : indexes) {
+    const auto* document =
+        db == 0 && index->is_about(record) ? index->postings.find(record.key()) : nullptr;
+    if (document == nullptr) continue;
+    frame.put_bytes(document->packed.view());
+    frame.put_bytes(document->vectors.view());
+  }
+}
+
+void read_documents(snapshot::FrameReader& in, uint8_t db, LoadedRecord& record) {
+  for (record.documents.emplace(); db == 0 && !in.at_end();)
+    record.documents->push_back({Bytes(in.get_bytes()), Bytes(in.get_bytes())});
 }
 
 }  // namespace
@@ -41,13 +54,23 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
   frame.put(record.deadline_ms());
   frame.put_bytes(record.key());
   write_name(frame, record.value.stored(), checkpoint);
-  for (const auto& index : indexes) {
-    const auto* document =
-        db == 0 && index->is_about(record) ? index->postings.find(record.key()) : nullptr;
-    if (document == nullptr) continue;
-    frame.put_bytes(document->packed.view());
-    frame.put_bytes(document->vectors.view());
-  }
+  write_documents(frame, db, record, indexes);
+  frame.end();
+}
+
+void write_record_by_trees(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
+                           uint32_t checkpoint,
+                           std::span<const std::shared_ptr<search::Index>> indexes) {
+  frame.begin(snapshot::FrameKind::record_by_trees);
+  frame.put(db);
+  frame.put(static_cast<uint8_t>(record.value.type()));
+  frame.put(record.revision.value);
+  frame.put(record.deadline_ms());
+  frame.put(CollectionTrees::of(record.value).positions());
+  frame.put_bytes(record.key());
+  write_tree_sizes(frame, record.value);
+  frame.put<uint8_t>(checkpoint != 0 ? 1 : 0);
+  write_documents(frame, db, record, indexes);
   frame.end();
 }
 
@@ -75,12 +98,22 @@ uint64_t write_stored_blocks(snapshot::FrameWriter& frame, const Value& value, u
 
 uint64_t keep_stored(const Value& value, uint64_t& block, uint32_t checkpoint) {
   constexpr uint64_t blocks_at_once = 64;
-  if (value.is_stored()) keep_for(value.stored(), checkpoint);
+  if (value.is_stored()) value.stored().keep_for(checkpoint);
+  if (value.has_stored_leaves()) {
+    const CollectionTrees trees = CollectionTrees::of(value);
+    for (uint64_t seen = 0; seen < blocks_at_once; ++seen) {
+      const CollectionTrees::Leaf next = trees.next_stored_leaf(block);
+      if (next.leaf == nullptr) return block = 0, seen;
+      tree::stored_leaf(next.leaf).block->keep_for(checkpoint);
+      block = next.end();
+    }
+    return blocks_at_once;
+  }
   if (!value.is(ValueType::stream)) return 1;
   const auto& blocks = value.stream().get().entries.blocks();
   uint64_t seen = 0;
   blocks.visit(block, [&](const StreamBlock& one) {
-    if (one.packed.is_stored()) keep_for(one.packed.stored(), checkpoint);
+    if (one.packed.is_stored()) one.packed.stored().keep_for(checkpoint);
     return ++seen < blocks_at_once;
   });
   block = block + seen < blocks.size() ? block + seen : 0;
@@ -95,9 +128,27 @@ bool StoredFrames::read_record(snapshot::FrameReader& in, uint8_t& db, LoadedRec
   StoredRef stored = read_name(in, *this, false);
   if (!stored || db >= databases) return false;
   record.value = Value(std::move(stored));
-  for (record.documents.emplace(); db == 0 && !in.at_end();)
-    record.documents->push_back({Bytes(in.get_bytes()), Bytes(in.get_bytes())});
+  read_documents(in, db, record);
   return true;
+}
+
+bool StoredFrames::begin_trees(snapshot::FrameReader& in, uint8_t db, LoadedRecord& record,
+                               uint64_t& positions_missing) {
+  if (!trees.emplace().read_sizes(in, record.value, positions_missing)) return false;
+  if (in.get<uint8_t>() != 0) read_documents(in, db, record);
+  return true;
+}
+
+bool StoredFrames::read_leaves(snapshot::FrameKind kind, snapshot::FrameReader& in,
+                               Value* collection, uint64_t& positions_missing) {
+  const bool has_names = kind == snapshot::FrameKind::named_leaves;
+  if (has_names && checkpoint == 0) return false;
+  if (collection == nullptr) return TreeReader().read_names(in, nullptr, *values, checkpoint);
+  if (!trees || !(has_names ? trees->read_names(in, collection, *values, checkpoint)
+                            : trees->read_elements(in, *collection)))
+    return false;
+  positions_missing = trees->positions_missing();
+  return positions_missing > 0 || std::exchange(trees, std::nullopt)->complete(*collection);
 }
 
 bool StoredFrames::read_blocks(snapshot::FrameReader& in, Value* stream,
@@ -123,14 +174,21 @@ bool StoredFrames::read_blocks(snapshot::FrameReader& in, Value* stream,
 void StoredFrames::store_if_short(const StateData& state, Value& value, bool is_complete) {
   if (values == nullptr || !state.settings.tiering) return;
   const bool is_stream = value.is(ValueType::stream);
-  if (!is_stream && !is_complete) return;
+  // Half of a collection's two orders is no value yet, but its leaves can be stored.
+  const bool has_own_trees = trees.has_value();
+  if (!is_stream && !is_complete && !has_own_trees && value.can_be_stored()) return;
   const uint64_t blocks = is_stream ? value.stream().get().entries.blocks().size() : 0;
   const uint64_t first_block = std::exchange(blocks_done, is_complete ? 0 : blocks);
-  if (state.keyspace.footprint().unstored + value.footprint().unstored <=
+  if (state.keyspace.footprint().unstored + (has_own_trees ? 0 : value.footprint().unstored) +
+          (has_own_trees ? trees->unstored_bytes : 0) <=
       values->limits.unstored_bytes_max)
     return;
   has_stored = true;
-  ValueSweep(*values, ValueSweep::Goal::store).move_whole(value, first_block);
+  if (!has_own_trees)
+    return ValueSweep(*values, ValueSweep::Goal::store)
+        .move_whole(value, first_block, !is_complete);
+  LeafPass all{.work_left = INT64_MAX};
+  if (CollectionTrees::for_write(value).store(*values, all, true)) trees->unstored_bytes = 0;
 }
 
 }  // namespace coterie::state

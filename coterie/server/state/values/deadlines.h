@@ -7,6 +7,7 @@
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/values/leaf_storage.h"
 
 namespace coterie::state {
 
@@ -20,11 +21,13 @@ struct Deadline {
 
 struct DeadlineTraits {
   using Element = Deadline;
-  static constexpr bool ordered = true;
+  using Storage = LeafStorage;
+  static constexpr bool ordered = true, tied_places = true;
   static constexpr unsigned leaf_max = 64;
   struct Probe {
     int64_t deadline_ms;
     std::string_view key;
+    std::string_view name() const { return key; }
     auto operator<=>(const Probe&) const = default;
   };
   static Probe probe(const Deadline& deadline) {
@@ -32,6 +35,9 @@ struct DeadlineTraits {
   }
   static uint64_t place(const Probe& probe) {
     return static_cast<uint64_t>(probe.deadline_ms) ^ (uint64_t{1} << 63);
+  }
+  static int64_t deadline_at(uint64_t place) {
+    return static_cast<int64_t>(place ^ (uint64_t{1} << 63));
   }
   static uint64_t digest(const Deadline&) { return 0; }  // follows from the records
 };

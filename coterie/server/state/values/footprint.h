@@ -16,30 +16,44 @@ struct Footprint {
   uint64_t storable = 0;  // the part of `heap` that can leave memory (stored_value.h)
   // The part of that which has not. Unlike the rest it differs between nodes, so no reply may depend on it.
   uint64_t unstored = 0;
-  uint64_t timed = 0;  // the part of `storable` that is in hashes with deadlines
+  // The part of `storable` that counts only from level 18 on: hashes with deadlines, and large collections.
+  uint64_t lately_storable = 0;
+  // What this node spends on knowing the blocks of collections that it could also store whole.
+  uint64_t directory = 0;
 
   // What the limits of memory go by.
   uint64_t at(uint16_t feature_level) const {
     return level_has(feature_level, Feature::true_estimate) ? heap : nominal;
   }
   uint64_t storable_at(uint16_t feature_level) const {
-    return level_has(feature_level, Feature::cold_field_deadlines) ? storable : storable - timed;
+    return level_has(feature_level, Feature::cold_field_deadlines) ? storable
+                                                                   : storable - lately_storable;
   }
 
   Footprint operator+(Footprint other) const {
-    return {nominal + other.nominal, heap + other.heap, storable + other.storable,
-            unstored + other.unstored, timed + other.timed};
+    return {nominal + other.nominal,
+            heap + other.heap,
+            storable + other.storable,
+            unstored + other.unstored,
+            lately_storable + other.lately_storable,
+            directory + other.directory};
   }
   Footprint operator-(Footprint other) const {
-    return {nominal - other.nominal, heap - other.heap, storable - other.storable,
-            unstored - other.unstored, timed - other.timed};
+    return {nominal - other.nominal,
+            heap - other.heap,
+            storable - other.storable,
+            unstored - other.unstored,
+            lately_storable - other.lately_storable,
+            directory - other.directory};
   }
   Footprint& operator+=(Footprint other) { return *this = *this + other; }
   Footprint& operator-=(Footprint other) { return *this = *this - other; }
   bool operator==(const Footprint& other) const {
     return nominal == other.nominal && heap == other.heap;
   }
-  bool is_zero() const { return (nominal | heap | storable | unstored | timed) == 0; }
+  bool is_zero() const {
+    return (nominal | heap | storable | unstored | lately_storable | directory) == 0;
+  }
 };
 
 }  // namespace coterie::state

@@ -160,7 +160,7 @@ uint64_t HashValue::expired(int64_t now_ms) const {
 
 int64_t HashValue::deadline_at(uint64_t rank) const {
   return is_packed() ? fields().expiry_at(rank).deadline_ms
-                     : trees().by_deadline.at(rank)->deadline_ms;
+                     : DeadlineTraits::deadline_at(trees().by_deadline.place_at(rank));
 }
 
 int64_t HashValue::first_deadline_ms() const {

@@ -26,6 +26,8 @@
 
 namespace coterie::state {
 
+class CollectionTrees;  // collection_trees.h
+
 struct FieldText {
   ElementText field;
   ElementText value;
@@ -40,6 +42,7 @@ struct HashField {
 
 struct HashTraits {
   using Element = HashField;
+  using Storage = LeafStorage;
   static constexpr bool ordered = true;
   static constexpr unsigned leaf_max = 63;  // a leaf takes 2.5 KiB, one of the allocator's sizes
   using Probe = std::string_view;
@@ -126,6 +129,12 @@ class HashValue {
   const CowTree<HashTraits>& persistent_tree() const { return trees().persistent; }
   const CowTree<ExpiringFieldTraits>& expiring_tree() const { return trees().expiring; }
 
+  bool has_stored_leaves() const {
+    return !is_packed() &&
+           (trees().persistent.has_stored_leaves() || trees().expiring.has_stored_leaves() ||
+            trees().by_deadline.has_stored_leaves());
+  }
+
   bool has_deadlines() const {
     return is_packed() ? fields().has_deadlines() : !trees().expiring.empty();
   }
@@ -157,6 +166,7 @@ class HashValue {
   bool defragment(Mover& mover);
 
  private:
+  friend class CollectionTrees;
   struct Trees {
     explicit Trees(const PackedFields& fields);
 
@@ -175,7 +185,10 @@ class HashValue {
     void visit(uint64_t first, Visit&& visit) const {
       bool more = true;
       by_deadline.visit(first, [&](const Deadline& one) {
-        return more = visit(*expiring.find(one.key.view()), one.deadline_ms);
+        const HashField* found = expiring.find(one.key.view());
+        HashField copy;  // the visitor may push its block out of the cache
+        if (expiring.has_stored_leaves()) found = &(copy = *found);
+        return more = visit(*found, one.deadline_ms);
       });
       if (!more) return;
       persistent.visit(first - std::min(first, expiring.size()),

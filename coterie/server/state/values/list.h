@@ -13,6 +13,7 @@ namespace coterie::state {
 
 struct ListTraits {
   using Element = Bytes;
+  using Storage = LeafStorage;
   static constexpr bool ordered = false;
   static constexpr unsigned leaf_max = 126;  // a leaf takes 2 KiB, one of the allocator's sizes
   static constexpr uint64_t allowance = 16;
@@ -31,6 +32,7 @@ class ListValue : public SequenceValue<ListTraits> {
   // Before that rank. REQUIRES: rank <= size()
   void insert(uint64_t rank, std::string_view element);
   void set(uint64_t rank, std::string_view element);  // REQUIRES: rank < size()
+  void trim(uint64_t first, uint64_t count);  // keeps these. It reads no block that goes whole
   Bytes pop_front() { return erase_at(0); }
   Bytes pop_back() { return erase_at(size() - 1); }
 

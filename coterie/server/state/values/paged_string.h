@@ -1,4 +1,4 @@
-// A string that has outgrown one piece of memory (Limits::value_bytes_max), as large bitmaps do. It
+// A string that has outgrown one piece of memory (Limits::value_bytes_max), or a large bitmap under tiering. It
 // lies in pages in a counted tree, so a change copies one page at most, whoever shares the string,
 // and snapshots and digests take it a page at a time. Pages that were never written take no memory.
 //
@@ -14,8 +14,11 @@
 #include "coterie/server/state/containers/cow_tree.h"
 #include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/values/leaf_storage.h"
 
 namespace coterie::state {
+
+class CollectionTrees;  // collection_trees.h
 
 class PagedString {
  public:
@@ -25,7 +28,17 @@ class PagedString {
   static constexpr uint64_t bytes_max = uint64_t{512} << 20;
   static constexpr uint64_t page_bytes = 32 * 1024 - 128;
 
+  struct PageTraits {
+    using Element = Bytes;  // page_bytes of them, or none for a page of zeros
+    using Storage = LeafStorage;
+    static constexpr bool ordered = false;
+    static constexpr unsigned leaf_max = 16;  // after a change, the digest reads its whole leaf
+    static uint64_t digest(const Bytes& page);
+  };
+
   uint64_t size() const { return size_; }
+  const CowTree<PageTraits>& pages() const { return pages_; }
+  bool has_stored_leaves() const { return pages_.has_stored_leaves(); }
   // From an offset to the end of its page or of the string. Valid until the next change.
   // REQUIRES: offset < size()
   std::string_view piece_at(uint64_t offset) const;
@@ -46,12 +59,7 @@ class PagedString {
   bool defragment(Mover& mover);
 
  private:
-  struct PageTraits {
-    using Element = Bytes;  // page_bytes of them, or none for a page of zeros
-    static constexpr bool ordered = false;
-    static constexpr unsigned leaf_max = 16;  // after a change, the digest reads its whole leaf
-    static uint64_t digest(const Bytes& page);
-  };
+  friend class CollectionTrees;
 
   static uint64_t pages_for(uint64_t size) { return (size + page_bytes - 1) / page_bytes; }
 

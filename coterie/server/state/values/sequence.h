@@ -22,8 +22,11 @@
 #include "coterie/server/state/containers/packed_elements.h"
 #include "coterie/server/state/containers/packed_or_large.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/values/leaf_storage.h"
 
 namespace coterie::state {
+
+class CollectionTrees;  // collection_trees.h
 
 template <class Traits>
 class SequenceValue {
@@ -52,6 +55,7 @@ class SequenceValue {
   }
 
   const CowTree<Traits>& tree() const { return form_.large().tree; }  // REQUIRES: !is_packed()
+  bool has_stored_leaves() const { return !is_packed() && tree().has_stored_leaves(); }
 
   Bytes erase_at(uint64_t rank);  // REQUIRES: rank < size()
 
@@ -67,6 +71,7 @@ class SequenceValue {
   bool defragment(Mover& mover);
 
  protected:
+  friend class CollectionTrees;
   struct Large {
     explicit Large(const Packed& packed);
 

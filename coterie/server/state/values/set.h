@@ -13,6 +13,7 @@ namespace coterie::state {
 
 struct SetTraits {
   using Element = Bytes;
+  using Storage = LeafStorage;
   static constexpr bool ordered = true;
   static constexpr unsigned leaf_max = 127;  // a leaf takes 3 KiB, one of the allocator's sizes
   static constexpr uint64_t allowance = 24;
@@ -29,7 +30,9 @@ class SetValue : public SequenceValue<SetTraits> {
   static constexpr std::string_view type_name = "set";
 
   bool contains(std::string_view member) const;
-  uint64_t place_at(uint64_t rank) const { return SetTraits::place(at(rank).view()); }
+  uint64_t place_at(uint64_t rank) const {
+    return is_packed() ? SetTraits::place(at(rank).view()) : tree().place_at(rank);
+  }
   uint64_t rank_of_place(uint64_t place) const;  // how many members have a lower one
 
   // Changes. REQUIRES: `member` is no view into this set.

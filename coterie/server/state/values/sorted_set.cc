@@ -67,6 +67,13 @@ SortedSetValue::MemberTree SortedSetValue::by_member() const {
   return tree;
 }
 
+std::optional<double> SortedSetValue::only_score() const {
+  constexpr uint64_t sign = uint64_t{1} << 63;
+  const uint64_t place = by_score().place_at(0);
+  if (place != by_score().place_at(size() - 1)) return std::nullopt;
+  return std::bit_cast<double>((place & sign) != 0 ? place ^ sign : ~place);
+}
+
 bool SortedSetValue::set(std::string_view member, double score) {
   const bool fresh = !this->score(member);
   fresh ? insert(member, score) : update(member, score);

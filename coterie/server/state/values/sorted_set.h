@@ -18,8 +18,11 @@
 #include "coterie/server/state/containers/packed_members.h"
 #include "coterie/server/state/containers/packed_or_large.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/values/leaf_storage.h"
 
 namespace coterie::state {
+
+class CollectionTrees;  // collection_trees.h
 
 struct ScoredMember {
   Bytes member;
@@ -40,6 +43,7 @@ inline uint64_t digest_of(ScoredView element) {
 
 struct ScoredByMember {
   using Element = ScoredMember;
+  using Storage = LeafStorage;
   static constexpr bool ordered = true;
   static constexpr unsigned leaf_max = 63;  // a leaf takes 2 KiB, one of the allocator's sizes
   using Probe = std::string_view;
@@ -52,11 +56,13 @@ struct ScoredByMember {
 
 struct ScoredByScore {
   using Element = ScoredMember;
-  static constexpr bool ordered = true;
+  using Storage = LeafStorage;
+  static constexpr bool ordered = true, tied_places = true;
   static constexpr unsigned leaf_max = ScoredByMember::leaf_max;
   struct Probe {
     double score = 0;
     std::string_view member;
+    std::string_view name() const { return member; }
     // Among equal scores: the tree looks at the place first.
     bool operator<(const Probe& other) const { return member < other.member; }
     bool operator==(const Probe& other) const { return member == other.member; }
@@ -91,6 +97,15 @@ class SortedSetValue {
   }
   // In the order of the members' hashes. That of a packed set is made for the call.
   MemberTree by_member() const;
+  const CowTree<ScoredByScore>& by_score() const {
+    return trees().by_score;
+  }  // REQUIRES: !is_packed()
+  std::optional<double> only_score()
+      const;  // none: the members have several. REQUIRES: !is_packed()
+  bool has_stored_leaves() const {
+    return !is_packed() &&
+           (trees().by_member.has_stored_leaves() || trees().by_score.has_stored_leaves());
+  }
 
   // Changes. A score of -0 becomes 0. REQUIRES: it is a number; `member` is no view into this set.
   bool set(std::string_view member, double score);     // true: the member is new
@@ -110,6 +125,7 @@ class SortedSetValue {
   bool defragment(Mover& mover);
 
  private:
+  friend class CollectionTrees;
   struct Trees {
     explicit Trees(const PackedMembers& packed);
 

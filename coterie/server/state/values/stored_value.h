@@ -1,8 +1,9 @@
-// A StoredValue stands in memory for a value, or a block of a stream, whose content is on this node's disk
+// A StoredValue stands in memory for a value, or a block of a stream or collection, whose content is on this node's disk
 // (docs/decisions/0091-tiering.md). It never changes, and it knows all that digests and estimates need. Keys
 // and frozen copies with the same content share one, so moving the content updates a single place.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <new>
@@ -15,6 +16,9 @@ class Mover;         // containers/mover.h
 class StoredValues;  // stored_values.h
 class Value;
 struct CachedValue;
+namespace tree {
+struct Node;
+}
 
 // The first half of the SHA-256 of the encoded content (value_content.h). It is the same on every node.
 struct ValueName {
@@ -32,11 +36,16 @@ struct FieldDeadlines {
 
 // What a checkpoint holds in place of the content.
 struct ValueSummary {
+  static constexpr uint8_t block_mark = 0x40;
+
+  bool is_block() const { return (type & block_mark) != 0; }  // of a collection
+
   ValueName name = {};
   uint64_t digest = 0;
   uint32_t count = 0;              // the elements of a collection; the bytes of a string or a block
   uint32_t nominal = 0, heap = 0;  // as in Footprint
-  uint8_t type = 0;                // a ValueType; that of streams stands for one block
+  // A ValueType, of which that of streams stands for one block. Or block_mark and a LeafKind.
+  uint8_t type = 0;
   std::optional<FieldDeadlines> deadlines = {};
 
   bool operator==(const ValueSummary&) const = default;
@@ -54,7 +63,12 @@ struct StoredValue {
 
   // Waits for the disk unless it is cached, and then evicts others if the cache is full. Without a ValuePin, the
   // result is valid only until two other stored values have been used, or StoredValues::trim() is called.
-  const Value& content();
+  const Value& content();  // REQUIRES: !is_block
+  const tree::Node*
+  leaf();  // the same for a block of a collection, whose validity blocks.h describes
+  void keep_for(uint32_t naming_checkpoint) {
+    checkpoint = std::max(checkpoint, naming_checkpoint);
+  }
   bool is_cached() const;
   ValueSummary summary() const;
   // They follow this object in its allocation. REQUIRES: has_deadlines
@@ -73,6 +87,7 @@ struct StoredValue {
   uint32_t is_retired : 1 =
       false;  // it is on the table's list of those that only checkpoints may need
   uint32_t has_deadlines : 1 = false;
+  uint32_t is_block : 1 = false;  // `type` is then a LeafKind
   uint64_t digest = 0;
   ValueName name = {};
   StoredValue* next = nullptr;  // in its bucket
@@ -95,6 +110,14 @@ class StoredRef {
   }
   ~StoredRef() {
     if (value_ != nullptr && --value_->references == 0) release(*value_);
+  }
+
+  // For a holder that cannot have a destructor.
+  StoredValue* hand_over() { return std::exchange(value_, nullptr); }
+  static StoredRef take_over(StoredValue* value) {
+    StoredRef reference;
+    reference.value_ = value;
+    return reference;
   }
 
   explicit operator bool() const { return value_ != nullptr; }
@@ -134,8 +157,11 @@ class ValuePin {
 namespace storable {
 inline constexpr uint64_t bytes_least = 256;
 inline constexpr uint64_t string_bytes_max = 32u << 20;     // also of a block
-inline constexpr uint64_t collection_bytes_max = 1u << 20;  // nominal; it is read as a whole
+inline constexpr uint64_t collection_bytes_max = 1u << 20;  // nominal; a larger one is in blocks
 inline constexpr uint64_t overhead_bytes = 96;              // a StoredValue and its bucket
+inline constexpr uint64_t block_bytes = 10u << 10;          // on average, as blocks.h counts them
+// What stays in memory of a tree, and of each of its blocks.
+inline constexpr uint64_t root_bytes = 1'792, block_overhead_bytes = 208;
 
 // What is saved if so much of the heap gives way to a StoredValue.
 constexpr uint64_t saving(uint64_t heap_bytes) {

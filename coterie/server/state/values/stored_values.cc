@@ -11,6 +11,7 @@
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/containers/reclaim_pace.h"
+#include "coterie/server/state/values/leaf_type.h"
 #include "coterie/server/state/values/stream_entries.h"
 #include "coterie/server/state/values/value_content.h"
 
@@ -26,23 +27,39 @@ constexpr size_t bytes_of_stored_value(bool has_deadlines) {
 
 ValueSummary StoredValue::summary() const {
   ValueSummary own{name, digest, count, nominal, heap, static_cast<uint8_t>(type)};
+  if (is_block) own.type |= ValueSummary::block_mark;
   if (has_deadlines) own.deadlines = deadlines();
   return own;
 }
 
 bool StoredValue::is_cached() const { return cached != nullptr && cached->is_loaded; }
 
-const Value& StoredValue::content() {
-  if (!is_cached()) {
-    COTERIE_ASSERT(table->storage() != nullptr);
-    table->make_room_for(heap);
-    table->storage()->load(*this);
-  } else if (!cached->is_fetched || cached->holds == 0) {  // the first use earns no second chance
-    cached->is_used = true;
+CachedValue& StoredValues::use(StoredValue& value) {
+  if (!value.is_cached()) {
+    COTERIE_ASSERT(storage_ != nullptr);
+    make_room_for(value.heap);
+    storage_->load(value);
+  } else if (!value.cached->is_fetched || value.cached->holds == 0) {
+    value.cached->is_used = true;  // the first use earns no second chance
   }
-  cached->is_fetched = false;
+  value.cached->is_fetched = false;
+  return *value.cached;
+}
+
+const Value& StoredValue::content() {
+  const Value& value = table->use(*this).value;
   table->last_used_ = name;
-  return cached->value;
+  return value;
+}
+
+const tree::Node* StoredValue::leaf() {
+  const tree::Node* elements = table->use(*this).leaf;
+  ValueName earlier = name;
+  for (ValueName& recent : table->last_blocks_) {
+    std::swap(recent, earlier);
+    if (earlier == name) break;
+  }
+  return elements;
 }
 
 void ValuePin::hold(StoredValue& value) {
@@ -74,19 +91,25 @@ void StoredValues::close() {
 // a sudden fall of the limit evicts is left to that.
 void StoredValues::trim() {
   constexpr uint64_t freed_at_once_bytes_max = 64u << 20;
-  if (cache.bytes() <= limits.cache_bytes) return;
-  const bool frees_at_once = cache.bytes() - limits.cache_bytes <= freed_at_once_bytes_max;
+  const uint64_t bytes_max = limits.cache_bytes - std::min(limits.cache_bytes, gathered_bytes);
+  if (cache.bytes() <= bytes_max) return;
+  const bool frees_at_once = cache.bytes() - bytes_max <= freed_at_once_bytes_max;
   const size_t pieces_before = reclaim_backlog();
-  cache.trim(limits.cache_bytes);
+  cache.trim(bytes_max);
   if (frees_at_once) pace_reclaiming(pieces_before, 0, UINT64_MAX);
 }
 
 void StoredValues::make_room_for(uint64_t bytes) {
-  if (cache.bytes() + bytes <= limits.cache_bytes_max) return;
-  StoredValue* last = find(last_used_);
-  if (last != nullptr) ValueCache::hold(*last);
+  if (cache.bytes() + gathered_bytes + bytes <= limits.cache_bytes_max) return;
+  std::array<StoredValue*, 1 + recent_blocks> spared{find(last_used_)};
+  std::ranges::transform(last_blocks_, spared.begin() + 1, [&](auto& name) { return find(name); });
+  for (StoredValue* value : spared) {
+    if (value != nullptr) ValueCache::hold(*value);
+  }
   trim();
-  if (last != nullptr) cache.let_go(*last);
+  for (StoredValue* value : spared) {
+    if (value != nullptr) cache.let_go(*value);
+  }
 }
 
 StoredValue*& StoredValues::link_to(const ValueName& name) const {
@@ -126,9 +149,10 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
     value = link = new (memory) StoredValue{.table = this,
                                             .count = summary.count,
                                             .nominal = summary.nominal,
-                                            .type = summary.type,
+                                            .type = summary.type & 15u,
                                             .heap = summary.heap,
                                             .has_deadlines = summary.deadlines.has_value(),
+                                            .is_block = summary.is_block(),
                                             .digest = summary.digest,
                                             .name = summary.name};
     if (summary.deadlines) new (value + 1) FieldDeadlines(*summary.deadlines);
@@ -138,7 +162,7 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
   } else if (value->summary() != summary) {
     return {};
   }
-  value->checkpoint = std::max(value->checkpoint, checkpoint);
+  value->keep_for(checkpoint);
   return StoredRef(value);
 }
 
@@ -163,16 +187,26 @@ StoredRef StoredValues::store(ValueSummary summary, const Value& value) {
   summary.nominal = static_cast<uint32_t>(bytes.nominal);
   summary.heap = static_cast<uint32_t>(bytes.heap);
   if (value.has_field_deadlines()) summary.deadlines = value.field_deadlines();
-  const Payload content = encode_content(summary, value);
-  summary.name = name_of_content(content.view());
+  StoredRef stored = store(summary, encode_content(summary, value).view());
+  if (stored) cache.fill(*stored, value);
+  return stored;
+}
+
+StoredRef StoredValues::store(ValueSummary summary, std::string_view content) {
+  if (storage_ == nullptr) return {};
+  summary.name = name_of_content(content);
   StoredRef stored = adopt(summary, 0);
-  if (!stored || (stored->is_missing && !storage_->write(*stored, content.view()))) return {};
-  cache.fill(*stored, value);
+  if (!stored || (stored->is_missing && !storage_->write(*stored, content))) return {};
   return stored;
 }
 
 bool StoredValues::fill(StoredValue& value, std::string_view content) {
   if (value.is_cached()) return true;
+  if (value.is_block) {
+    tree::Node* leaf = LeafType::of(value).decode(value.summary(), content);
+    if (leaf != nullptr) cache.fill(value, leaf);
+    return leaf != nullptr;
+  }
   std::optional<Value> decoded = decode_content(value.summary(), content);
   if (!decoded) return false;
   cache.fill(value, *std::move(decoded));
@@ -213,10 +247,28 @@ bool StoredValues::free_retired(uint64_t most) {
 }
 
 void WantedValues::add(StoredValue& value) {
-  if (is_full() && !value.is_missing) return;
+  if ((is_full() && !value.is_missing) || (!values_.empty() && &*values_.back() == &value)) return;
   bytes_ += value.heap + storable::overhead_bytes;
   values_.emplace_back(&value);
   ValueCache::hold(value);
+}
+
+bool WantedValues::take_second_look() {
+  constexpr uint8_t further_looks_max = 2;
+  if (!wants_second_look_ || further_looks_ == further_looks_max || !are_ready()) return false;
+  wants_second_look_ = false;
+  ++further_looks_;
+  taken_.clear();
+  return true;
+}
+
+uint64_t WantedValues::count_taken(const void* collection, uint64_t elements) {
+  constexpr size_t collections_max = 16;
+  for (auto& [known, taken] : taken_) {
+    if (known == collection) return std::exchange(taken, taken + elements);
+  }
+  if (taken_.size() < collections_max) taken_.emplace_back(collection, elements);
+  return 0;
 }
 
 void WantedValues::fetch() {
@@ -253,7 +305,9 @@ void WantedValues::clear() {
   values_.clear();
   ready_ = 0;
   bytes_ = 0;
-  wants_second_look_ = had_second_look_ = false;
+  taken_.clear();
+  wants_second_look_ = false;
+  further_looks_ = 0;
 }
 
 void WantedValues::swap(WantedValues& other) {
@@ -261,7 +315,8 @@ void WantedValues::swap(WantedValues& other) {
   std::swap(ready_, other.ready_);
   std::swap(bytes_, other.bytes_);
   std::swap(wants_second_look_, other.wants_second_look_);
-  std::swap(had_second_look_, other.had_second_look_);
+  std::swap(further_looks_, other.further_looks_);
+  taken_.swap(other.taken_);
 }
 
 }  // namespace coterie::state

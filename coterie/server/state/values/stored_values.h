@@ -3,11 +3,13 @@
 // may still need names it. The table stays alive as long as any of its values does.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/payload.h"
@@ -35,6 +37,7 @@ class ValueStorage {
 class StoredValues : public std::enable_shared_from_this<StoredValues> {
  public:
   static constexpr uint32_t read_ahead_bytes_max = 8u << 20;
+  static constexpr size_t recent_blocks = 4;  // that make_room_for() spares
 
   struct Limits {
     uint64_t cache_bytes = 0;
@@ -44,6 +47,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
     // For changes that no sweep can reach yet, since their command or transaction is still running.
     uint64_t changing_bytes_max = UINT64_MAX;
     uint64_t unstored_bytes_beside_cache = UINT64_MAX;  // the cache shrinks as they grow further
+    uint64_t directory_bytes_max = 0;                   // of Footprint::directory
   };
 
   // Without a storage it only keeps names. With one that it does not own, close() is due before that ends.
@@ -63,12 +67,14 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   // The content stays in the cache. None: there is no room. REQUIRES: value.can_be_stored()
   StoredRef store(const Value& value);
   StoredRef store(const StreamBlock& block);
+  StoredRef store(ValueSummary summary,
+                  std::string_view content);  // but the caller fills the cache
   // For a checkpoint that is being read. A new value is missing. None: the name has another summary.
   StoredRef adopt(const ValueSummary& summary, uint32_t checkpoint);
   bool fill(StoredValue& value, std::string_view content);  // of the cache. False: it is malformed
   // REQUIRES: nobody refers to a content without a pin, as between commands
   void trim();
-  // Trims if so many more bytes would overfill the cache. The value that was used last stays.
+  // Trims if so many more bytes would overfill the cache. The value and the blocks that were used last stay.
   void make_room_for(uint64_t bytes);
 
   // Checkpoints are numbered from 1 in the order in which they are begun. Those before this one are gone.
@@ -80,7 +86,9 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
 
   Limits limits;
   ValueCache cache;
-  uint64_t changing_bytes = 0;    // in blocks of streams, by the running command
+  uint64_t block_bytes = storable::block_bytes;  // only tests choose less. REQUIRES: at least 2
+  uint64_t changing_bytes = 0;                   // in blocks, by the running command
+  uint64_t gathered_bytes = 0;    // in that command's result, for which the cache gives way
   bool is_beyond_repair = false;  // no peer has the missing values, so nobody should wait for them
   bool has_no_peers = false;
   uint32_t read_ahead_bytes = read_ahead_bytes_max;  // further values are read when they are used
@@ -96,6 +104,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   static constexpr size_t parts = 1'024;
 
   StoredRef store(ValueSummary summary, const Value& value);
+  CachedValue& use(StoredValue& value);
   StoredValue*& link_to(const ValueName& name) const;  // REQUIRES: there are parts
   static void resize(Part& part, size_t buckets);
   void release(StoredValue& value);
@@ -106,6 +115,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   mutable std::vector<Part> parts_;
   uint64_t size_ = 0;
   ValueName last_used_;
+  std::array<ValueName, recent_blocks> last_blocks_;  // the latest first
   uint32_t oldest_checkpoint_ = 1;
   std::deque<StoredValue*> retired_;
   uint64_t retired_bytes_ = 0;
@@ -123,10 +133,11 @@ class WantedValues {
 
   void add(StoredValue& value);  // without fetching it yet
   // For a request whose further values follow from these. Once they are ready, take_second_look() is true once.
+  // That look may ask for a last one.
   void ask_for_second_look() { wants_second_look_ = true; }
-  bool take_second_look() {
-    return wants_second_look_ && are_ready() && !std::exchange(had_second_look_, true);
-  }
+  bool take_second_look();
+  // For requests that pop from one collection in a row. Returns how many elements the earlier ones take.
+  uint64_t count_taken(const void* collection, uint64_t elements);
   void fetch();
   bool try_load();  // the same, but it waits. False: one of them cannot be read
   bool are_ready();
@@ -143,7 +154,9 @@ class WantedValues {
   std::vector<StoredRef> values_;
   size_t ready_ = 0;  // at the front
   uint64_t bytes_ = 0;
-  bool wants_second_look_ = false, had_second_look_ = false;
+  std::vector<std::pair<const void*, uint64_t>> taken_;
+  bool wants_second_look_ = false;
+  uint8_t further_looks_ = 0;
 };
 
 // Fetches the values of each piece for a reader that has want_values(bytes, WantedValues&).

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "coterie/base/assert.h"
+#include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
@@ -93,6 +94,15 @@ bool Value::can_be_stored() const {
   const uint64_t deadlines = is(ValueType::hash) ? hash().expiring_size() : 0;
   return content_bytes() - deadlines * HashValue::deadline_allowance <=
          storable::collection_bytes_max;
+}
+
+bool Value::has_stored_leaves() const {
+  if (embedded_ || stored_) return false;
+  if (is(ValueType::list)) return list().has_stored_leaves();
+  if (is(ValueType::hash)) return hash().has_stored_leaves();
+  if (is(ValueType::set)) return set().has_stored_leaves();
+  if (is(ValueType::sorted_set)) return sorted_set().has_stored_leaves();
+  return is(ValueType::paged_string) && as<PagedString>().has_stored_leaves();
 }
 
 void Value::clear() {
@@ -194,9 +204,11 @@ Footprint Value::footprint() const {
   if (is(ValueType::stream)) {
     bytes.storable = stream().get().entries.storable_bytes();
     bytes.unstored = stream().get().entries.unstored_bytes();
-  } else if (bytes.heap >= storable::bytes_least && can_be_stored()) {
-    bytes.storable = bytes.unstored = storable::saving(bytes.heap);
-    if (has_field_deadlines()) bytes.timed = bytes.storable;
+  } else if (bytes.heap >= storable::bytes_least) {
+    const bool is_small = can_be_stored();
+    if (is_small) bytes.storable = bytes.unstored = storable::saving(bytes.heap);
+    if (has_field_deadlines()) bytes.lately_storable = bytes.storable;
+    if (!is_small || has_stored_leaves()) CollectionTrees::of(*this).amend(bytes, is_small);
   }
   return bytes;
 }

@@ -5,6 +5,7 @@
 //
 // A value may be stored (stored_value.h). Its content is then read from the disk when it is needed, and
 // views of it are valid only as StoredValue::content() says. An accessor that is not const brings it back for good.
+// Of a large collection only the leaves are stored (blocks.h).
 //
 // A type of value is a class in a header of its own, and a row below. The class takes 16 bytes at most, and has
 //   type_name                        as TYPE answers it
@@ -134,6 +135,7 @@ class Value {
   bool is_stored() const { return stored_; }
   StoredValue& stored() const { return *reference(); }  // REQUIRES: is_stored()
   bool can_be_stored() const;                           // as a whole, even if that saves nothing
+  bool has_stored_leaves() const;                       // see blocks.h
   void load() {
     if (stored_) [[unlikely]]
       take_content();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coterie/server/state/containers/mover.h"
+#include "coterie/server/state/values/leaf_type.h"
 
 namespace coterie::state {
 
@@ -49,12 +50,19 @@ void ValueCache::fill(StoredValue& stored, Value content) {
   let_go(stored);
 }
 
+void ValueCache::fill(StoredValue& block, tree::Node* leaf) {
+  if (block.is_cached()) return LeafType::of(block).release(leaf);
+  fill(block, Value());
+  block.cached->leaf = leaf;
+}
+
 void ValueCache::drop(StoredValue& stored) {
   if (stored.cached == nullptr || stored.cached->holds > 0) return;
   if (stored.cached->is_loaded) {
     --size_;
     bytes_ -= bytes_in_cache(stored);
   }
+  if (stored.cached->leaf != nullptr) LeafType::of(stored).release(stored.cached->leaf);
   unlink(*stored.cached);
   delete std::exchange(stored.cached, nullptr);
 }

@@ -12,6 +12,7 @@ namespace coterie::state {
 // Exists while a value is loaded, held or being fetched.
 struct CachedValue : FromMalloc {
   Value value;
+  tree::Node* leaf = nullptr;  // instead, of a block of a collection
   StoredValue* stored = nullptr;
   CachedValue* older = nullptr;  // nullptr: it is not in the ring
   CachedValue* newer = nullptr;
@@ -28,7 +29,8 @@ class ValueCache {
   uint64_t size() const { return size_; }
   uint64_t bytes() const { return bytes_; }
 
-  void fill(StoredValue& stored, Value content);  // unless it is loaded already
+  void fill(StoredValue& stored, Value content);    // unless it is loaded already
+  void fill(StoredValue& block, tree::Node* leaf);  // likewise; it takes the leaf over
   // A value that is held stays once it is loaded.
   static CachedValue& hold(StoredValue& stored);
   void let_go(StoredValue& stored);

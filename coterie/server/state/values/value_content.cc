@@ -6,6 +6,7 @@
 
 #include "coterie/server/hashing/sha256.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/stored_values.h"
 #include "coterie/server/state/values/stream.h"
 
@@ -38,6 +39,11 @@ Payload encode_content(const ValueSummary& summary, const Value& value) {
     out.append(elements.tail().view());
   }
   return out.take();
+}
+
+Payload encode_cached_content(StoredValue& value) {
+  return value.is_block ? LeafType::of(value).encode(value.cached->leaf)
+                        : encode_content(value.summary(), value.cached->value);
 }
 
 std::optional<Value> decode_content(const ValueSummary& summary, std::string_view content) {
@@ -73,6 +79,14 @@ uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_m
                       WantedValues& wanted) {
   uint64_t bytes = 32;
   if (value.is_stored()) wanted.add(value.stored());
+  if (value.has_stored_leaves()) {
+    const CollectionTrees trees = CollectionTrees::of(value);
+    const uint64_t each = trees.average_element_bytes(), size = value.elements();
+    // A reader that sets no limit takes a value at once, as it would one that is stored whole.
+    const uint64_t count = bytes_max == 0 && value.can_be_stored() ? size : bytes_max / each + 1;
+    trees.want_ranks(first_block, count, wanted);
+    return bytes + (size - std::min(size, first_block)) * each;
+  }
   if (!value.is(ValueType::stream))
     return bytes + (value.is(ValueType::string) ? value.string_size() : value.content_bytes() / 4);
   const auto& blocks = value.stream().get().entries.blocks();
@@ -83,6 +97,13 @@ uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_m
     return bytes < bytes_max;
   });
   return bytes;
+}
+
+bool is_in_memory(const Value& value) {
+  if (!value.has_stored_leaves()) return !value.is_stored() || value.stored().is_cached();
+  WantedValues wanted;
+  want_content(value, 0, 0, wanted);
+  return wanted.are_ready();
 }
 
 void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
@@ -129,8 +150,11 @@ std::optional<ValueSummary> read_summary(snapshot::FrameReader& in) {
     summary.deadlines = deadlines;
   }
   const auto type = static_cast<ValueType>(summary.type);
-  if (!in.ok() || summary.type == 0 || summary.type > value_classes ||
-      type == ValueType::paged_string || (summary.count == 0 && type != ValueType::string) ||
+  const int number = summary.type & ~ValueSummary::block_mark;
+  const bool is_known = summary.is_block()
+                            ? number <= leaf_kinds && summary.count <= LeafType::elements_max
+                            : number <= value_classes && type != ValueType::paged_string;
+  if (!in.ok() || number == 0 || !is_known || (summary.count == 0 && type != ValueType::string) ||
       (summary.count | summary.nominal | summary.heap) >> StoredValue::size_bits != 0)
     return std::nullopt;
   return summary;

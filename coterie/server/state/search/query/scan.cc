@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/cells.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state::search {
 
@@ -185,9 +186,8 @@ bool Scan::fetch_values() {
   if (!wanted_.are_ready()) return false;
   wanted_.clear();
   auto hit = best_.begin();
-  for (size_t i = 0; i < hits_max && hit != best_.end(); ++i, ++hit) {
-    if (const Value& value = value_of(*hit); value.is_stored()) wanted_.add(value.stored());
-  }
+  for (size_t i = 0; i < hits_max && hit != best_.end(); ++i, ++hit)
+    want_content(value_of(*hit), 0, 0, wanted_);
   wanted_.fetch();
   return wanted_.are_ready();
 }
@@ -199,9 +199,7 @@ bool Scan::load(int64_t& work, bool may_wait) {
     const Hit& hit = *best_.begin();
     const bool is_shown = findings_.rows.size() >= skipped;
     const Value* value = is_shown && request_.reads_values() ? &value_of(hit) : nullptr;
-    if (may_wait && value != nullptr && value->is_stored() && !value->stored().is_cached() &&
-        !fetch_values())
-      return false;
+    if (may_wait && value != nullptr && !is_in_memory(*value) && !fetch_values()) return false;
     Row& row = findings_.rows.emplace_back(Row{std::string(hit.document.key()), hit.rank});
     if (request_.with_scores) row.score = Datum::of(matcher_.score(hit.document));
     if (request_.sorts_again())
