@@ -116,6 +116,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.leases) text += "leases yes\n";
   if (plan.governor) text += "governor yes\n";
   if (plan.tiering) text += "tiering yes\n";
+  if (plan.tiny_blocks) text += "tiny-blocks yes\n";
   if (plan.value_damage) text += "value-damage yes\n";
   if (plan.readers) text += "readers yes\n";
   if (plan.logins) text += "logins yes\n";

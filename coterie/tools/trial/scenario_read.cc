@@ -156,6 +156,7 @@ std::vector<Setting> yes_or_no_settings() {
       {"tiering", "yes or no", read_plan_switch<&Plan::tiering>},
       {"witness", "yes or no", read_plan_switch<&Plan::witness>},
       {"reuse", "yes or no", read_plan_switch<&Plan::reuse>},
+      {"tiny-blocks", "yes or no", read_plan_switch<&Plan::tiny_blocks>},
       {"value-damage", "yes or no", read_plan_switch<&Plan::value_damage>},
       {"readers", "yes or no", read_plan_switch<&Plan::readers>},
       {"logins", "yes or no", read_plan_switch<&Plan::logins>},

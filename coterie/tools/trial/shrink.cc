@@ -225,6 +225,7 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.witness = false; });
   any |= try_with([](Plan& plan) { plan.reuse = false; });
   any |= try_with([](Plan& plan) { plan.value_damage = false; });
+  any |= try_with([](Plan& plan) { plan.tiny_blocks = false; });
   any |= try_with([](Plan& plan) { plan.tiering = plan.value_damage = false; });
   any |= try_with([](Plan& plan) { plan.readers = false; });
   any |= try_with([](Plan& plan) { plan.logins = false; });

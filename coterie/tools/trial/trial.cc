@@ -15,6 +15,7 @@
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
 #include "coterie/tools/trial/clients/access_clients.h"
+#include "coterie/tools/trial/clients/collection_client.h"
 #include "coterie/tools/trial/clients/connection_check.h"
 #include "coterie/tools/trial/clients/feed_clients.h"
 #include "coterie/tools/trial/clients/login_clients.h"
@@ -290,6 +291,7 @@ class Trial {
     readers_.start();
     logins_.start();
     replays_.start();
+    collections_.start();
     if (recipes_) recipes_->start();
     if (feeds_) feeds_->start();
     faults_->start();
@@ -524,6 +526,7 @@ class Trial {
   SteadyReaders readers_{simulation_, plan_, watched_.control().promises, oracle_};
   LoginClients logins_{simulation_, plan_, oracle_};
   ReplayClients replays_{simulation_, plan_, oracle_};
+  CollectionClient collections_{simulation_, plan_, oracle_};
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
   std::optional<Sharding> shards_;

@@ -47,6 +47,7 @@ node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& 
   tiering.file_bytes = 1u << random_.between(10, 17);
   tiering.first_scrub = tiering.scrub_pause = milliseconds(random_.between(100, 2'000));
   tiering.repair_patience = seconds(1);
+  if (plan_.tiny_blocks) tiering.block_bytes = 200u << plan_.seed % 3;
   options.replica.increments = {.data_bytes_least = 0,
                                 .files_max = 2 + random_.below(30),
                                 .current_percent_least = random_.chance(0.8) ? 0u : 10u};

@@ -147,6 +147,7 @@ struct Plan {
   bool governor = false;                               // each node is short of memory at times
   bool tiering = false;                                // cluster/tiered_nodes.h
   bool value_damage = false;                           // to the value files of damaged_node()
+  bool tiny_blocks = false;     // with tiering: collections have them; collection_client.h
   bool readers = false;         // reads keep arriving at every node: steady_readers.h
   bool logins = false;          // passwords change while clients log in: login_clients.h
   bool replays = false;         // old requests of ONCE and FENCE come again: replay_clients.h

@@ -12,6 +12,7 @@ Plan draw_with_tiering(PlanOptions options) {
   Random random(mix_seed(plan.seed, 4'300));
   if (plan.value_bytes == 0 && random.chance(0.5))
     plan.value_bytes = static_cast<uint32_t>(random.between(200, 1'200));
+  plan.tiny_blocks = Random(mix_seed(plan.seed, 4'302)).chance(0.4);
   plan.value_damage =
       options.faults && plan.seed % 2 == 1 && plan.nodes >= 3 && !plan.changes_members();
   if (!plan.value_damage) return plan;

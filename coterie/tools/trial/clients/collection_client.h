@@ -1,0 +1,35 @@
+// With Plan::tiny_blocks, a client keeps a list, a hash, a set and a sorted set of many blocks each, and reads and
+// changes them at random places. connection_check.h compares each reply with that of the oracle, which has no
+// blocks.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coterie/tools/trial/checks/oracle.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
+#include "coterie/tools/trial/plan/plan.h"
+
+namespace coterie::trial {
+
+class CollectionClient {
+ public:
+  CollectionClient(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
+
+  // It works for the plan's duration, if the plan has it.
+  void start();
+
+ private:
+  void keep_sending();
+  std::vector<std::string> draw();
+
+  sim::Simulation& simulation_;
+  const Plan& plan_;
+  Oracle& oracle_;
+  Random random_;
+  Instant end_;
+  std::optional<SimClient> connection_;
+};
+
+}  // namespace coterie::trial
