@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/commands/geo_query.h"
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 
