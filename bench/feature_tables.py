@@ -76,6 +76,16 @@ def tiering(find: Finder) -> list[str]:
                    ["2 GB: most disk space, without the log, in half an hour of 1,000 overwrites a second", f"{space['peak_over_data']} times the data"]])]
 
 
+def large_collections(find: Finder) -> list[str]:
+    runs = [find.newest("collections", "limit 128", "times 4", shape=shape) for shape in ("list", "hashes", "sets", "sorted-sets")]
+    return [table([f"on a node with {runs[0]['limit_mib']} MiB", "size of the elements", "peak resident memory", "counted against the ceiling", "serves after `kill -9`"],
+                  [[run["shape"].replace("-", " "), f"{run['data_mib']:,} MiB", f"{run['peak_resident_mib']} MiB", f"{run['counted_mib']} MiB",
+                    f"{run['restart_s']} s"] for run in runs]),
+            table(["command", "per second", "÷ Kvrocks", "÷ a short list", "read", "written"],
+                  [[f"`{name}`", f"{round(one['per_s'], -2):,.0f}", figure(one, "over_kvrocks"), figure(one, "over_short"),
+                    f"{one['read_bytes'] / 1e3:.1f} kB", f"{one['written_bytes'] / 1e3:.1f} kB"] for run in runs for name, one in run["commands"].items()])]
+
+
 def search(find: Finder) -> list[str]:
     nearest = [find.newest("search-vectors", vectors=size) for size in (1000, 10_000, 100_000)]
     lookups = {"tag": "@t:{$x}", "range": "@n:[$x,$x]"}
@@ -128,4 +138,4 @@ def backup(find: Finder) -> list[str]:
 
 
 FEATURES: dict[str, Callable[[Finder], list[str]]] = {
-    tables.__name__: tables for tables in (memory, tiering, search, security, distance, locks, queues, backup)}
+    tables.__name__: tables for tables in (memory, tiering, large_collections, search, security, distance, locks, queues, backup)}

@@ -15,7 +15,7 @@ import shutil
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -64,17 +64,17 @@ def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: i
 
 
 @contextlib.contextmanager
-def kvrocks(options: argparse.Namespace, directory: pathlib.Path, keys: int) -> Iterator[int]:
+def kvrocks(options: argparse.Namespace, directory: pathlib.Path, fill_at: Callable[[int], None], syncs: str = "no") -> Iterator[int]:
     port = free_ports(1)[0]
     settings = {"bind": "127.0.0.1", "port": port, "dir": directory / "kvrocks", "workers": 8, "rocksdb.compression": "no", "rocksdb.block_size": 4096,
                 "rocksdb.block_cache_size": options.limit // 2, "rocksdb.write_buffer_size": options.limit // 16, "rocksdb.wal_size_limit_mb": 0,
-                "rocksdb.wal_ttl_seconds": 0, "compaction-checker-cron": '""'}
+                "rocksdb.wal_ttl_seconds": 0, "rocksdb.write_options.sync": syncs, "compaction-checker-cron": '""'}
     (directory / "kvrocks.conf").write_text("".join(f"{name} {value}\n" for name, value in settings.items()))
     with subprocess.Popen([*limited(options, "kvrocks"), "kvrocks", "-c", directory / "kvrocks.conf"], stdout=subprocess.DEVNULL) as process:
         try:
             client = redis.Redis("127.0.0.1", port)
             wait_until(client.ping, "Kvrocks")
-            fill(port, keys)
+            fill_at(port)
             wait_until(lambda: client.info("rocksdb")["num_running_compactions"] == 0, "its compactions", 600, 1)
             yield port
         finally:
@@ -106,7 +106,7 @@ def cold(options: argparse.Namespace) -> None:
         figures = {"load_s": killed - began, "restart_s": time.monotonic() - killed, "peak_resident_mib": peak >> 20,
                    "counted_mib": node.client().info("memory")["mem_counted_for_evict"] >> 20}
         print(figures, flush=True)
-        peer = stack.enter_context(kvrocks(options, node.cluster.directory, keys)) if shutil.which("kvrocks") else None
+        peer = stack.enter_context(kvrocks(options, node.cluster.directory, lambda port: fill(port, keys))) if shutil.which("kvrocks") else None
         rounds = []
         for _ in range(options.rounds):
             one = {"cold": rate(node.resp_port, GET, keys), "p99": hot_p99(node.resp_port)}
