@@ -18,3 +18,4 @@ foreach(path ${tests})
 endforeach()
 set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded frameworks.test_search_libraries
   frameworks.test_fixtures frameworks.test_there_and_back PROPERTIES FIXTURES_REQUIRED node_modules)
+set_tests_properties(frameworks.test_celery PROPERTIES TIMEOUT 900)  # it works off a large backlog

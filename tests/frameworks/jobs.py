@@ -20,6 +20,13 @@ def square(number):
     return number * number
 
 
+def heavy(number, _ballast):
+    client = _redis()
+    client.setbit("done", number, 1)
+    if client.incr("runs") == 1_000:
+        kill_leader()
+
+
 def total(numbers):
     return sum(numbers)
 

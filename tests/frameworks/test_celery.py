@@ -2,6 +2,7 @@
 
 import gc
 import os
+import secrets
 import sys
 import time
 import unittest
@@ -16,7 +17,7 @@ def make_app(visibility_timeout_s=3600):
     app = Celery(broker=f"redis://127.0.0.1:{os.environ['PORT']}/1", backend=f"redis://127.0.0.1:{os.environ['OTHER_PORT']}/2")
     app.conf.task_acks_late = True
     app.conf.broker_transport_options = {"visibility_timeout": visibility_timeout_s, "unacked_mutex_expire": 1}
-    for job in (jobs.square, jobs.total, jobs.fail_twice, jobs.hang_the_first_time):
+    for job in (jobs.square, jobs.heavy, jobs.total, jobs.fail_twice, jobs.hang_the_first_time):
         app.task(job, name=job.__name__, shared=False, autoretry_for=(ValueError,), default_retry_delay=0)
     return app
 
@@ -54,6 +55,26 @@ class CeleryTest(FrameworkTest):
         wait_until(lambda: time.monotonic() > started + 1 and not broker.exists("unacked_mutex"), "the visibility timeout to pass")
         self.worker(visibility_timeout_s=1)
         self.assertEqual(result.get(timeout=150), 2)
+
+
+class BacklogTest(FrameworkTest):
+    """Each node has a fifth of the memory that the waiting tasks take."""
+
+    flags = ("--tiering", "yes")
+    memory_bytes = 160 << 20
+
+    def prepare(self, cluster):
+        for node in cluster.nodes:
+            node.started_by = ["prlimit", f"--data={self.memory_bytes}"]
+
+    def test_it_is_worked_off_through_a_kill_of_the_leader(self):
+        wait_until(lambda: self.redis.info("tiering")["tiering_in_force"], "tiering to be in force")
+        task, count = make_app().tasks["heavy"], 8_000
+        for number in range(count):
+            task.apply_async([number, secrets.token_hex(40_000)], ignore_result=True)
+        self.assertGreater(self.nodes[1].client(db=1).memory_usage("celery"), 5 * self.memory_bytes)
+        self.start(sys.executable, __file__, "worker", "3600")
+        wait_until(lambda: self.redis.bitcount("done") == count, "all tasks to have run", 400, 1)
 
 
 if __name__ == "__main__":

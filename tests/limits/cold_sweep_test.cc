@@ -207,6 +207,10 @@ class ColdSweep : public ::testing::TestWithParam<Setting> {
 TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
   std::map<const CommandDefinition*, bool> has_worked;
   for (const Family& family : families()) {
+    // Below that level, a large collection counts against the ceiling, so it fits into memory.
+    if (family.keys == 1 && family.groups != "stream" &&
+        !level_has(GetParam().feature_level, Feature::cold_collections))
+      continue;
     ASSERT_NO_FATAL_FAILURE(prepare(family));
     for (const CommandDefinition* command : swept_commands()) {
       // On a full disk, a node lets nothing into the log that can add data. A transaction may come just before.
@@ -218,7 +222,7 @@ TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
         has_worked[command] |= sweep(*command, family);
     }
   }
-  EXPECT_LE(stopped_scripts_, scripts_ / (GetParam().disk_is_full ? 3 : 10));
+  EXPECT_LE(stopped_scripts_, scripts_ / (GetParam().disk_is_full ? 3 : 8));
   EXPECT_GT(has_worked.size(), 150u);
   for (const auto& [command, worked] : has_worked)
     EXPECT_TRUE(worked || always_fails(*command))

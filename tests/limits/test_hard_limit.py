@@ -40,7 +40,8 @@ def read_families():
             families[-1].forms.append(Form(words[1], words[2] == "writes", words[3] == "works", requests := []))
         else:
             requests.append(words)
-    return families
+    # There are too few databases for the large collections. e2e/storage/test_large_collections.py has them under a limit.
+    return [family for family in families if not family.name.startswith(("one large", "one long list"))]
 
 
 def refusals_in(reply):
@@ -99,7 +100,7 @@ def in_script(requests):
 class HardLimit(ClusterTest):
     def setUp(self):
         self.families = read_families()
-        self.nodes = self.cluster(1, ["--tiering", "yes"], start=False)
+        self.nodes = self.cluster(1, ["--tiering", "yes", "--snapshot-compression", "no"], start=False)
         self.node = self.nodes[1]
         self.node.started_by = ["prlimit", "--core=0", f"--data={LIMIT_BYTES}"]
         self.node.data.mkdir()

@@ -43,6 +43,18 @@ std::vector<Words> sketch_of(int key) {
   return {{"pfadd", key_of(key), std::to_string(key)}, {"pfdebug", "TODENSE", key_of(key)}};
 }
 
+// Adds elements in requests of a hundred. `@` in an element stands for a long text.
+std::vector<Words> large_collection(const std::string& command, const Words& element) {
+  constexpr int element_bytes = 1'000;
+  std::vector<Words> all;
+  for (int i = 1; i <= family_bytes / element_bytes; ++i) {
+    if (i % 100 == 1) all.push_back({command, key_of(0)});
+    for (const std::string& word : element)
+      all.back().push_back(word == "@" && i > 2 ? text_of(i, element_bytes) : std::to_string(i));
+  }
+  return all;
+}
+
 // What a word of a synopsis stands for. Any other word in lower case is 1, which is also an element of each value.
 std::string meaning_of(const std::string& word, std::string_view group) {
   static const std::map<std::string, std::string> meanings{{"key", "@key"},
@@ -197,6 +209,16 @@ const std::vector<Family>& families() {
          Words add{"bf.insert", key_of(key), "CAPACITY", "35000", "ITEMS"};
          for (int i = 0; i < 100; ++i) add.push_back(std::to_string(key + i + 2));
          return All{add};
+       }},
+      {"one long list", "list", 1, [](int) { return large_collection("rpush", {"@"}); }},
+      {"one large hash", "hash", 1,
+       [](int) {
+         return large_collection("hset", {"field", "@"});
+       }},
+      {"one large set", "set", 1, [](int) { return large_collection("sadd", {"@"}); }},
+      {"one large sorted set", "sorted-set geo", 1,
+       [](int) {
+         return large_collection("zadd", {"score", "@"});
        }},
       {"streams", "stream", usual_keys,
        [](int key) { return stream_of(key, entries_of(usual_keys)); }},

@@ -24,15 +24,15 @@ TEST_P(TieringMutants, IsFound) {
                    seeds, options));
 }
 
-INSTANTIATE_TEST_SUITE_P(All, TieringMutants,
-                         ::testing::Values("cache-never-trimmed", "changes-digest",
-                                           "checkpoint-keeps-nothing",
-                                           "checkpoint-without-deadlines", "never-repairs",
-                                           "never-scrubs", "transfer-without-values",
-                                           "value-not-checked", "values-keep-old-key",
-                                           "increment-hides-only-next-part",
-                                           "increment-keeps-no-values", "increment-loses-its-base",
-                                           "increment-misses-deletion", "increment-misses-edit"));
+INSTANTIATE_TEST_SUITE_P(
+    All, TieringMutants,
+    ::testing::Values("cache-never-trimmed", "changes-digest", "checkpoint-keeps-nothing",
+                      "checkpoint-without-deadlines", "never-repairs", "never-scrubs",
+                      "leaf-ends-early", "leaf-loses-last-element", "checkpoint-keeps-no-leaves",
+                      "trim-keeps-sums", "transfer-without-values", "value-not-checked",
+                      "values-keep-old-key", "increment-hides-only-next-part",
+                      "increment-keeps-no-values", "increment-loses-its-base",
+                      "increment-misses-deletion", "increment-misses-edit"));
 
 }  // namespace
 }  // namespace coterie::trial

@@ -1,0 +1,187 @@
+// Where a block lives changes no reply, digest or estimate.
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <set>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <malloc.h>
+
+#include "coterie/server/state/containers/mover.h"
+#include "coterie/server/state/edits/slot_receiver.h"
+#include "coterie/server/state/edits/slot_sender.h"
+#include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/values/collection_trees.h"
+#include "tests/blocks/collection_requests.h"
+#include "tests/blocks/state_in_blocks.h"
+
+namespace coterie::state::blocks {
+namespace {
+
+struct MovingHeap final : Heap {
+  void* better_place(const void*, size_t bytes) override { return std::malloc(bytes); }
+  void vacate(void* piece) override { std::free(piece); }
+};
+
+struct Mix {
+  const char* name;
+  uint64_t block_bytes;
+  int64_t names;
+  bool has_feed = false;
+  uint16_t feature_level = feature_level_known;
+};
+
+void PrintTo(const Mix& mix, std::ostream* out) { *out << mix.name; }
+
+class RandomCollections : public ::testing::TestWithParam<Mix> {
+ protected:
+  // A view of a block that has left the cache then shows other bytes.
+  RandomCollections() { mallopt(M_PERTURB, 0x5a); }
+  ~RandomCollections() override { mallopt(M_PERTURB, 0); }
+
+  void run_on_both(const LogDriver::Words& words) {
+    for (TieredLog* one : {&plain_, &cold_}) one->log.now_ms += 3;
+    if (random_.chance(0.5)) {
+      WantedValues wanted;
+      const std::string request = encoded(words);
+      std::vector<std::string_view> args;
+      do {
+        want_values(cold_.log.state.data(), CommandView::trusted(request), wanted, args);
+        wanted.fetch();
+      } while (wanted.take_second_look());
+    }
+    ASSERT_TRUE(cold_.run(words) == plain_.run(words))
+        << fmt::format("{:.60}", fmt::join(words, " ")).substr(0, 300);
+  }
+
+  void change_form() {
+    using enum ValueSweep::Goal;
+    const uint64_t choice = random_.below(200);
+    cold_.values->limits.changing_bytes_max = choice % 2 == 0 ? 2'000 : UINT64_MAX;
+    cold_.values->limits.directory_bytes_max = choice == 0 ? 0 : UINT64_MAX;
+    if (choice < 40) cold_.sweep(store, choice % 2 == 0 ? 1'000 : 100'000);
+    if (choice == 40) cold_.sweep(load);
+    if (choice == 41) cold_.reload(0);
+    if (choice == 42 || choice == 43) cold_.reload(1);
+    if (choice == 44) frozen_ = cold_.log.state;
+    if (choice != 45) return;
+    frozen_ = {};
+    reclaim_all();
+    MovingHeap heap;
+    Mover::Bookmark bookmark;
+    Keyspace& keys = cold_.log.state.store_values_in(cold_.values);
+    for (bool is_done = false; !is_done;) {
+      Mover mover(heap, 50, bookmark);
+      is_done = keys.defragment(mover);
+    }
+  }
+
+  void move_slots() {
+    for (sender_.begin_round(cold_.log.state.data().keyspace); !sender_.round_ended();) {
+      ASSERT_TRUE(receiver_.take(sender_.next(20'000).view(), 0, cold_.values.get()));
+      cold_.values->trim();
+    }
+    ASSERT_EQ(receiver_.digest(), sender_.digest());
+  }
+
+  TieredLog plain_{GetParam().block_bytes, GetParam().feature_level};
+  TieredLog cold_{GetParam().block_bytes, GetParam().feature_level};
+  State frozen_;
+  SlotSender sender_{std::bitset<slots>().set()};
+  SlotReceiver receiver_{std::bitset<slots>().set()};
+  Random random_{7};
+};
+
+TEST_P(RandomCollections, GiveTheSameRepliesAndDigestsInBlocks) {
+  CollectionRequests requests(GetParam().block_bytes, GetParam().names);
+  if (GetParam().has_feed)
+    run_on_both({"feed", "create", "changes", "PREFIX", "{c}", "WHOLE", "10"});
+  std::set<LeafKind> kinds;
+  for (int i = 1; i <= 3'000; ++i) {
+    ASSERT_NO_FATAL_FAILURE(run_on_both(requests.next())) << i;
+    change_form();
+    if (i % 20 != 0) continue;
+    ASSERT_EQ(cold_.log.state.digest(), plain_.log.state.digest()) << i;
+    ASSERT_EQ(cold_.footprint(), plain_.footprint()) << i;
+    ASSERT_EQ(cold_.footprint().storable, plain_.footprint().storable) << i;
+    if (i % 300 == 0) ASSERT_NO_FATAL_FAILURE(move_slots()) << i;
+    cold_.values->visit([&](const StoredValue& one) {
+      if (one.is_block) kinds.insert(LeafType::of(one).kind);
+    });
+  }
+  EXPECT_GE(kinds.size(), leaf_kinds - (GetParam().feature_level < feature_level_known ? 1u : 0u));
+  cold_.sweep(ValueSweep::Goal::store, INT64_MAX);
+  EXPECT_EQ(cold_.footprint().unstored, 0u);
+  cold_.sweep(ValueSweep::Goal::load);
+  EXPECT_EQ(cold_.footprint().unstored, plain_.footprint().unstored);
+  EXPECT_EQ(cold_.footprint().directory, 0u);
+  cold_.reload(0);  // it computes all digests anew
+  EXPECT_EQ(cold_.log.state.digest(), plain_.log.state.digest());
+}
+
+constexpr Mix mixes[] = {
+    {"Tiny", 100, 1'000},
+    {"Usual", storable::block_bytes, 2'000},
+    {"UnderAFeed", 600, 600, true},
+    {"InAnOlderLog", 400, 400, false, first_level_of(Feature::cold_collections) - 1}};
+
+INSTANTIATE_TEST_SUITE_P(All, RandomCollections, ::testing::ValuesIn(mixes),
+                         ::testing::PrintToStringParamName());
+
+std::vector<ValueName> names_of_blocks(const Value& value) {
+  const CollectionTrees trees = CollectionTrees::of(value);
+  std::vector<ValueName> names;
+  for (auto at = trees.next_stored_leaf(0); at.leaf != nullptr;
+       at = trees.next_stored_leaf(at.end()))
+    names.push_back(tree::stored_leaf(at.leaf).block->name);
+  return names;
+}
+
+// Only then can a peer repair a block, and a returning follower keep its own.
+TEST(Blocks, HaveTheSameNamesWheneverTheyAreStored) {
+  TieredLog often(1'000), once(1'000);
+  Random random(1);
+  for (int i = 0; i < 4'000; ++i) {
+    const std::string name = fmt::format("{:030}", random.below(3'000));
+    for (const LogDriver::Words& words :
+         std::vector<LogDriver::Words>{{"lpush", "l", name},
+                                       {i % 4 == 0 ? "srem" : "sadd", "s", name},
+                                       {"zadd", "z", std::to_string(random.below(50)), name}}) {
+      often.run(words);
+      once.run(words);
+    }
+    if (i % 7 == 0) often.sweep();
+  }
+  often.sweep();
+  once.sweep();
+  for (const char* key : {"l", "s", "z"}) {
+    const auto own = names_of_blocks(often.value_of(key)),
+               other = names_of_blocks(once.value_of(key));
+    const auto is_shared = [&](const ValueName& name) {
+      return std::ranges::count(other, name) > 0;
+    };
+    EXPECT_GT(own.size(), 80u) << key;
+    EXPECT_GE(std::ranges::count_if(own, is_shared), std::ssize(own) * 95 / 100) << key;
+  }
+}
+
+TEST(Blocks, ADamagedSnapshotOfTreesIsRefused) {
+  TieredLog cold(200);
+  for (int i = 0; i < 40; ++i)
+    cold.run({"zadd", "z", std::to_string(i % 5), fmt::format("{:070}", i)});
+  cold.sweep();
+  cold.run({"zrem", "z", fmt::format("{:070}", 20)});
+  SnapshotSource source(cold.log.state, 1);
+  std::string bytes;
+  while (const auto piece = source.next(1 << 20)) bytes += piece->view();
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    std::string damaged = bytes;
+    damaged[at] ^= static_cast<char>(1 << at % 8);
+    SnapshotLoader loader(SnapshotLoader::Keep::all, std::make_shared<StoredValues>(), 1);
+    EXPECT_FALSE(loader.feed(damaged) && loader.finish()) << at;
+  }
+}
+
+}  // namespace
+}  // namespace coterie::state::blocks
