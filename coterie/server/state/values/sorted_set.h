@@ -97,11 +97,9 @@ class SortedSetValue {
   }
   // In the order of the members' hashes. That of a packed set is made for the call.
   MemberTree by_member() const;
-  const CowTree<ScoredByScore>& by_score() const {
-    return trees().by_score;
-  }  // REQUIRES: !is_packed()
-  std::optional<double> only_score()
-      const;  // none: the members have several. REQUIRES: !is_packed()
+  // REQUIRES for both: !is_packed()
+  const CowTree<ScoredByScore>& by_score() const { return trees().by_score; }
+  std::optional<double> only_score() const;  // none: the members have several
   bool has_stored_leaves() const {
     return !is_packed() &&
            (trees().by_member.has_stored_leaves() || trees().by_score.has_stored_leaves());
