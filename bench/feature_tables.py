@@ -78,7 +78,8 @@ def tiering(find: Finder) -> list[str]:
 
 def large_collections(find: Finder) -> list[str]:
     runs = [find.newest("collections", "limit 128", "times 4", shape=shape) for shape in ("list", "hashes", "sets", "sorted-sets")]
-    return [table([f"on a node with {runs[0]['limit_mib']} MiB", "size of the elements", "peak resident memory", "counted against the ceiling", "serves after `kill -9`"],
+    return [table([f"on a node with {runs[0]['limit_mib']} MiB", "size of the elements", "peak resident memory", "counted against the ceiling",
+                   "serves after `kill -9`"],
                   [[run["shape"].replace("-", " "), f"{run['data_mib']:,} MiB", f"{run['peak_resident_mib']} MiB", f"{run['counted_mib']} MiB",
                     f"{run['restart_s']} s"] for run in runs]),
             table(["command", "per second", "÷ Kvrocks", "÷ a short list", "read", "written"],
