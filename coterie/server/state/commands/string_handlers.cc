@@ -13,7 +13,8 @@ namespace coterie::state {
 
 namespace {
 
-// LCS reads no longer string, so it still finds each of its own in one piece. This is format.
+// With tiering, a larger bitmap is kept in pages. LCS needs its strings in one piece, and accepts none above this
+// size. The limit is part of the format, because it decides the form of a value.
 constexpr uint64_t whole_bitmap_bytes_max = 512u << 10;
 
 bool stores_pages(const Execution& x) {
