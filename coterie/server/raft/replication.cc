@@ -158,7 +158,9 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
 
 void Raft::send_heartbeat(Progress& peer, Turn& turn) {
   peer.round_wanted = false;
-  const Index held = peer.member.witness ? held_with_data() : Index();
+  // A replica that a change replaces has no progress any more, but is a voter until that is committed.
+  const bool may_drop = peer.member.witness && membership_index() <= commit_;
+  const Index held = may_drop ? held_with_data() : Index();
   held_with_data_ = std::max(held_with_data_, held);
   send(peer.member, term(),
        Heartbeat{std::min(commit_, peer.match), round_, held, holds_up_reads(peer)}, turn);
