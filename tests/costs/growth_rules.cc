@@ -31,8 +31,6 @@ constexpr Shortfall known[] = {
     {"sharded", ".*", "rename|renamenx"},
     {"under_a_feed", "list", "ltrim @key 1 -2"},
     {"tiered", "string|document|vector set|filter", ".*"},
-    // Without a cache, a field costs a block unless it is in one of the few that were used last.
-    {"tiered", "timed hash", "dump|hgetall|hkeys|hvals", true},
     {"tiered", "sorted set", "zremrangebylex"},  // with unequal scores, a binary search in blocks
 };
 

@@ -15,7 +15,6 @@ bool grows_in_redis(std::string_view family, const std::string& request);
 struct Shortfall {
   std::string_view setting;         // those of "plain" hold in all settings
   const char *families, *requests;  // regular expressions
-  bool is_steep = false;            // between these sizes, its work grows even faster than the data
 };
 std::span<const Shortfall> shortfalls();
 const Shortfall* known_shortfall(std::string_view setting, std::string_view family,

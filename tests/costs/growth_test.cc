@@ -151,7 +151,7 @@ class Growth : public ::testing::TestWithParam<GrowthSetting> {
     if (excess(small, large, may_grow).empty()) return;
     const Shortfall* known = known_shortfall(GetParam().name, family.name, text);
     met_.insert(known);
-    if (known == nullptr || (!known->is_steep && !excess(small, large, true).empty()))
+    if (known == nullptr || !excess(small, large, true).empty())
       ADD_FAILURE() << fmt::format("{}: {}{}", family.name, text, excess(small, large, may_grow));
   }
 

@@ -147,6 +147,9 @@ class ElementForecast {
     if (value_.is(ValueType::paged_string)) return want_pages();
     if (const auto named = named_words(command_, args_)) return want_named(*named);
     if (const auto range = AskedRange::of(needs, args_)) return want_range(*range);
+    if (needs == Needs::all_elements && value_.is(ValueType::hash) &&
+        value_.hash().is_listed_by_place())
+      return trees_.want_by_place(0, size_, wanted_);
     if (needs == Needs::all_elements) return trees_.want_ranks(0, size_, wanted_);
     if (needs == Needs::scanned_elements) return want_scanned();
     if (value_.is(ValueType::hash) || value_.is(ValueType::set)) return;

@@ -109,7 +109,7 @@ void RdbKeys::want_values(size_t bytes, WantedValues& wanted) const {
   if (value_)
     want_content(value_->value(), 0, 0, wanted);  // a stream ends with the id of its first entry
   const uint64_t own =
-      value_ ? want_content(value_->value(), value_->next_rank(), most, wanted) : 0;
+      value_ ? want_listing(value_->value(), value_->next_rank(), most, wanted) : 0;
   if (stage_ == Stage::keys && own < most)
     want_records(keyspace_, db_, slot_, rank_, most - own, wanted);
 }

@@ -134,13 +134,53 @@ void write_hash(const Value& value, const Range& range, ReplyBuilder& reply) {
   });
 }
 
-void reply_hash(Execution& x, ReplyHeader header, WriteElements write) {
+// The same for a hash that is_listed_by_place().
+class FieldsByPlace final : public LargeReply {
+ public:
+  FieldsByPlace(Value hash, int64_t now_ms, bool with_fields, bool with_values)
+      : value_(std::move(hash)),
+        now_ms_(now_ms),
+        with_fields_(with_fields),
+        with_values_(with_values) {}
+
+  Cost cost() const override {
+    return {value_.elements(), value_.content_bytes() / value_.elements() * live()};
+  }
+  bool keeps_long_strings() const override { return true; }
+
+  bool write(uint64_t elements, ReplyBuilder& reply) override {
+    if (next_ == 0) with_fields_&& with_values_ ? reply.map(live()) : reply.array(live());
+    const uint64_t count = std::min(elements, value_.elements() - next_);
+    value_.hash().visit_by_place(next_, count, [&](const FieldText& one, int64_t deadline_ms) {
+      if (deadline_ms <= now_ms_) return;
+      if (with_fields_) reply.bulk(one.field.view());
+      if (with_values_) reply.bulk(one.value.view());
+    });
+    return (next_ += count) == value_.elements();
+  }
+
+ private:
+  uint64_t live() const { return value_.elements() - value_.hash().expired(now_ms_); }
+
+  const Value value_;
+  const int64_t now_ms_;
+  const bool with_fields_, with_values_;
+  uint64_t next_ = 0;
+};
+
+template <bool fields, bool values>
+void reply_hash(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
-  if (record) reply_elements(x, *record, header, write);
+  if (!record) return;
+  if (*record != nullptr && (*record)->has_field_deadlines() && x.has(Feature::cold_collections) &&
+      !(*record)->value.is_stored() && (*record)->value.hash().is_listed_by_place())
+    return x.reply_large<FieldsByPlace>((*record)->value, x.now_ms(), fields, values);
+  reply_elements(x, *record, fields && values ? &ReplyBuilder::map : &ReplyBuilder::array,
+                 write_hash<fields, values>);
 }
-void hgetall(Execution& x) { reply_hash(x, &ReplyBuilder::map, write_hash<true, true>); }
-void hkeys(Execution& x) { reply_hash(x, &ReplyBuilder::array, write_hash<true, false>); }
-void hvals(Execution& x) { reply_hash(x, &ReplyBuilder::array, write_hash<false, true>); }
+void hgetall(Execution& x) { reply_hash<true, true>(x); }
+void hkeys(Execution& x) { reply_hash<true, false>(x); }
+void hvals(Execution& x) { reply_hash<false, true>(x); }
 
 void hincrby(Execution& x) {
   const auto amount = integer_arg(x, 2);

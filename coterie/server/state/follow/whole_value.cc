@@ -44,7 +44,7 @@ class WholeValue : public ValueCommands {
   bool has_next_values(CommandWriter& out) const {
     return out.has_values([&](WantedValues& wanted) {
       want_content(value_, 0, 0, wanted);  // a stream ends with the id of its first entry
-      if (dump_) want_content(value_, dump_->next_rank(), dump_step_bytes, wanted);
+      if (dump_) want_listing(value_, dump_->next_rank(), dump_step_bytes, wanted);
     });
   }
 
@@ -91,7 +91,7 @@ class AllElements : public ValueCommands {
 
   Progress write(CommandWriter& out) override {
     const auto want = [&](WantedValues& wanted) {
-      want_content(value_, rank_, dump_step_bytes, wanted);
+      want_listing(value_, rank_, dump_step_bytes, wanted);
     };
     const uint64_t step = 1 + dump_step_bytes / CollectionTrees::of(value_).average_element_bytes();
     for (uint64_t end = rank_; rank_ < value_.elements(); ++rank_) {
@@ -116,8 +116,11 @@ class AllElements : public ValueCommands {
       const uint64_t offset = rank_ * PagedString::page_bytes;
       return out.command("SETRANGE", key_, offset, value_.as<PagedString>().piece_at(offset));
     }
-    const FieldText one = value_.hash().at(rank_);
-    write_field(out, key_, value_.hash(), one, target_);
+    const HashValue& hash = value_.hash();
+    const auto write = [&](const FieldText& one, int64_t = 0) {
+      write_field(out, key_, hash, one, target_);
+    };
+    hash.is_listed_by_place() ? hash.visit_by_place(rank_, 1, write) : write(hash.at(rank_));
   }
 
   const std::string_view key_;

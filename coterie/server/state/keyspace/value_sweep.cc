@@ -163,7 +163,7 @@ void want_records(const Keyspace& keys, uint8_t db, uint16_t slot, uint64_t rank
                   uint64_t bytes_max, WantedValues& wanted) {
   uint64_t bytes = 0;
   const auto want = [&](const Record& record) {
-    bytes += want_content(record.value, 0, bytes_max - bytes, wanted);
+    bytes += want_listing(record.value, 0, bytes_max - bytes, wanted);
     return bytes < bytes_max;
   };
   for (; db < databases && bytes < bytes_max; ++db, slot = 0) {

@@ -322,6 +322,7 @@ Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level, rdb::Target targ
     }
   }
   out_.length(end_ - next_);
+  if (by_place_at_ms_) next_ = 0;
 }
 
 void Dump::begin_document() {
@@ -336,6 +337,8 @@ void Dump::begin_document() {
 void Dump::begin_hash(int64_t now_ms) {
   const HashValue& hash = value_.hash();
   next_ = hash.expired(now_ms);
+  if (hash.is_listed_by_place() && level_has(feature_level_, Feature::cold_collections))
+    by_place_at_ms_ = now_ms;
   const int64_t first = hash.deadline_ms(hash.at(next_).field.view());
   if (first == no_deadline || !target_.has_field_deadlines()) return out_.byte(plain_hash);
   first_deadline_ms_ = first;
@@ -422,7 +425,14 @@ bool Dump::advance(uint64_t elements) {
       });
       break;
     case ValueType::hash:
-      value_.hash().visit(first, count, [&](const FieldText& field) { write_field(field); });
+      if (by_place_at_ms_) {
+        value_.hash().visit_by_place(first, count,
+                                     [&](const FieldText& field, int64_t deadline_ms) {
+                                       if (deadline_ms > *by_place_at_ms_) write_field(field);
+                                     });
+      } else {
+        value_.hash().visit(first, count, [&](const FieldText& field) { write_field(field); });
+      }
       break;
     case ValueType::stream: {
       const Stream& stream = value_.stream().get();

@@ -59,7 +59,9 @@ class Dump {
   uint16_t version_ = rdb::version_of_redis_6;
   uint64_t next_ = 0, end_ = 0;    // ranks of elements; of a stream those of its blocks
   int64_t first_deadline_ms_ = 0;  // of the fields of a hash; 0: none is written
-  json::PrintPosition printed_;    // of a document
+  std::optional<int64_t>
+      by_place_at_ms_;           // the time by which fields expire, if they are taken by place
+  json::PrintPosition printed_;  // of a document
 };
 
 // The value of any bytes, or the text of the error reply. It has no elements if it is a hash whose

@@ -123,7 +123,9 @@ void CollectionTrees::amend(Footprint& bytes, bool can_be_stored_whole) const {
     uint64_t element_bytes = one.type->element_bytes;
     if (kind == LeafKind::by_score) {
       size += texts_->bytes;
-      in_memory += texts_->slabs - part.slab_bytes;
+      const bool is_half_built = count < trees_[0].size();
+      in_memory += is_half_built ? texts_->slabs / trees_[0].size() * (count - part.elements)
+                                 : texts_->slabs - part.slab_bytes;
     } else if (kind == LeafKind::field_deadlines) {
       size += count * field_bytes;
       element_bytes += field_bytes;
@@ -202,6 +204,15 @@ void CollectionTrees::want_ranks(uint64_t first, uint64_t count, WantedValues& w
   const uint64_t expiring = last.size() - std::min(last.size(), first);
   if (count > expiring)
     visit_leaves_of(*trees_[0].root, first + expiring - last.size(), count - expiring, wanted,
+                    want);
+}
+
+void CollectionTrees::want_by_place(uint64_t first, uint64_t count, WantedValues& wanted) const {
+  const auto want = [&](const tree::Node* leaf, unsigned, unsigned) { want_leaf(leaf, wanted); };
+  visit_leaves_of(*trees_[1].root, first, count, wanted, want);
+  const uint64_t expiring = trees_[1].size() - std::min(trees_[1].size(), first);
+  if (count > expiring)
+    visit_leaves_of(*trees_[0].root, first + expiring - trees_[1].size(), count - expiring, wanted,
                     want);
 }
 

@@ -50,6 +50,7 @@ class CollectionTrees {
 
   // For a reader of so many elements, in the order in which the value's commands count them.
   void want_ranks(uint64_t first, uint64_t count, WantedValues& wanted) const;
+  void want_by_place(uint64_t first, uint64_t count, WantedValues& wanted) const;  // of a hash
   // For a reader of one tree after the other. Returns about how many bytes it gets.
   uint64_t want_positions(uint64_t first, uint64_t bytes_max, WantedValues& wanted) const;
   // For a search for this field or member. False: that would wait for the disk now.

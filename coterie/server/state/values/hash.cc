@@ -171,6 +171,22 @@ int64_t HashValue::last_deadline_ms() const {
   return has_deadlines() && expiring_size() == size() ? deadline_at(size() - 1) : no_deadline;
 }
 
+bool HashValue::is_listed_by_place() const {
+  return has_deadlines() && content_bytes() > storable::collection_bytes_max;
+}
+
+void HashValue::visit_by_place(uint64_t first, uint64_t count,
+                               const std::function<void(const FieldText&, int64_t)>& visit) const {
+  if (count == 0) return;
+  trees().expiring.visit(first, [&](const ExpiringField& one) {
+    return visit(one.text(), one.deadline_ms), --count > 0;
+  });
+  if (count == 0) return;
+  trees().persistent.visit(first - std::min(first, expiring_size()), [&](const HashField& one) {
+    return visit(one.text(), no_deadline), --count > 0;
+  });
+}
+
 HashValue HashValue::sorted_by_place() const {
   HashValue sorted = *this;
   if (is_packed()) sorted.form_.packed().sort_by_place();
@@ -244,6 +260,7 @@ uint64_t HashValue::heap_bytes() const {
   constexpr estimate::Tree persistent{40, 63}, expiring{48, 63}, by_deadline{32, 64};
   const uint64_t count = size(), bytes = text_bytes();
   if (is_packed() && Packed::is_small(count, bytes)) return fields().heap_bytes();
+  if (count == 0) return holder_bytes;  // it is about to arrive tree by tree
   const bool may_be_packed =
       is_packed() || (trees().texts.too_long == 0 && Packed::fits(count, bytes));
   const uint64_t timed = expiring_size();

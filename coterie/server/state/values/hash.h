@@ -122,6 +122,13 @@ class HashValue {
                     [&](const HashField& one, int64_t) { return visit(one.text()), --count > 0; });
     }
   }
+  // In the order of ranks, each field of such a hash could cost a block (docs/decisions/0117-blocks.md). So
+  // whoever wants all fields takes them by place.
+  bool is_listed_by_place() const;
+  // Calls visit(field, deadline) for up to `count` fields from that position, also for expired ones. Those with
+  // a deadline come first. REQUIRES: is_listed_by_place()
+  void visit_by_place(uint64_t first, uint64_t count,
+                      const std::function<void(const FieldText&, int64_t)>& visit) const;
   HashValue sorted_by_place() const;
   Part persistent_fields() const { return {*this, false}; }
   Part expiring_fields() const { return {*this, true}; }

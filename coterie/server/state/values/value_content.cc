@@ -99,6 +99,17 @@ uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_m
   return bytes;
 }
 
+uint64_t want_listing(const Value& value, uint64_t first, uint64_t bytes_max,
+                      WantedValues& wanted) {
+  if (!value.has_stored_leaves() || !value.is(ValueType::hash) ||
+      !value.hash().is_listed_by_place())
+    return want_content(value, first, bytes_max, wanted);
+  const CollectionTrees trees = CollectionTrees::of(value);
+  const uint64_t each = trees.average_element_bytes(), size = value.elements();
+  trees.want_by_place(first, bytes_max / each + 1, wanted);
+  return (size - std::min(size, first)) * each;
+}
+
 bool is_in_memory(const Value& value) {
   if (!value.has_stored_leaves()) return !value.is_stored() || value.stored().is_cached();
   WantedValues wanted;

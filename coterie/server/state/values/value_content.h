@@ -24,6 +24,8 @@ ValueName name_of_content(std::string_view content);
 // Returns roughly how many bytes the reader gets from it, stored or not.
 uint64_t want_content(const Value& value, uint64_t first_block, uint64_t bytes_max,
                       WantedValues& wanted);
+// The same for a reader that takes the fields of a hash by place if it is_listed_by_place().
+uint64_t want_listing(const Value& value, uint64_t first, uint64_t bytes_max, WantedValues& wanted);
 bool is_in_memory(const Value& value);  // as far as want_content() without a limit looks
 // For a reader of `count` entries of a stream.
 void want_blocks(const StreamEntries& entries, const StreamRange& range, StreamOrder order,
