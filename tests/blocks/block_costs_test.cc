@@ -3,9 +3,11 @@
 #include <gmock/gmock.h>
 
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/edits/edit_writer.h"
 #include "coterie/server/state/edits/slot_receiver.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/rdb/dump.h"
 #include "coterie/server/state/rewrite_budget.h"
 #include "tests/blocks/state_in_blocks.h"
 
@@ -245,6 +247,77 @@ TEST_F(BlockCosts, ABackupIsWrittenAndLoadedInOnePassWithinTheLimits) {
   EXPECT_LT(storage.blocking_reads, values->size() / 20);
   EXPECT_LT(storage.read_bytes, bytes / 4 * 5);
   EXPECT_LT(restored.storage.written_bytes + restored.storage.read_bytes, bytes / 4 * 5);
+}
+
+TEST_F(BlockCosts, CollectionsWithTwoOrdersMoveInOnePassAndCanBeCopiedHalfWay) {
+  fill("zadd", [](int i) { return std::to_string(i); });
+  for (int i = 0; i < elements; ++i) {
+    run({"hsetex", "timed", "EX", std::to_string(9'000 + i), "FIELDS", "1", std::to_string(i),
+         std::string(100, 'v')});
+  }
+  sweep();
+  values->limits.unstored_bytes_max = 200'000;
+  const auto all = std::bitset<slots>().set();
+  SlotSender sender(all);
+  SlotReceiver receiver(all);
+  std::vector<SlotReceiver> half_way;
+  forget_counts();
+  int pieces = 0;
+  for (sender.begin_round(log.state.data().keyspace); !sender.round_ended(); ++pieces) {
+    ASSERT_TRUE(receiver.take(sender.next(50'000).view(), 0, values.get()));
+    ASSERT_LE(receiver.footprint().unstored, 3'000'000u);
+    if (pieces % 23 == 0) half_way.push_back(receiver);
+  }
+  EXPECT_EQ(receiver.digest(), sender.digest());
+  EXPECT_LT(storage.read_bytes, 4 * log.state.data().keyspace.footprint().nominal);
+  for (const SlotReceiver& original : half_way) {
+    SlotReceiver copy(all);
+    SlotReceiver::Copier copier(original);
+    while (const auto piece = copier.next(50'000)) ASSERT_TRUE(copy.take(piece->view(), 0));
+    copy.note_revision(original.highest_revision());
+    Digest of_copy, of_original;
+    copy.add_to(of_copy);
+    original.add_to(of_original);
+    EXPECT_EQ(of_copy.value(), of_original.value());
+    EXPECT_EQ(copy.footprint(), original.footprint());
+  }
+}
+
+TEST_F(BlockCosts, TreesThatHaveOnlyBegunHaveASizeAndCannotBeClosed) {
+  for (const ValueType type : {ValueType::sorted_set, ValueType::hash}) {
+    PayloadBuilder bytes;
+    EditWriter out(bytes, 1'000);
+    out.put(EditKind::open_new, uint8_t{0}, std::string_view("key"), static_cast<uint8_t>(type),
+            uint64_t{1}, no_deadline);
+    constexpr uint64_t one = 1;
+    type == ValueType::hash ? out.put(EditKind::begin_trees, 3 * one, one, one, one)
+                            : out.put(EditKind::begin_trees, 2 * one, one, one);
+    SlotReceiver receiver(std::bitset<slots>().set());
+    ASSERT_TRUE(receiver.take(bytes.take().view(), 0));
+    EXPECT_LT(receiver.footprint().heap, 10'000u);
+    out.put(EditKind::close_key);
+    EXPECT_FALSE(receiver.take(bytes.view(), 0));
+  }
+}
+
+TEST_F(BlockCosts, ALargeHashWithDeadlinesIsListedInOnePassWithoutItsExpiredFields) {
+  for (int i = 0; i < elements; ++i) {
+    run({"hsetex", "timed", "EX", std::to_string(9'000 + i), "FIELDS", "1", std::to_string(i),
+         std::string(100, 'v')});
+  }
+  run({"hset", "timed", "lasting", "v"});
+  sweep();
+  const Record& record = *log.state.data().keyspace.find(0, KeyPlace("timed"), 0);
+  forget_counts();
+  EXPECT_TRUE(run({"hvals", "timed"}).starts_with("*" + std::to_string(elements + 1)));
+  Dump dump(record.value, record.value.hash().first_deadline_ms() + 4'500);
+  while (!dump.advance(100)) continue;
+  EXPECT_LT(storage.read_bytes, 3 * record.value.content_bytes());
+  const Result<Value> restored = restore_value(dump.take(), 0);
+  ASSERT_TRUE(restored);
+  EXPECT_EQ(
+      restored->elements(),
+      elements + 1 - record.value.hash().expired(record.value.hash().first_deadline_ms() + 4'500));
 }
 
 TEST_F(BlockCosts, ASlotMovesWithinTheLimitsAndItsLaterRoundsReadWhatHasChanged) {

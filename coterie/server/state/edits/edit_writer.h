@@ -26,6 +26,7 @@ enum class EditKind : uint8_t {
   remove_element = 15,
   set_node = 16,  // of a document
   remove_node = 17,
+  begin_trees = 18,  // values/tree_frames.h
   stream_counters = 20,
   set_block = 21,
   remove_block = 22,
@@ -37,6 +38,7 @@ enum class EditKind : uint8_t {
   remove_consumer = 28,
   set_pending = 29,
   remove_pending = 30,
+  leaf_elements = static_cast<uint8_t>(snapshot::FrameKind::leaf_elements),
 };
 
 class EditWriter {
@@ -62,6 +64,7 @@ class EditWriter {
     frame_.begin(static_cast<snapshot::FrameKind>(edit));
     return frame_;
   }
+  snapshot::FrameWriter& frame() { return frame_; }  // for an edit that is a frame of a snapshot
   void end(std::string_view tail = {}) {
     out_.append(tail);
     frame_.end();

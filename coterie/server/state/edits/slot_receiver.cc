@@ -8,7 +8,6 @@
 #include "coterie/server/state/edits/value_edits.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/values/stream.h"
-#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -78,6 +77,7 @@ bool SlotReceiver::take_whole_edits(std::string_view& bytes, int64_t now_ms) {
 }
 
 bool SlotReceiver::apply(EditKind edit, snapshot::FrameReader& in, int64_t now_ms) {
+  if (open_ && (open_->trees || edit == EditKind::begin_trees)) return fill_trees(edit, in);
   if (open_)
     return edit == EditKind::close_key ? close_key(now_ms) : apply_edit(edit, in, open_->value);
   if (edit != EditKind::remove_key) return open_key(edit, in);
@@ -104,6 +104,19 @@ bool SlotReceiver::open_key(EditKind edit, snapshot::FrameReader& in) {
   return true;
 }
 
+bool SlotReceiver::fill_trees(EditKind edit, snapshot::FrameReader& in) {
+  Value& value = open_->value;
+  std::optional<TreeReader>& trees = open_->trees;
+  if (!trees) {
+    const auto positions = in.get<uint64_t>();
+    return (value.is(ValueType::sorted_set) || value.is(ValueType::hash)) &&
+           value.elements() == 0 && positions > 0 &&
+           trees.emplace().read_sizes(in, value, positions);
+  }
+  if (edit != EditKind::leaf_elements || !trees->read_elements(in, value)) return false;
+  return trees->positions_missing() > 0 || std::exchange(trees, std::nullopt)->complete(value);
+}
+
 bool SlotReceiver::close_key(int64_t now_ms) {
   if (open_->value.elements() == 0) return false;
   store_if_short();
@@ -120,7 +133,8 @@ void SlotReceiver::store_if_short() {
   const uint64_t first_block = std::exchange(open_->blocks_done, blocks_in(open_->value));
   if (values_ != nullptr && footprint().unstored > std::min(values_->limits.unstored_bytes_max,
                                                             arriving_unstored_bytes_max))
-    ValueSweep(*values_, ValueSweep::Goal::store).move_whole(open_->value, first_block);
+    ValueSweep(*values_, ValueSweep::Goal::store)
+        .move_whole(open_->value, first_block, open_->trees.has_value());
 }
 
 std::optional<Value> SlotReceiver::take_out(uint8_t db, const KeyPlace& place) {
@@ -168,9 +182,7 @@ SlotReceiver::Copier::~Copier() = default;
 
 void SlotReceiver::Copier::want_values(size_t work_max, WantedValues& wanted) const {
   if (!keys_->round_ended()) return keys_->want_values(work_max, wanted);
-  if (original_.open_)
-    want_content(original_.open_->value, open_value_ != nullptr ? open_value_->blocks_done() : 0,
-                 work_max, wanted);
+  if (open_value_ != nullptr) open_value_->want_values(original_.open_->value, work_max, wanted);
 }
 
 std::optional<Payload> SlotReceiver::Copier::next(size_t work_max) {
@@ -181,7 +193,9 @@ std::optional<Payload> SlotReceiver::Copier::next(size_t work_max) {
     if (open_value_ == nullptr) {
       out.put(EditKind::open_new, open->db, open->key.view(),
               static_cast<uint8_t>(open->value.type()), open->revision.value, open->deadline_ms);
-      open_value_ = edits_from_empty(open->value);
+      open_value_ = open->trees ? tree_edits(open->value, open->trees->missing())
+                                : edits_from_empty(open->value);
+      return bytes.take();  // so that its first blocks are fetched ahead too
     }
     open_key_written_ = open_value_->write(out);
     return bytes.take();

@@ -12,6 +12,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/edits/edit_writer.h"
 #include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/values/tree_frames.h"
 
 namespace coterie::state {
 
@@ -71,12 +72,14 @@ class SlotReceiver {
     Value value;
     Revision revision;
     int64_t deadline_ms = no_deadline;
-    uint64_t blocks_done = 0;  // of a stream: store_if_short() has seen them
+    uint64_t blocks_done = 0;              // of a stream: store_if_short() has seen them
+    std::optional<TreeReader> trees = {};  // while they are being filled
   };
 
   bool take_whole_edits(std::string_view& bytes, int64_t now_ms);
   bool apply(EditKind edit, snapshot::FrameReader& in, int64_t now_ms);
   bool open_key(EditKind edit, snapshot::FrameReader& in);
+  bool fill_trees(EditKind edit, snapshot::FrameReader& in);
   bool close_key(int64_t now_ms);
   void store_if_short();
   std::optional<Value> take_out(uint8_t db, const KeyPlace& place);

@@ -91,11 +91,14 @@ Payload SlotSender::next(size_t work_max) {
 }
 
 void SlotSender::want_values(size_t work_max, WantedValues& wanted) const {
-  uint64_t bytes = 0, rank = at_.after, block = value_ != nullptr ? value_->blocks_done() : 0;
+  uint64_t bytes = 0, rank = at_.after;
+  const ValueEdits* begun = value_.get();
   for (size_t i = next_table_; i < tables_.size() && bytes < work_max; ++i, rank = 0) {
     if (rank >= tables_[i].after.size()) continue;
     tables_[i].after.visit(rank, [&](const SharedRecord& record) {
-      bytes += want_content(record->value, std::exchange(block, 0), work_max - bytes, wanted);
+      bytes += begun != nullptr ? begun->want_values(record->value, work_max - bytes, wanted)
+                                : want_content(record->value, 0, work_max - bytes, wanted);
+      begun = nullptr;
       return bytes < work_max;
     });
   }

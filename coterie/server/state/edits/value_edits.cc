@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <numeric>
 
 #include "coterie/server/state/edits/tree_changes.h"
+#include "coterie/server/state/values/tree_frames.h"
+#include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
@@ -36,6 +39,39 @@ class WholeValueEdits : public ValueEdits {
   const Value& value_;
   uint64_t written_ = 0;
   snapshot::ElementWriter::Bookmark bookmark_;
+};
+
+class TreeEdits : public ValueEdits {
+ public:
+  TreeEdits(const Value& value, std::span<const uint64_t> missing)
+      : trees_(CollectionTrees::of(value)), missing_(missing) {}
+
+  bool write(EditWriter& out) override {
+    if (!std::exchange(has_begun_, true)) write_sizes(out);
+    while (position_ < trees_.positions()) {
+      if (!out.has_room()) return false;
+      position_ = write_leaves(out.frame(), trees_, position_, 0);
+    }
+    return true;
+  }
+  uint64_t want_values(const Value&, uint64_t bytes_max, WantedValues& wanted) const override {
+    return trees_.want_positions(position_, bytes_max + snapshot::FrameWriter::tail_bytes_least,
+                                 wanted);
+  }
+
+ private:
+  void write_sizes(EditWriter& out) const {
+    snapshot::FrameWriter& frame = out.begin(EditKind::begin_trees);
+    frame.put(std::accumulate(missing_.begin(), missing_.end(), trees_.positions()));
+    for (size_t i = 0; i < trees_.all().size(); ++i)
+      frame.put(trees_.all()[i].size() + (missing_.empty() ? 0 : missing_[i]));
+    out.end();
+  }
+
+  const CollectionTrees trees_;
+  const std::span<const uint64_t> missing_;
+  uint64_t position_ = 0;
+  bool has_begun_ = false;
 };
 
 uint64_t length_of_either_string(const Value& value) {
@@ -209,7 +245,18 @@ bool apply_remove_element(FrameReader& in, Value& value) {
 
 }  // namespace
 
+uint64_t ValueEdits::want_values(const Value& value, uint64_t bytes_max,
+                                 WantedValues& wanted) const {
+  return want_content(value, blocks_done(), bytes_max, wanted);
+}
+
+std::unique_ptr<ValueEdits> tree_edits(const Value& value, std::span<const uint64_t> missing) {
+  return std::make_unique<TreeEdits>(value, missing);
+}
+
 std::unique_ptr<ValueEdits> edits_from_empty(const Value& value) {
+  // In one order, each element would cost a block of the other. There are blocks only from level 18 on.
+  if (value.has_stored_leaves() && has_two_orders(value)) return tree_edits(value);
   // The elements of a stream in a snapshot must agree with each other, which those of a half-edited one
   // need not do.
   if (value.is(ValueType::stream)) return stream_edits(StreamValue().get(), value.stream().get());

@@ -4,11 +4,14 @@
 #pragma once
 
 #include <memory>
+#include <span>
 
 #include "coterie/server/state/edits/edit_writer.h"
 #include "coterie/server/state/values/value.h"
 
 namespace coterie::state {
+
+class WantedValues;
 
 // The values outlive it, and do not change.
 class ValueEdits {
@@ -17,10 +20,14 @@ class ValueEdits {
   // Goes on while `out` has room. True: all are written.
   virtual bool write(EditWriter& out) = 0;
   virtual uint64_t blocks_done() const { return 0; }  // of a stream, or elements of a whole value
+  // As want_content(), for the next edits that lead to this value.
+  virtual uint64_t want_values(const Value& value, uint64_t bytes_max, WantedValues& wanted) const;
 };
 
 // They begin with an empty value of the type. `value` may be one that is only half edited.
 std::unique_ptr<ValueEdits> edits_from_empty(const Value& value);
+// The same for a collection, tree by tree. `missing`: of each tree, if the value is only half built.
+std::unique_ptr<ValueEdits> tree_edits(const Value& value, std::span<const uint64_t> missing = {});
 // nullptr: there are none, or edits_from_empty() is cheaper.
 std::unique_ptr<ValueEdits> edits_between(const Value& before, const Value& after);
 // False: the edit is malformed, or does not fit the value, which may have changed all the same.

@@ -58,6 +58,12 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
   frame.end();
 }
 
+bool is_written_by_trees(const StateData& state, const Value& value, uint32_t checkpoint) {
+  if (!state.has(Feature::cold_collections)) return false;
+  if (checkpoint != 0) return value.has_stored_leaves();
+  return state.settings.tiering && has_two_orders(value) && !value.can_be_stored();
+}
+
 void write_record_by_trees(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
                            uint32_t checkpoint,
                            std::span<const std::shared_ptr<search::Index>> indexes) {

@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "coterie/server/state/search/index.h"
-#include "coterie/server/state/snapshot/tree_frames.h"
 #include "coterie/server/state/values/record.h"
 #include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/tree_frames.h"
 
 namespace coterie::state {
 
@@ -17,6 +17,8 @@ struct StateData;
 void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
                          uint32_t checkpoint,
                          std::span<const std::shared_ptr<search::Index>> indexes);
+// `checkpoint`: 0 if the snapshot is none.
+bool is_written_by_trees(const StateData& state, const Value& value, uint32_t checkpoint);
 // The first frame of a value that is_written_by_trees().
 void write_record_by_trees(snapshot::FrameWriter& frame, uint8_t db, const Record& record,
                            uint32_t checkpoint,

@@ -146,7 +146,8 @@ void SortedSetValue::pack_if_small() {
 uint64_t SortedSetValue::heap_bytes() const {
   constexpr uint64_t trees_bytes = 48;
   constexpr estimate::Tree nodes{32, 63};
-  const uint64_t count = size();
+  // While a set arrives tree by tree, the second tree may be shorter, and both may be empty.
+  const uint64_t count = is_packed() ? size() : std::max<uint64_t>(trees().by_member.size(), 1);
   if (is_packed() && count <= PackedMembers::small_members_max) return form_.packed().heap_bytes();
   const uint64_t bytes = is_packed() ? form_.packed().member_bytes() : trees().texts.bytes;
   const bool fits =

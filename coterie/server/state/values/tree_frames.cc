@@ -1,11 +1,10 @@
 // See tree_frames.h.
-#include "coterie/server/state/snapshot/tree_frames.h"
+#include "coterie/server/state/values/tree_frames.h"
 
 #include <algorithm>
 #include <numeric>
 #include <utility>
 
-#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
@@ -53,11 +52,8 @@ tree::Node* read_leaf_name(snapshot::FrameReader& in, StoredValues& values, uint
 
 }  // namespace
 
-bool is_written_by_trees(const StateData& state, const Value& value, uint32_t checkpoint) {
-  if (!state.has(Feature::cold_collections)) return false;
-  if (checkpoint != 0) return value.has_stored_leaves();
-  return state.settings.tiering &&
-         (value.is(ValueType::sorted_set) || value.has_field_deadlines()) && !value.can_be_stored();
+bool has_two_orders(const Value& value) {
+  return value.is(ValueType::sorted_set) || value.has_field_deadlines();
 }
 
 void write_tree_sizes(snapshot::FrameWriter& frame, const Value& value) {

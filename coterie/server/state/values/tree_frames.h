@@ -1,10 +1,11 @@
 // The frames that hold a collection tree by tree (docs/formats/state-snapshot.md#collections-in-blocks). A
-// checkpoint names the stored leaves in them. Any snapshot uses them for a large collection with two orders, so
-// that each tree is read and built in its own order, and no block is visited twice.
+// checkpoint names the stored leaves in them. Any snapshot, and a move of slots, uses them for a large collection
+// with two orders, so that each tree is read and built in its own order, and no block is visited twice.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -13,13 +14,11 @@
 
 namespace coterie::state {
 
-struct StateData;
-
-// `checkpoint`: 0 if the snapshot is none.
-bool is_written_by_trees(const StateData& state, const Value& value, uint32_t checkpoint);
+// A sorted set, or a hash with deadlines.
+bool has_two_orders(const Value& value);
 // The fields of the first frame that follow the key.
 void write_tree_sizes(snapshot::FrameWriter& frame, const Value& value);
-// Writes one frame, and returns the next position.
+// Writes one frame, and returns the next position. `checkpoint`: 0 if it is for none.
 uint64_t write_leaves(snapshot::FrameWriter& frame, const CollectionTrees& trees, uint64_t position,
                       uint32_t checkpoint);
 
@@ -32,6 +31,7 @@ class TreeReader {
   // `value`: nullptr if only the names are wanted.
   bool read_names(snapshot::FrameReader& in, Value* value, StoredValues& values,
                   uint32_t checkpoint);
+  std::span<const uint64_t> missing() const { return missing_; }
   uint64_t positions_missing() const;
   bool complete(Value& value) const;  // REQUIRES: no position is missing
 
