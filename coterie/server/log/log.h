@@ -96,19 +96,21 @@ struct SnapshotFile {
   DataKey key = {};
   // Of an increment: the older snapshot with whose body its own goes on.
   std::shared_ptr<const SnapshotFile> base = nullptr;
-  // The replica sets these three. They include the base.
+  // The replica sets these four. They include the base.
   bool compressed = false;
   uint64_t plain_bytes = 0;    // before compression
   uint64_t current_bytes = 0;  // of those, the keys that no later file has replaced
+  Index oldest_part = {};      // a file that was received may hold older snapshots too
 
   std::vector<const SnapshotFile*> files() const;  // this one, its base, and so on
   bool has_file(Index of) const;
   uint64_t total_bytes() const;  // of their bodies
 };
 
-// The segment files that are not under the current master key, those included that are being made
-// or removed.
+// The segment files that are outdated or not under the current master key, those included that are
+// being made or removed.
 struct OldSegments {
+  uint64_t all = 0;
   uint64_t in_clear = 0;
   uint64_t under_old_keys = 0;
   // They go with Log::compact() of this index. 0: they go by themselves. UINT64_MAX: an entry must
@@ -266,6 +268,9 @@ class Log {
   // New segments use the current one of these keys, and the log moves on to such a segment with one
   // of its next writes. REQUIRES: keys(), and `keys` is not null
   void set_keys(std::shared_ptr<const Keyring> keys);
+  // The log moves on to a new segment with one of its next writes, and reuses none of the files that it
+  // has written so far.
+  void outdate_segments();
   OldSegments old_segments() const;
   // The unfinished files that open() has found, and the snapshots other than Recovery::snapshot.
   const std::vector<std::string>& leftovers() const;

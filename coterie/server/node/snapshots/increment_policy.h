@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "coterie/server/log/log.h"
+#include "coterie/server/state/values/stored_value.h"
 
 namespace coterie::node {
 
@@ -14,6 +15,7 @@ struct IncrementPolicy {
   // Of the older files, at least so much must still be current. That bounds the disk space and the time
   // of a start.
   uint64_t current_percent_least = 75;
+  uint64_t block_bytes = state::storable::block_bytes;  // as in state::SavedBlocks
 
   // Whether a file of this form can stand on `base`.
   bool allows(const store::SnapshotFile& base, bool compressed, store::KeyId master) const;

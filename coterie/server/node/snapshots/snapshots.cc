@@ -10,6 +10,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/snapshots/snapshot_load.h"
 #include "coterie/server/node/tiering/value_store.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/snapshot/saved_blocks.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
@@ -30,11 +32,11 @@ store::SnapshotFile about(const raft::SnapshotPoint& point) {
 }  // namespace
 
 struct Snapshots::Making {
-  Making(world::Disk& disk, const raft::SnapshotPoint& at, state::State&& frozen,
+  Making(world::Disk& disk, const raft::SnapshotPoint& at, const state::State& frozen,
          uint64_t bytes_max, const store::Keyring* keys, uint32_t number)
       : checkpoint(number),
         point(at),
-        source(std::in_place, std::move(frozen), number),
+        source(std::in_place, frozen, number),
         writer(disk, about(at), bytes_max, keys) {}
 
   uint32_t checkpoint;
@@ -45,6 +47,7 @@ struct Snapshots::Making {
   std::shared_ptr<SnapshotCompressor> compressor;  // only the disk's thread uses it
   state::ReadAhead values;
   uint64_t plain_bytes = 0, current_bytes = 0;  // as in SnapshotFile
+  state::SavedBlocks blocks;
   size_t compressing_bytes = 0;
 };
 
@@ -124,6 +127,7 @@ Result<void> StateTaker::finish() {
   if (expander_.has_rest()) return fail(Fault::corrupt, "snapshot that ends too early");
   COTERIE_TRY(point, snapshot_point(about_));
   key_bytes_ = loader_->key_bytes();
+  oldest_part_ = loader_->oldest_part();
   COTERIE_TRY(state, loader_->finish());
   if (state.applied() != point.index || state.applied_term() != point.term) {
     return fail(Fault::corrupt, "it holds the state at another entry");
@@ -137,6 +141,7 @@ void StateTaker::describe(store::SnapshotFile& file) const {
   file.compressed = expander_.is_compressed();
   file.plain_bytes = expander_.plain_bytes();
   file.current_bytes = key_bytes_;
+  file.oldest_part = oldest_part_;
 }
 
 Snapshots::Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newest,
@@ -144,6 +149,7 @@ Snapshots::Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newes
                      ValueStore* values, IncrementPolicy increments)
     : disk_(disk),
       newest_(std::move(newest)),
+      blocks_(std::make_unique<state::SavedBlocks>()),
       bytes_max_(bytes_max),
       codec_(codec),
       values_(values),
@@ -152,7 +158,7 @@ Snapshots::Snapshots(world::Disk& disk, std::optional<store::SnapshotFile> newes
 
 Snapshots::~Snapshots() { *alive_ = false; }
 
-void Snapshots::make(state::State frozen, const raft::Membership& membership, bool compress,
+void Snapshots::make(const state::State& frozen, const raft::Membership& membership, bool compress,
                      state::ChangedKeys changes) {
   COTERIE_ASSERT(!making());
   const bool compressed =
@@ -160,27 +166,28 @@ void Snapshots::make(state::State frozen, const raft::Membership& membership, bo
   if (!frozen.has(Feature::increments)) changes = {};
   const raft::SnapshotPoint point{frozen.applied(), frozen.applied_term(), membership,
                                   frozen.now_ms()};
-  making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys(),
+  making_ = std::make_unique<Making>(disk_, point, frozen, bytes_max_, keys(),
                                      values_ != nullptr ? values_->begin_checkpoint() : 0);
   making_->compressed = compressed;
   if (compressed) {
     making_->compressor = std::make_shared<SnapshotCompressor>(*codec_);
     making_->writer.append(Payload::copy_of(compressed_snapshot_preamble));
   }
-  consider_increment(std::move(changes));
+  blocks_->block_bytes = increments_.block_bytes;
+  making_->source->cut_into_blocks(*blocks_);
+  consider_increment(std::move(changes), frozen.data().keyspace);
 }
 
-void Snapshots::consider_increment(state::ChangedKeys changes) {
+void Snapshots::consider_increment(state::ChangedKeys changes, const state::Keyspace& keys) {
   if (!newest_ || changes.since() != newest_->index || newest_->index >= making_at()) return;
-  const auto current_bytes = static_cast<uint64_t>(static_cast<double>(newest_->current_bytes) *
-                                                   changes.unchanged_share());
+  const auto forecast = blocks_->forecast(newest_->current_bytes, keys, changes);
   if (!increments_.allows(*newest_, making_->compressed, making_->writer.master_key()) ||
-      !increments_.pays(*newest_, current_bytes))
+      !increments_.pays(*newest_, forecast.unchanged_bytes + forecast.kept_bytes))
     return;
   making_->source->keep_to(std::move(changes));
   making_->writer.build_on(*newest_);
   making_->plain_bytes = newest_->plain_bytes;
-  making_->current_bytes = current_bytes;
+  making_->current_bytes = forecast.unchanged_bytes;
 }
 
 Index Snapshots::making_at() const { return making_ ? making_->point.index : Index(); }
@@ -224,7 +231,8 @@ bool Snapshots::work(size_t bytes_max) {
     making_->compressed ? compress(*std::move(piece)) : making_->writer.append(*std::move(piece));
   }
   if (done_bytes >= bytes_max) return true;
-  making_->current_bytes += making_->source->key_bytes();
+  making_->current_bytes += making_->source->key_bytes() + making_->source->kept_bytes();
+  making_->blocks = making_->source->take_blocks();
   making_->source.reset();
   if (making_->compressing_bytes == 0) finish_making();
   return false;
@@ -272,8 +280,9 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
     file->compressed = making_->compressed;
     file->plain_bytes = making_->plain_bytes;
     file->current_bytes = making_->current_bytes;
+    file->oldest_part = file->base != nullptr ? file->base->oldest_part : file->index;
   }
-  const uint32_t checkpoint = std::exchange(making_, nullptr)->checkpoint;
+  const std::unique_ptr<Making> done = std::move(making_);
   if (!file) {
     callbacks_.note(world::LogLevel::warning, "snapshot at " + std::to_string(point.index.value) +
                                                   " not written: " + file.error().message);
@@ -290,7 +299,8 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
   }
   store::remove_old_snapshots(disk_, newest_, *file);
   newest_ = *std::move(file);
-  if (values_ != nullptr) values_->put_in_force(checkpoint);
+  *blocks_ = std::move(done->blocks);
+  if (values_ != nullptr) values_->put_in_force(done->checkpoint);
   callbacks_.made(point, {});
 }
 
@@ -377,8 +387,8 @@ std::optional<raft::SnapshotSuffices> Snapshots::suffices() const {
 
 void Snapshots::write(raft::SnapshotWrite&& chunk, Loading loading) {
   if (chunk.offset_bytes == 0) {
-    // An unfinished file that stayed until the next start would outlive its master key.
-    if (keys() != nullptr) abandon_up_to(Index(UINT64_MAX));
+    // An unfinished file that stayed until the next start would outlive its master key and its data.
+    abandon_up_to(Index(UINT64_MAX));
     receiving_ = std::make_unique<Receiving>(
         disk_, chunk.point, bytes_max_,
         COTERIE_MUTANT("received-snapshot-in-clear") ? nullptr : keys(), codec_, loading, values_);
@@ -468,6 +478,7 @@ void Snapshots::put_in_force(LoadedSnapshot&& loaded) {
   (done->load ? done->load->taker() : done->taker).describe(*done->file);
   store::remove_old_snapshots(disk_, newest_, *done->file);
   newest_ = std::move(done->file);
+  *blocks_ = {};
   if (values_ != nullptr) values_->put_in_force(done->taker.checkpoint());
   callbacks_.received(done->point, std::move(loaded.state));
 }

@@ -76,6 +76,7 @@ class StateTaker final : public store::SnapshotTaker {
   std::optional<state::SnapshotLoader> loader_;
   std::optional<LoadedSnapshot> loaded_;
   uint64_t key_bytes_ = 0;
+  Index oldest_part_;
 };
 
 class Snapshots {
@@ -100,7 +101,7 @@ class Snapshots {
 
   // Begins a snapshot of `frozen` at its applied index. It is compressed if that is asked for, there is a codec, and all members can read it.
   // It may become an increment if `changes` are those since the newest. REQUIRES: !making()
-  void make(state::State frozen, const raft::Membership& membership, bool compress = false,
+  void make(const state::State& frozen, const raft::Membership& membership, bool compress = false,
             state::ChangedKeys changes = {});
   bool making() const { return making_ != nullptr; }
   Index making_at() const;                             // 0: none is being made
@@ -147,7 +148,7 @@ class Snapshots {
   struct Making;
   struct Receiving;
 
-  void consider_increment(state::ChangedKeys changes);
+  void consider_increment(state::ChangedKeys changes, const state::Keyspace& keys);
   bool has_base_for_received() const;
   void compress(Payload piece);
   void finish_making();
@@ -159,6 +160,7 @@ class Snapshots {
 
   world::Disk& disk_;
   std::optional<store::SnapshotFile> newest_;
+  std::unique_ptr<state::SavedBlocks> blocks_;  // of `newest_`, if this process has made it
   Index unreadable_;
   uint64_t rewrites_ = 0;  // of the newest, at its own index
   uint64_t bytes_max_;

@@ -62,6 +62,8 @@ enum class FrameKind : uint8_t {
   record_by_trees = 124,  // a key whose collection follows tree by tree
   named_leaves = 125,     // its next leaves, which are in the value files
   leaf_elements = 126,    // its next elements
+  changed_record = 127,   // a key of an increment, whose frames of elements may be in the base
+  kept_blocks = 128,      // its next frames of elements are these ones of the base
   indexes = 130,          // the definitions of the search indexes, and their backlogs
   end = 255,              // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
@@ -98,6 +100,7 @@ class FrameWriter {
     return true;
   }
   size_t frame_bytes() const { return out_.size() - start_; }
+  std::string_view view() const { return out_.view().substr(start_); }
   void end(size_t tail_bytes = 0) {
     char size[frame_size_bytes];
     store_le(size, static_cast<uint32_t>(frame_bytes() - frame_size_bytes + tail_bytes));
@@ -120,7 +123,8 @@ class ElementWriter {
 
   // For one more element.
   bool has_room() const {
-    return !is_stopped_ && tail_.empty() && frame_.frame_bytes() < FrameWriter::tail_bytes_least;
+    return !is_stopped_ && tail_.empty() && frame_.frame_bytes() < FrameWriter::tail_bytes_least &&
+           (block_bytes == 0 || !ends_block());
   }
   template <class Number>
   void put_number(Number value) {
@@ -137,12 +141,18 @@ class ElementWriter {
   void stop() { is_stopped_ = true; }
 
   bool stops_at_stored_blocks = false;  // of a stream, which the caller writes itself
+  // Not 0: the elements decide where the frame ends, after so many bytes on average. So a change leaves
+  // the frames behind it as they were.
+  uint64_t block_bytes = 0;
 
  private:
+  bool ends_block() const;
+
   FrameWriter& frame_;
   Bookmark* bookmark_;
   Bytes tail_;
   bool is_stopped_ = false;
+  mutable size_t judged_bytes_ = frame_.frame_bytes();  // by ends_block()
 };
 
 // Reads the fields of a frame. The first failure is latched; ok() is asked at the end.

@@ -50,9 +50,11 @@ void ChangedKeys::add(uint64_t place, Footprint old) {
 }
 
 // The second factor is for the keys that share a range with a changed one.
-double ChangedKeys::unchanged_share() const {
-  if (changed_bytes_ >= first_bytes_) return 0;
-  return (1 - static_cast<double>(changed_bytes_) / static_cast<double>(first_bytes_)) *
+double ChangedKeys::unchanged_share(Footprint left_out) const {
+  const uint64_t first = first_bytes_ - std::min(first_bytes_, bytes_to_write(left_out));
+  const uint64_t changed = changed_bytes_ - std::min(changed_bytes_, bytes_to_write(left_out));
+  if (changed >= first) return 0;
+  return (1 - static_cast<double>(changed) / static_cast<double>(first)) *
          (1 - static_cast<double>(changed_ranges_) / static_cast<double>(places_.ranges()));
 }
 

@@ -47,7 +47,8 @@ class ChangedKeys {
   const PlaceRanges& places() const { return places_; }
   // `old`: of the record that changes, if there is one. REQUIRES: !places().covers(place)
   void add(uint64_t place, Footprint old);
-  double unchanged_share() const;  // an estimate, of the bytes that it began with
+  // An estimate, of the bytes that it began with. `left_out`: of changed records that do not count.
+  double unchanged_share(Footprint left_out = {}) const;
 
  private:
   Index since_;

@@ -8,6 +8,7 @@ namespace coterie::state {
 namespace {
 // A byte passes over so many ranges, and adds the next one unless it is this.
 constexpr uint64_t gap_without_range = 255;
+}  // namespace
 
 std::string_view key_of_frame(snapshot::FrameKind kind, snapshot::FrameReader& in) {
   const bool has_elements = kind != snapshot::FrameKind::stored_record;
@@ -18,7 +19,6 @@ std::string_view key_of_frame(snapshot::FrameKind kind, snapshot::FrameReader& i
   if (has_elements) in.get<uint64_t>();
   return in.get_bytes();
 }
-}  // namespace
 
 bool IncrementWriter::write_next(const Keyspace& keys, snapshot::FrameWriter& frame) {
   const PlaceRanges& places = changes_.places();
@@ -44,9 +44,10 @@ bool IncrementWriter::write_next(const Keyspace& keys, snapshot::FrameWriter& fr
 
 bool SnapshotParts::read_older_header(snapshot::FrameReader& in, Index first) {
   const auto version = in.get<uint32_t>();
-  const Index applied(in.get<uint64_t>());
-  return version <= snapshot::format_version && applied >= std::exchange(awaited_, {}) &&
-         applied < first;
+  oldest_ = Index(in.get<uint64_t>());
+  if (needs_exact_bases_ && oldest_ != awaited_) return false;
+  return version <= snapshot::format_version && oldest_ >= std::exchange(awaited_, {}) &&
+         oldest_ < first;
 }
 
 bool SnapshotParts::read_increment(snapshot::FrameReader& in) {
@@ -72,15 +73,18 @@ bool SnapshotParts::read_ranges(snapshot::FrameReader& in) {
 bool SnapshotParts::counts(snapshot::FrameKind kind, snapshot::FrameReader in, size_t bytes) {
   using enum snapshot::FrameKind;
   if (kind == record || kind == timed_hash || kind == stored_record || kind == record_by_trees) {
-    const uint64_t place = is_in_first() ? 0 : RecordTraits::place({key_of_frame(kind, in)});
-    key_counts_ =
-        std::ranges::none_of(newer_, [&](const auto& one) { return one.second.covers(place); });
+    key_counts_ = is_in_first() || !is_replaced(key_of_frame(kind, in));
   } else if (kind != elements && kind != stored_blocks && kind != named_leaves &&
              kind != leaf_elements) {
     return is_in_first() || kind == increment || kind == changed_ranges || kind == end;
   }
   if (key_counts_) key_bytes_ += bytes;
   return key_counts_;
+}
+
+bool SnapshotParts::is_replaced(std::string_view key) const {
+  const uint64_t place = RecordTraits::place({key});
+  return std::ranges::any_of(newer_, [&](const auto& one) { return one.second.covers(place); });
 }
 
 void SnapshotParts::end_part() {

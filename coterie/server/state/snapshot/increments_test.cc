@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/snapshot/saved_blocks.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/random_log.h"
 
@@ -26,6 +27,7 @@ class Increments : public ::testing::Test {
   std::string save(State& state) {
     ChangedKeys changes = state.take_changes(true);
     SnapshotSource source(state);
+    source.cut_into_blocks(blocks_);
     changes.since() && state.has(Feature::increments) ? source.keep_to(std::move(changes))
                                                       : parts_.clear();
     std::string part;
@@ -33,6 +35,7 @@ class Increments : public ::testing::Test {
       part += piece->view();
       source.release_sent_keys();
     }
+    blocks_.values = source.take_blocks().values;
     parts_.insert(0, part);
     return part;
   }
@@ -47,6 +50,7 @@ class Increments : public ::testing::Test {
   LogDriver log_;
   SessionId session_ = log_.open(1);
   std::string parts_;
+  SavedBlocks blocks_{64};
 };
 
 TEST_F(Increments, HoldLittleMoreThanWhatHasChanged) {
@@ -103,6 +107,65 @@ TEST_F(Increments, TheShareOfUnchangedBytesWeighsLargeValues) {
   save(log_.state);
   run({"append", "large", "!"});
   EXPECT_NEAR(log_.state.take_changes(false).unchanged_share(), 0.5, 0.1);
+}
+
+TEST_F(Increments, HoldOnlyTheChangedBlocksOfLargeValues) {
+  blocks_.block_bytes = 512;
+  const auto write = [&](uint64_t number) {
+    const std::string name = std::to_string(number), text = std::to_string(random_.next()) + name;
+    run({"rpush", "list", text});
+    run({"hset", "hash", name, text});
+    run({"hsetex", "timed", "EX", "1000", "FIELDS", "1", name, text});
+    run({"sadd", "set", text});
+    run({"zadd", "scores", std::to_string(random_.below(9'000)), name});
+    run({"xadd", "stream", "*", name, text});
+  };
+  for (uint64_t number = 0; number < 3'000; ++number) write(number);
+  const size_t with_all = save(log_.state).size();
+  run({"del", "absent"});
+  const size_t without_keys = save(log_.state).size();
+  for (int round = 0; round < 4; ++round) {
+    write(random_.below(6'000));
+    run({"lpop", "list", "7"});
+    run({"lset", "list", std::to_string(random_.below(2'000)), std::string(70'000, 'l')});
+    EXPECT_LT(save(log_.state).size(), without_keys + 70'000 + with_all / 20);
+    ASSERT_EQ(outcome(parts_, log_.state), "equal");
+    run({"set", "between", "them"});
+    ASSERT_EQ(saved_and_loaded(), "equal");
+  }
+}
+
+TEST_F(Increments, ThatReferToBlocksFitOnlyOnTheirBase) {
+  for (int i = 0; i < 500; ++i) run({"rpush", "list", std::to_string(i)});
+  save(log_.state);
+  run({"lpop", "list"});
+  const std::string between = snapshot_of(log_.state, random_);
+  run({"rpop", "list"});
+  const std::string increment = save(log_.state);
+  EXPECT_THAT(outcome(increment + between, log_.state), ::testing::HasSubstr("wrong base"));
+  SnapshotLoader follower(SnapshotLoader::Keep::header_only);
+  ASSERT_TRUE(follower.feed(increment));
+  EXPECT_FALSE(follower.awaited_base());
+}
+
+TEST_F(Increments, OfALargeValueFollowItsEveryChange) {
+  for (int round = 0; round < 200; ++round) {
+    const std::string number = std::to_string(random_.below(300));
+    const std::vector<LogDriver::Words> changes{{"lpop", "list", "30"},
+                                                {"rpop", "list"},
+                                                {"lmove", "list", "list", "right", "left"},
+                                                {"lset", "list", number, ""},
+                                                {"lrem", "list", "0", number},
+                                                {"copy", "list", "other", "replace"},
+                                                {"rename", "other", "list"},
+                                                {"ltrim", "list", "0", "400"},
+                                                {"del", "1"}};
+    run(changes[random_.below(changes.size())]);
+    for (int i = 0; i < 60 && round % 3 == 0; ++i)
+      run({i % 2 == 0 ? "rpush" : "lpush", "list", std::to_string(random_.below(300))});
+    if (round % 20 == 19) log_.state.take_changes(false);
+    ASSERT_EQ(saved_and_loaded(), "equal") << round;
+  }
 }
 
 TEST_F(Increments, RandomLogsComeBackWhole) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/snapshot/block_merger.h"
 #include "coterie/server/state/snapshot/increments.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
@@ -27,6 +28,8 @@ struct SnapshotLoader::Impl {
   StateData state;
   StoredFrames stored;
   SnapshotParts parts;
+  BlockMerger merger;
+  uint64_t merged_bytes = 0;
   std::string waiting;  // of a frame that is not complete
   uint64_t bytes_before = 0;
   uint32_t crc = 0;
@@ -50,6 +53,7 @@ struct SnapshotLoader::Impl {
 
   Result<void> frames(std::string_view& bytes);
   Result<void> frame(std::string_view whole);
+  Result<bool> merge(std::string_view frame);  // false: it is no part of a changed record
   Result<void> take(FrameKind kind, FrameReader& in);
   Result<void> take_structure(FrameKind kind, FrameReader& in);
   Result<void> take_header(FrameReader& in);

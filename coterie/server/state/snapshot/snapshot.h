@@ -12,6 +12,7 @@
 
 namespace coterie::state {
 
+struct SavedBlocks;  // saved_blocks.h
 class WantedValues;
 
 // A frozen copy turned into bytes, piece by piece: next() costs about `size_bytes` whatever the
@@ -24,6 +25,11 @@ class SnapshotSource {
   ~SnapshotSource();
   SnapshotSource(SnapshotSource&&) noexcept;
   SnapshotSource& operator=(SnapshotSource&&) noexcept;
+  // Has it cut large values into blocks, if the feature level allows that and no value is stored. `older`:
+  // what take_blocks() gave for the snapshot before, if there is one. REQUIRES: before keep_to() and next()
+  void cut_into_blocks(const SavedBlocks& older);
+  SavedBlocks take_blocks();    // after the end
+  uint64_t kept_bytes() const;  // of the blocks that it has left to its base
   // Makes it an increment (increments.h). REQUIRES: before next(); changes.since()
   void keep_to(ChangedKeys changes);
   std::optional<Payload> next(size_t size_bytes);  // none: the end. An increment's may be empty
@@ -50,8 +56,10 @@ class SnapshotLoader {
                           uint32_t checkpoint = 0);
   ~SnapshotLoader();
   Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
-  // Not 0: an increment has just ended. Any snapshot from this index on that is older can follow.
+  // Not 0: an increment has just ended, and any snapshot from this index on that is older can follow.
+  // That is not so once a part has referred to the blocks of its base.
   Index awaited_base() const;
+  Index oldest_part() const;  // the index of the last part that has begun
   // The frames of the keys that were loaded. 0: values were stored meanwhile, which outdates them.
   uint64_t key_bytes() const;
   // Fault::corrupt when incomplete. With `header_only`, an increment needs no base.

@@ -120,6 +120,11 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   FrameReader in(whole.substr(snapshot::frame_size_bytes + 1));
   if (begun == (kind == FrameKind::header))
     return tl::unexpected(malformed("its header out of place"));
+  if (kind == FrameKind::kept_blocks) parts.need_exact_bases();
+  if (kind == FrameKind::changed_record || !merger.is_done()) {
+    COTERIE_TRY(is_merged, merge(whole.substr(snapshot::frame_size_bytes)));
+    if (is_merged) return bytes_before += whole.size(), Result<void>();
+  }
   if (elements_missing > 0 && !continues_key(kind, stored.trees.has_value()))
     return tl::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
@@ -136,6 +141,20 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   }
   bytes_before += whole.size();
   return {};
+}
+
+Result<bool> SnapshotLoader::Impl::merge(std::string_view frame) {
+  if (keep != Keep::all || !state.has(Feature::cold_collections)) return false;
+  return merger.take(frame, parts, [this](std::string_view merged) -> Result<void> {
+    const auto kind = static_cast<FrameKind>(merged[0]);
+    FrameReader in(merged.substr(1));
+    merged_bytes += snapshot::frame_size_bytes + merged.size();
+    COTERIE_CHECK(
+        malformed_unless(!stored.trees && (kind == FrameKind::elements || elements_missing == 0),
+                         "a key cut short"));
+    COTERIE_CHECK(take(kind, in));
+    return malformed_unless(in.ok() && in.at_end(), "a malformed frame");
+  });
 }
 
 Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
@@ -409,11 +428,16 @@ Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
 }
 
 Index SnapshotLoader::awaited_base() const {
-  return impl_->failed || !impl_->waiting.empty() ? Index() : impl_->parts.awaited();
+  if (impl_->failed || !impl_->waiting.empty() || impl_->parts.needs_exact_bases()) return {};
+  return impl_->parts.awaited();
+}
+
+Index SnapshotLoader::oldest_part() const {
+  return impl_->parts.oldest() ? impl_->parts.oldest() : impl_->state.applied;
 }
 
 uint64_t SnapshotLoader::key_bytes() const {
-  return impl_->stored.has_stored ? 0 : impl_->parts.key_bytes();
+  return impl_->stored.has_stored ? 0 : impl_->parts.key_bytes() + impl_->merged_bytes;
 }
 
 Result<State> SnapshotLoader::finish() {
@@ -421,7 +445,7 @@ Result<State> SnapshotLoader::finish() {
   const bool has_keys = impl_->keep == Keep::all;
   if ((!impl_->ended || !impl_->waiting.empty()) && (has_keys || !awaited_base()))
     return fail(Fault::corrupt, "snapshot that ends too early");
-  if (has_keys && !impl_->parts.add_up_to(impl_->state.keyspace))
+  if (has_keys && (!impl_->merger.is_done() || !impl_->parts.add_up_to(impl_->state.keyspace)))
     return fail(Fault::corrupt, "snapshot whose parts do not add up to its keys");
   if (impl_->state.sessions.last_id().value > impl_->last_session ||
       impl_->state.waiters.last_id() > impl_->last_waiter) {

@@ -19,6 +19,7 @@
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/increments.h"
+#include "coterie/server/state/snapshot/saved_blocks.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
 #include "coterie/server/state/values/value_content.h"
@@ -66,6 +67,7 @@ struct SnapshotSource::Impl {
     return out.size() + passed_bytes >= size_bytes;
   }
   void put_elements(FrameWriter& frame, const Value& of);
+  void put_block(PayloadBuilder& out);
   void put_leaves(FrameWriter& frame);
   void put_sessions(FrameWriter& frame);
   void put_session_replies(FrameWriter& frame, const Session& session);
@@ -103,7 +105,8 @@ struct SnapshotSource::Impl {
   snapshot::ElementWriter::Bookmark bookmark;
   bool in_value = false;
   bool is_by_trees = false;  // `element` is then a position
-  uint64_t in_session = 0;   // the session whose replies are being written; 0: none
+  bool is_in_blocks = false;
+  uint64_t in_session = 0;  // the session whose replies are being written; 0: none
   uint64_t next_session = 0;
   std::string_view tail;  // the rest of the last frame's last byte string
   Bytes tail_owner;
@@ -112,7 +115,9 @@ struct SnapshotSource::Impl {
   uint32_t crc = 0;
   uint32_t checkpoint = 0;
   std::optional<IncrementWriter> increment;
-  uint64_t passed_bytes = 0;  // the work of leaving keys out, for this piece
+  std::optional<BlockWriter> blocks;
+  PayloadBuilder block;
+  uint64_t passed_bytes = 0;  // the work of leaving keys and blocks out, for this piece
   uint64_t work_bytes = 0, keys_begin = 0, keys_end = 0;
   uint32_t released = 0;  // slots, of all databases in a row
 };
@@ -126,7 +131,26 @@ SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
 SnapshotSource& SnapshotSource::operator=(SnapshotSource&&) noexcept = default;
 
-void SnapshotSource::keep_to(ChangedKeys changes) { impl_->increment.emplace(std::move(changes)); }
+void SnapshotSource::cut_into_blocks(const SavedBlocks& older) {
+  const StateData& state = impl_->state;
+  if (state.has(Feature::cold_collections) && state.stored_values == nullptr &&
+      !state.settings.tiering)
+    impl_->blocks.emplace(older);
+}
+
+SavedBlocks SnapshotSource::take_blocks() {
+  return impl_->blocks ? impl_->blocks->take() : SavedBlocks();
+}
+
+uint64_t SnapshotSource::kept_bytes() const {
+  return impl_->blocks ? impl_->blocks->kept_bytes() : 0;
+}
+
+void SnapshotSource::keep_to(ChangedKeys changes) {
+  if (impl_->blocks) impl_->blocks->keep_to(changes.places());
+  impl_->increment.emplace(std::move(changes));
+}
+
 uint64_t SnapshotSource::work_bytes() const { return impl_->work_bytes; }
 uint64_t SnapshotSource::key_bytes() const { return impl_->keys_end - impl_->keys_begin; }
 
@@ -184,6 +208,8 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
   while (!is_full(out, size_bytes)) {
     if (!tail.empty()) {
       stream_tail(out, size_bytes);
+    } else if (is_in_blocks) {
+      put_block(out);
     } else if (in_value) {
       is_by_trees ? put_leaves(frame) : put_elements(frame, value);
     } else {
@@ -342,7 +368,11 @@ void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) 
     in_value = is_by_trees = true;
     return;
   }
-  frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
+  const FrameKind kind = record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record;
+  is_in_blocks = blocks && blocks->is_for(record.value);
+  const bool is_changed = is_in_blocks && blocks->begin(db, record);
+  frame.begin(is_changed ? FrameKind::changed_record : kind);
+  if (is_changed) frame.put(static_cast<uint8_t>(kind));
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));
   frame.put(record.revision.value);
@@ -350,7 +380,8 @@ void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) 
   frame.put(record.value.elements());
   frame.put_bytes(record.key());
   element = 0;
-  put_elements(frame, record.value);
+  in_value = is_in_blocks;
+  is_in_blocks ? frame.end() : put_elements(frame, record.value);
   if (in_value) value = record.value;
 }
 
@@ -371,6 +402,23 @@ void SnapshotSource::Impl::put_elements(FrameWriter& frame, const Value& of) {
   if (element < of.elements()) return;
   in_value = false;
   value = Value();
+}
+
+void SnapshotSource::Impl::put_block(PayloadBuilder& out) {
+  block.clear();
+  FrameWriter frame(block);
+  frame.begin(FrameKind::elements);
+  snapshot::ElementWriter elements(frame, &bookmark);
+  elements.block_bytes = blocks->block_bytes();
+  element += value.write_elements(element, elements);
+  frame.end(elements.tail().size());
+  in_value = is_in_blocks = element < value.elements();
+  if (!blocks->put(block.view(), elements.tail().view(), !in_value, out)) {
+    passed_bytes += block.size() + elements.tail().size();
+  } else if (!elements.tail().empty()) {
+    keep_tail(elements.tail());
+  }
+  if (!in_value) value = Value();
 }
 
 void SnapshotSource::Impl::put_leaves(FrameWriter& frame) {
