@@ -91,6 +91,8 @@ struct NodeReport {
   std::vector<CertificateFacts> certificates;
   bool reload_failed = false;  // of its certificates
   std::optional<WallTime> last_backup, last_verified_backup;
+  bool erasure_is_overdue = false;
+  std::string nodes_not_erased = {};
   uint64_t eventual_commands = 0;
   std::optional<WallTime> eventual_oldest;
 };

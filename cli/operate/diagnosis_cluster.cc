@@ -47,6 +47,7 @@ class ClusterJudge {
     run("versions", &ClusterJudge::versions);
     run("certificates", &ClusterJudge::certificates);
     run("backup", &ClusterJudge::backup);
+    run("erasure", &ClusterJudge::erasure);
     run("eventual", &ClusterJudge::backlogs);
     run("import", &ClusterJudge::imports);
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
@@ -539,6 +540,17 @@ class ClusterJudge {
     if (age > seconds(2 * 86'400))
       warn(0, text, "Check the job that runs `coterie backup` and `coterie backup verify`");
     return text;
+  }
+
+  std::string erasure() {
+    const auto late = std::ranges::find_if(answered_, &NodeReport::erasure_is_overdue);
+    if (late == answered_.end()) return "";
+    warn(0,
+         "deleted data have stayed longer than erase-deleted-within allows, on these nodes: " +
+             (*late)->nodes_not_erased,
+         "Start or remove those that are down. On the others, see erase_waits_for in INFO "
+         "persistence");
+    return "";
   }
 
   std::string backlogs() {

@@ -229,6 +229,8 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   read_certificates(fields, node);
   node.last_backup = fields.time("backup_last_time");
   node.last_verified_backup = fields.time("backup_last_verified_time");
+  node.erasure_is_overdue = fields.number("erase_overdue") != 0;
+  node.nodes_not_erased = fields.text("erase_unfinished_nodes");
   node.eventual_commands = fields.number("eventual_commands");
   node.eventual_oldest = fields.time("eventual_oldest_ms", 1'000);
 }

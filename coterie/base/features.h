@@ -120,6 +120,7 @@ enum class Feature : uint16_t {
   cold_collections = 18,  // large ones are stored in blocks
   cold_field_deadlines = 18,
   compressed_values = 18,
+  erasure = 18,
   eviction_at_ceiling = 18,
   feeds_on_disk = 18,
   portable_arithmetic = 18,

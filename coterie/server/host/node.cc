@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/features.h"
+#include "coterie/server/host/erasures.h"
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
 #include "coterie/server/node/memory/governor.h"
@@ -48,7 +49,8 @@ Node::Node(std::unique_ptr<journal::JournaledWorld> storage,
                                               router_options(control_, clients))),
       backups_(std::make_unique<shard::ClusterBackups>(
           *groups_, router_->lanes().coordinator(), router_->lanes().options(),
-          control_.options().replica.snapshot_step_bytes_max)) {
+          control_.options().replica.snapshot_step_bytes_max)),
+      erasures_(std::make_unique<Erasures>(control_, *groups_, storage_->disk().journal())) {
   held_[state::control_group] = std::move(control);
   if (Allocator* allocator = control_.options().allocator)
     governor_ = std::make_unique<Governor>(world_, *allocator, held_);
@@ -136,6 +138,13 @@ std::optional<Ticket> Node::save() {
   return groups_->save(done) ? std::optional(ticket) : std::nullopt;
 }
 
+Ticket Node::erase(bool waits) {
+  const Ticket ticket = tickets_->take();
+  erasures_->ask(ticket, waits);
+  world_.want_turn();
+  return ticket;
+}
+
 Ticket Node::read_backup(uint64_t reader, const BackupRequest& request) {
   if (!control_.is_enrolled()) return 0;
   const Ticket ticket = tickets_->take();
@@ -198,6 +207,7 @@ void Node::end_turn() {
   const state::WriteWatch watch(governor_.get());
   follow_map();
   groups_->begin_turn();
+  if (stop_ == Stop::none) erasures_->turn(world_.now().monotonic);
   work_across_groups();
   run_groups();
   watch_readiness();
@@ -233,6 +243,7 @@ void Node::answer_clients() {
   if (sharding_) sharding_->take_answers(answers_);
   if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
   append_answers(answers_, backups_->take_answers());
+  append_answers(answers_, erasures_->take_answers());
   replica_waits_->take_answers(answers_);
   append_answers(answers_, placement_->take_answers());
   clients_.on_key_accesses();
@@ -256,6 +267,7 @@ void Node::send_and_sync() {
                            backups_->next_deadline()});
   own_world_->network().end_turn(sharding_ && control_.has(Feature::bundled_frames));
   if (sharding_) next = std::min(next, sharding_->next_deadline());
+  if (stop_ == Stop::none) next = std::min(next, erasures_->next_deadline());
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);
   if (router_->lanes().has_work() || next <= world_.now().monotonic) return world_.want_turn();
   if (governor_) next = std::min(next, governor_->next_deadline());

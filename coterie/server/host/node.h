@@ -27,6 +27,7 @@ struct Sharding;
 
 namespace coterie::node {
 
+class Erasures;
 class Governor;
 class WorldWithPaths;
 
@@ -103,6 +104,7 @@ class Node final : public world::Process,
   Reply count_replicas(bool synced) const override;
   Ticket await_replicas(const ReplicasWanted& wanted) override;
   std::optional<Ticket> save() override;
+  Ticket erase(bool waits) override;
   Ticket read_backup(uint64_t reader, const BackupRequest& request) override;
   void end_backup(uint64_t reader) override;
   std::shared_ptr<const void> register_export(std::function<void()> drop) override {
@@ -141,6 +143,7 @@ class Node final : public world::Process,
   std::unique_ptr<shard::ReplicaWaits> replica_waits_;
   std::unique_ptr<shard::Router> router_;
   std::unique_ptr<shard::ClusterBackups> backups_;
+  std::unique_ptr<Erasures> erasures_;
   std::unique_ptr<shard::Placement> placement_;
   std::unique_ptr<shard::Sharding> sharding_;  // null: the cluster is not sharded
   std::unique_ptr<Governor> governor_;         // null: NodeOptions names no allocator

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/host/erasures.h"
 #include "coterie/server/host/node.h"
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/server/node/links/peer_paths.h"
@@ -147,6 +148,7 @@ NodeStatus Node::status() const {
   status.ready = status.not_ready_reason.empty();
   status.waiting += router_->lanes().waiting() + replica_waits_->waiting();
   status.sync_times = sync_times();
+  status.erasure = erasures_->status();
   // A detour must not hide a broken link from the operator.
   for (MemberStatus& member : status.members) {
     if (own_world_->network().next_hop(member.node) != member.node) member.connected = false;

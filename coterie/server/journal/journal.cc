@@ -203,6 +203,7 @@ void Journal::create() {
   }
   phase_ = Phase::creating;
   key_of_file_ = key_;
+  is_outdated_ = false;
   const uint64_t secret = world_.entropy();
   ring_.emplace(secret, file_bytes_);
   store::run_steps(alive_, creation_of_journal(world_.disk(), secret, file_bytes_),

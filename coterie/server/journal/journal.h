@@ -47,7 +47,10 @@ class Journal {
   bool is_allowed() const { return file_bytes_ > 0; }
   // It takes only appends to segments under this master key. A file with other bytes is removed.
   void set_key(store::KeyId key);
-  bool has_old_bytes() const { return phase_ != Phase::absent && key_of_file_ != key_; }
+  void outdate() { is_outdated_ = true; }  // the present file is removed too
+  bool has_old_bytes() const {
+    return phase_ != Phase::absent && (key_of_file_ != key_ || is_outdated_);
+  }
   // Writes everything back and removes the file. Appends may follow.
   void close();
   bool is_closed() const;  // or it cannot be, because the disk is full
@@ -84,6 +87,7 @@ class Journal {
   std::vector<Append> waiting_, round_;
   std::vector<std::shared_ptr<Segment>> holding_;
   bool in_round_ = false;
+  bool is_outdated_ = false;
   bool closing_ = false;
   bool failed_ = false;
   Instant quiet_at_ = Instant::never();  // then all is written back

@@ -98,6 +98,7 @@ void Log::set_keys(std::shared_ptr<const Keyring> keys) {
   impl_->options.keys = std::move(keys);
   impl_->segments.set_keys(impl_->options.keys.get());
 }
+void Log::outdate_segments() { impl_->segments.outdate_all(); }
 OldSegments Log::old_segments() const { return impl_->segments.old_segments(); }
 const std::vector<std::string>& Log::leftovers() const { return impl_->found.leftovers; }
 

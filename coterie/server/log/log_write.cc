@@ -76,7 +76,7 @@ void Log::Impl::flush(Now now) {
 }
 
 void Log::Impl::submit(Instant now) {
-  if (options.keys) segments.renew_spare();
+  segments.renew_spare();
   segments.tend_reusable(now, blocked());
   became_idle();
   try_again(now);

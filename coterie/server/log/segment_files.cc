@@ -43,7 +43,10 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   void remove(uint32_t sequence, std::function<void()> done);
   world::Disk::Done step(const LiveSegment& made, void (Impl::*next)(const LiveSegment&));
   KeyId current_key() const { return keys == nullptr ? 0 : keys->current(); }
-  bool is_old(const LiveSegment& segment) const { return segment.key.master() != current_key(); }
+  bool is_old(const LiveSegment& segment) const {
+    return segment.key.master() != current_key() || segment.sequence <= outdated_max;
+  }
+  bool lacks_key(const LiveSegment& segment) const { return !segment.key && current_key() != 0; }
 
   world::Disk& disk;
   StateFile& state;
@@ -65,6 +68,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   std::map<uint32_t, KeyId> masters;  // of each file, from its creation until its removal completes
   uint32_t sequence_max = 0;
   uint32_t distrusted_max = 0;  // no file up to this one is reused
+  uint32_t outdated_max = 0;
   LogEnd end;
   bool is_open = false;     // the last one of `live` takes records
   bool begun = false;       // and has got its opening
@@ -100,7 +104,7 @@ uint64_t SegmentFiles::Impl::growth_allowed() const {
 
 // Without another one nothing can be written, or the only one can never be removed.
 bool SegmentFiles::Impl::needs_segment() const {
-  return !spare && (!is_open || live.size() <= 1 || (is_old(live.back()) && !live.back().key));
+  return !spare && (!is_open || live.size() <= 1 || lacks_key(live.back()));
 }
 
 world::Disk::Done SegmentFiles::Impl::step(const LiveSegment& made,
@@ -161,6 +165,8 @@ void SegmentFiles::Impl::reuse_for(LiveSegment made) {
             [this, old, next = step(made, &Impl::name_in_state)](Result<void> result) {
               if (result) {
                 masters.erase(old);
+              } else if (old <= outdated_max) {
+                remove_in_turn({old});
               } else {
                 reusable.push_back(old);
               }
@@ -281,6 +287,16 @@ void SegmentFiles::set_keys(const Keyring* keys) {
   impl_->drop_reusable();
 }
 
+// A spare that this process has filled with zeros may stay, which matters on a full disk.
+void SegmentFiles::outdate_all() {
+  Impl& files = *impl_;
+  const bool has_empty_spare = files.spare && files.spare->secret == 0 &&
+                               files.spare->sequence == files.sequence_max &&
+                               files.spare->sequence > files.distrusted_max;
+  files.outdated_max = files.sequence_max - (has_empty_spare ? 1 : 0);
+  files.drop_reusable();
+}
+
 void SegmentFiles::renew_spare() {
   if (impl_->spare && impl_->is_old(*impl_->spare)) replace_spare();
 }
@@ -306,7 +322,7 @@ const DataKey& SegmentFiles::key() const { return impl_->live.back().key; }
 bool SegmentFiles::outdated() const {
   if (!impl_->is_old(impl_->live.back()) || COTERIE_MUTANT("old-segment-stays-in-use"))
     return false;
-  return !key() || (impl_->spare && !impl_->is_old(*impl_->spare));
+  return impl_->lacks_key(impl_->live.back()) || (impl_->spare && !impl_->is_old(*impl_->spare));
 }
 uint64_t SegmentFiles::room() const {
   return impl_->is_open ? impl_->live.back().size_bytes - offset() : 0;
@@ -457,9 +473,11 @@ std::vector<uint32_t> SegmentFiles::sequences() const {
 OldSegments SegmentFiles::old_segments() const {
   OldSegments old;
   for (const auto& [sequence, master] : impl_->masters) {
-    if (master != impl_->current_key()) ++(master == 0 ? old.in_clear : old.under_old_keys);
+    const bool has_old_key = master != impl_->current_key();
+    if (has_old_key) ++(master == 0 ? old.in_clear : old.under_old_keys);
+    if (has_old_key || sequence <= impl_->outdated_max) ++old.all;
   }
-  if (old.in_clear + old.under_old_keys == 0) return old;
+  if (old.all == 0) return old;
   // Until a write follows what recovery has found, not even void segments are removed.
   if (!impl_->superseded) old.keep_from = Index(UINT64_MAX);
   Index low(UINT64_MAX);

@@ -31,7 +31,8 @@ class SegmentFiles {
   void adopt(const ReplicaIdentity& identity, const AssembledLog& log, uint32_t sequence_max);
   void set_cluster(const ClusterId& cluster);  // for the headers to come
   void set_keys(const Keyring* keys);          // the same; it outlives the next call
-  // Gives up a prepared segment that is not under the current master key, and prepares another.
+  void outdate_all();                          // as Log::outdate_segments()
+  // Gives up a prepared segment that is outdated or under another master key, and prepares another.
   void renew_spare();
   void replace_spare();  // whatever its key. REQUIRES: spare()
   // What was recovered is durable: prepares a segment, removes what is of no use.
@@ -44,8 +45,8 @@ class SegmentFiles {
   uint64_t offset() const;
   bool begun() const;
   const DataKey& key() const;
-  // It should take no further batch, because it is not under the current master key. An encrypted
-  // one stays in use until the next is prepared; a plaintext one does not.
+  // It should take no further batch, because it is one of old_segments(). It stays in use until the
+  // next is prepared, unless it is plaintext and should be encrypted.
   bool outdated() const;
   uint64_t room() const;  // 0 when none is in use
   LogEnd end() const;     // of what has been written, in whatever segment

@@ -233,6 +233,9 @@ void add_storage(Families& out, const MetricSources& sources) {
   out.gauge("last_verified_backup_timestamp_seconds",
             "The time up to which a backup has been verified, or 0.",
             timestamp_of(status.backups.last_verified.value_or(WallTime{})));
+  out.gauge("last_erasure_timestamp_seconds",
+            "Data that were deleted before this time are on no node's disk. 0: not known.",
+            timestamp_of(status.erasure.done));
 }
 
 void add_eventual(Families& out, const Reading& reading) {

@@ -58,6 +58,16 @@ class IncrementCluster : public testing::NodeCluster {
     return names;
   }
   size_t newest_bytes(uint64_t id) { return disk(id).content(files(id).back()).size(); }
+  // 1 MB, in all snapshots.
+  void add_list() {
+    for (int i = 0; i < 10; ++i) {
+      std::vector<std::string> words{"list"};
+      while (words.size() <= 1'000)
+        words.push_back(std::to_string(++numbers_) + std::string(90, 'e'));
+      ASSERT_TRUE(ask(leader(), "rpush", {words.begin(), words.end()}));
+    }
+    for (uint64_t id = 1; id <= options.named.size(); ++id) save(id);
+  }
   uint64_t follower() { return leader() % options.named.size() + 1; }
   bool becomes_whole() {
     return run_until([&] { return whole(); });
@@ -85,6 +95,63 @@ TEST(NodeIncrements, TheFilesAreReplacedWhenTheyAreManyOrOutdated) {
     cluster.save(1);
     EXPECT_EQ(cluster.files(1).size(), first == 0 ? 2u : 1u);
   }
+}
+
+TEST(NodeIncrements, HoldOnlyWhatHasChangedInALargeList) {
+  IncrementCluster cluster(1);
+  cluster.add_list();
+  for (int i = 0; i < 4; ++i) {
+    cluster.ask(1, "lpop", {"list", "50"});
+    cluster.ask(1, "rpush", {"list", "last"});
+    cluster.save(1);
+    EXPECT_LT(cluster.newest_bytes(1), 70'000u);
+  }
+  cluster.restart(1);
+  EXPECT_EQ(cluster.ask(1, "llen", {"list"}), ":9804\r\n");
+}
+
+TEST(NodeIncrements, OldPartsFromTheLeaderUndoAnErasure) {
+  IncrementCluster cluster(3);
+  cluster.add_list();
+  const uint64_t away = cluster.follower();
+  const auto erased_ms = [&] { return cluster.at(away)->node()->erased_ms(); };
+  cluster.simulation.poke(NodeId(away), [&] { cluster.at(away)->node()->erase(5); });
+  ASSERT_TRUE(cluster.run_until([&] { return erased_ms() == 5; }, seconds(60)));
+  cluster.restart(away);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && erased_ms() == 5; }));
+  cluster.write(0);
+  cluster.ask(away, "lpop", {"list"});
+  cluster.save(away);
+  cluster.simulation.partition({NodeId(away)});
+  for (const int deleted : {101, 102, 103}) {
+    cluster.ask(cluster.leader(), "lpop", {"list", "150"});
+    for (int i = 0; i < 80; ++i) cluster.write(i % 2);
+    cluster.ask(cluster.leader(), "del", {std::to_string(deleted)});
+    cluster.begin_saving(cluster.leader());
+    cluster.simulation.run_for(seconds(3));
+  }
+  cluster.simulation.heal();
+  ASSERT_TRUE(cluster.becomes_whole());
+  EXPECT_EQ(erased_ms(), 0);
+  cluster.ask(away, "rpop", {"list"});
+  cluster.save(away);
+  const Index saved = cluster.replica(away)->raft().snapshot().index;
+  cluster.restart(away);
+  ASSERT_NE(cluster.replica(away), nullptr);
+  EXPECT_EQ(cluster.replica(away)->raft().snapshot().index, saved);
+}
+
+TEST(NodeIncrements, AnErasureWaitsForTheRepliesThatAreKeptForANode) {
+  IncrementCluster cluster(3);
+  const uint64_t leader = cluster.leader(), away = cluster.follower();
+  ASSERT_TRUE(cluster.set(away, "key", "a secret"));
+  ASSERT_TRUE(cluster.ask(away, "getdel", {"key"}));
+  cluster.simulation.crash(NodeId(away));
+  cluster.simulation.poke(NodeId(leader), [&] { cluster.at(leader)->node()->erase(5); });
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.at(leader)->node()->erased_ms() == 5; }, seconds(90)));
+  for (const std::string& name : cluster.disk(leader).names())
+    EXPECT_EQ(cluster.disk(leader).content(name).find("a secret"), std::string::npos) << name;
 }
 
 TEST(NodeIncrements, PowerCutsLoseNothingAndDeletedKeysStayAway) {

@@ -3,6 +3,7 @@
 
 #include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
+#include "coterie/server/state/commands/admin/erasure_requests.h"
 #include "coterie/server/state/commands/changes/feed_commands.h"
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/commands/json/definitions.h"
@@ -70,6 +71,7 @@ const CommandTable& command_table() {
                                         memory_commands(),
                                         prefix_commands(),
                                         backup_commands(),
+                                        erasure_commands(),
                                         follower_mark_commands(),
                                         probe_commands(),
                                         time_reset_commands(),

@@ -12,6 +12,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/follower_marks.h"
 #include "coterie/server/state/commands/admin/backup_times.h"
+#include "coterie/server/state/commands/admin/erasure_requests.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/commands/changes/feed_access.h"
@@ -355,6 +356,10 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return change_prefixes(state_, args, reply);
     case record_backup_number:
       return record_backup(state_, args, reply);
+    case ask_erasure_number:
+      return ask_erasure(state_, reply);
+    case release_replies_number:
+      return reply.simple("OK");
     case follower_mark_number:
       return apply_follower_mark(state_, args, reply);
     case ask_time_reset_number:

@@ -86,6 +86,7 @@ class TimeShift {
     }
     BackupTimes& backups = state_.settings.backups;
     backups = {std::min(backups.taken_ms, to_ms_), std::min(backups.verified_ms, to_ms_)};
+    state_.settings.erasure_ms = std::min(state_.settings.erasure_ms, to_ms_);
     TimeResets& resets = state_.settings.time_resets;
     resets.total_ms = add_ms(resets.total_ms, back_ms_);
     resets.leaps.clear();

@@ -68,6 +68,21 @@ Outcome run_coterie_resettime(LocalCall& call) {
   return Outcome::done;
 }
 
+// It covers the connection's earlier deletions.
+Outcome run_coterie_erase(LocalCall& call) {
+  const bool in_background = call.words.size() == 3 && same_word(call.words[2], "async");
+  if (call.words.size() > 2 && !in_background) return call.refuse(syntax_error);
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  const node::Catalog* state = call.services.view().catalog();
+  if (state == nullptr || !state->has(Feature::erasure)) {
+    return call.refuse(
+        "ERR deleted data can be erased when the cluster has feature level 18, and this node has "
+        "caught up");
+  }
+  call.client.pipeline().answer_later(call.services.durability().erase(!in_background));
+  return Outcome::done;
+}
+
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
 constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_audit_reserve;
 
@@ -122,6 +137,14 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .flags = changes_limits,
      .summary = "Set log time back to the clocks, after these were ahead and have been corrected.",
      .local = &runs<run_coterie_resettime>},
+    {.name = "coterie|erase",
+     .arity = -2,
+     .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
+     .summary = "Remove deleted and overwritten data from the files of all nodes. It answers when\n"
+                "they are gone, or with ASYNC at once.",
+     .arguments = "[ASYNC]",
+     .local = &runs<run_coterie_erase>},
     {.name = "coterie|backup",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,

@@ -272,6 +272,13 @@ std::string persistence_section(const Facts& facts) {
     out.add("backup_last_time", backups.last->ms / 1'000);
     out.add("backup_last_verified_time", backups.last_verified.value_or(WallTime{}).ms / 1'000);
   }
+  if (const node::ErasureStatus& erasure = facts.status.erasure; erasure.asked.ms > 0) {
+    out.add("erase_in_progress", erasure.unfinished.empty() ? 0 : 1);
+    out.add("erase_last_time", erasure.done.ms / 1'000);
+    out.add("erase_overdue", erasure.is_overdue ? 1 : 0);
+    out.add("erase_unfinished_nodes", fmt::format("{}", fmt::join(erasure.unfinished, " ")));
+    out.add("erase_waits_for", erasure.waits_for);
+  }
   if (const auto& encryption = facts.status.encryption) {
     out.add("encryption_enabled", encryption->key_id != 0 ? 1 : 0);
     out.add("encryption_key_id",

@@ -56,6 +56,7 @@ class StubNode : public node::Gateway,
   Reply count_replicas(bool synced) const override { return node::no_replicas(synced); }
   node::Ticket await_replicas(const node::ReplicasWanted&) override { return 0; }
   std::optional<node::Ticket> save() override { return {}; }
+  node::Ticket erase(bool) override { return 0; }
   node::Ticket read_backup(uint64_t, const node::BackupRequest&) override { return 0; }
   void end_backup(uint64_t) override {}
   std::shared_ptr<const void> register_export(std::function<void()> drop) override {

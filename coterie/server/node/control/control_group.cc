@@ -35,8 +35,10 @@ void ControlGroup::start_replica(store::Recovery&& recovery,
   Group::start_replica(std::move(recovery), std::move(snapshot), record);
   replica_->snapshotter().scrubber().also_check(
       [this](store::FileChecks& checks) { eventual_.backlog().list_checks(checks); });
-  if (auto& reencryption = replica_->snapshotter().reencryption())
-    reencryption->also_wait_for([this] { return eventual_.backlog().master_keys(); });
+  replica_->snapshotter().renewal().also_wait_for(
+      [this] { return eventual_.backlog().master_keys(); });
+  erasure_.include({[this] { eventual_.backlog().outdate_files(); },
+                    [this] { return eventual_.backlog().has_outdated_files(); }});
 }
 
 Group::Answers ControlGroup::run_turn() {
@@ -121,6 +123,7 @@ Hello ControlGroup::own_hello() const {
   hello.http_address = options_.http_address;
   hello.cluster_port = options_.cluster_port;
   hello.eventual_commands = eventual_.backlog().stored() - eventual_.backlog().dropped();
+  hello.erased_ms = erased_ms_of_node_;
   zones_.add_to(hello, replica());
   return hello;
 }
@@ -204,6 +207,27 @@ std::vector<NodeId> ControlGroup::peers() const {
   nodes.reserve(peers_.size());
   for (const auto& [node, peer] : peers_) nodes.push_back(node);
   return nodes;
+}
+
+void ControlGroup::tell_erased(int64_t request_ms) {
+  if (std::exchange(erased_ms_of_node_, request_ms) == request_ms) return;
+  say_hello_soon();
+  io_.want_turn();
+}
+
+std::vector<ControlGroup::MemberErasure> ControlGroup::erasures() const {
+  std::vector<MemberErasure> all;
+  for (const auto& [node, address] : members_->listed()) {
+    if (node == options_.node) {
+      all.push_back({node, erased_ms_of_node_, true});
+    } else if (const auto peer = peers_.find(node); peer != peers_.end() && same_cluster(node)) {
+      all.push_back({node, peer->second.hello.erased_ms,
+                     !peer->second.is_silent(now().monotonic, election_timeout())});
+    } else {
+      all.push_back({node});
+    }
+  }
+  return all;
 }
 
 uint64_t ControlGroup::memory_ceiling_of(NodeId node) const {

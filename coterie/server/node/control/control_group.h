@@ -63,6 +63,16 @@ class ControlGroup final : public Group, public EventualGateway {
   // Of all its groups together, for this node or a peer. 0: it is not known.
   uint64_t memory_ceiling_of(NodeId node) const;
 
+  // The last request for an erasure that this node has finished, with all its groups.
+  void tell_erased(int64_t request_ms);
+  int64_t told_erased_ms() const { return erased_ms_of_node_; }
+  struct MemberErasure {
+    NodeId node;
+    int64_t erased_ms = 0;  // as it has last told
+    bool answers = false;
+  };
+  std::vector<MemberErasure> erasures() const;  // of all members
+
   // The cluster is sharded, and ordinary requests need only the data groups.
   bool is_off_the_request_path() const;
   // A few times a second, before its turn. As the leader, it takes the next step of control_voters.h.
@@ -91,6 +101,7 @@ class ControlGroup final : public Group, public EventualGateway {
   RemovalNotices notices_;
   Questions questions_;
   Zones zones_;
+  int64_t erased_ms_of_node_ = 0;
   bool leaving_ = false;
   Instant successor_heard_at_{INT64_MIN / 2};
   Instant follow_successor_at_ = Instant::never();

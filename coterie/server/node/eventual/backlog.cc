@@ -133,7 +133,8 @@ void Backlog::flush(Instant now, bool stopping) {
     const File& last = files_.back();
     const bool unused = last.writes.empty() && added_.empty() && (stopping || now >= close_at_);
     open_ = !unused && last.size_bytes < backlog_file_bytes && !last.is_damaged &&
-            last.header.wide == wide_ && last.header.key.master() == (keys_ ? keys_->current() : 0);
+            !last.is_outdated && last.header.wide == wide_ &&
+            last.header.key.master() == (keys_ ? keys_->current() : 0);
   }
   if (!writing_ && !added_.empty()) write_batch();
   if (!removing_ && now >= remove_from_) remove_finished_file();
@@ -273,6 +274,12 @@ void Backlog::rewrite_file() {
       alive_,
       store::replacement(world_.disk(), due->name, store::finished_backlog_file, 0, {bytes}), done);
 }
+
+void Backlog::outdate_files() {
+  for (File& file : files_) file.is_outdated = true;
+}
+
+bool Backlog::has_outdated_files() const { return std::ranges::any_of(files_, &File::is_outdated); }
 
 Backlog::File* Backlog::find(const std::string& name) {
   const auto found = std::ranges::find(files_, name, &File::name);

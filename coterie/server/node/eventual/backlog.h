@@ -36,6 +36,7 @@ class Backlog {
     uint32_t crc = 0;          // of the whole file
     uint64_t rewrites = 0;
     bool is_damaged = false;
+    bool is_outdated = false;
 
     void note_written(const Payload& bytes);
   };
@@ -49,6 +50,9 @@ class Backlog {
   void set_keys(std::shared_ptr<const store::Keyring> keys) { keys_ = std::move(keys); }
   void set_wide_batches(bool wide) { wide_ = wide; }  // as those of the log
   void list_checks(store::FileChecks& checks);
+  // The present files take no further writes, and so go once theirs are applied.
+  void outdate_files();
+  bool has_outdated_files() const;
 
   // Answered with the write's id once it is durable, or with an error if it is not stored.
   void add(Ticket ticket, std::string_view command, std::string_view user, uint64_t bytes_max);

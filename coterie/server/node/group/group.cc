@@ -39,7 +39,9 @@ Group::Group(GroupIo io, NodeOptions options, ClientSink& sink, Tickets& tickets
 
 Result<void> Group::open() {
   ValueStore& values = tiering_->store();
-  COTERIE_CHECK(values.open());
+  COTERIE_TRY(directory, io_.disk().list());
+  COTERIE_CHECK(values.open(directory));
+  erasure_.open(directory);
   StateTaker taker(options_.replica.codec, state::SnapshotLoader::Keep::all, &values);
   COTERIE_TRY(recovery, log_.open(&taker, loading_of_log(options_.replica)));
   if (recovery.snapshot) taker.describe(*recovery.snapshot);
@@ -140,8 +142,13 @@ void Group::set_parameters(const NodeParameters& parameters) {
 void Group::set_keys(const std::shared_ptr<const store::Keyring>& keys) {
   options_.log.keys = keys;
   log_.set_keys(options_.log.keys);
-  if (replica_) replica_->snapshotter().reencryption()->keys_changed();
+  if (replica_) replica_->snapshotter().renewal().keys_changed();
   io_.want_turn();
+}
+
+// A snapshot that is arriving may be from before the leader's erasure.
+int64_t Group::erased_ms() const {
+  return awake() && !replica_->snapshotter().files().receiving() ? erasure_.done_ms() : 0;
 }
 
 // Requests ----------------------------------------------------------------------------------------
@@ -292,6 +299,7 @@ void Group::run_replica(uint16_t level_limit) {
   member_changes_->end_turn();
   replica_->levels().limit_to(level_limit);
   replica_->end_turn();
+  erasure_.turn(*replica_, now().monotonic);
   if (replica_->needs_new_copy()) history_->give_up("no peer has the values that are damaged here");
   if (!replica_->state_checks().idle() || has_diverged()) compare_replicas();
 }
@@ -361,7 +369,8 @@ void Group::finish_turn() {
   }
   Instant next = std::min(hello_at_, replica_ ? history_->next_deadline() : early_.next_deadline());
   if (awake()) {
-    next = std::min({next, replica_->next_deadline(), replica_->state_checks().next_deadline()});
+    next = std::min({next, replica_->next_deadline(), replica_->state_checks().next_deadline(),
+                     erasure_.next_deadline()});
     if (!member_changes_->idle()) next = std::min(next, member_changes_->next_deadline());
   }
   wakes_at_ = shut_down_done_ ? std::min(next, now().monotonic + shut_down_interval) : next;

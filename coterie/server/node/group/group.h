@@ -19,6 +19,7 @@
 #include "coterie/server/node/group/divergence.h"
 #include "coterie/server/node/group/early_requests.h"
 #include "coterie/server/node/group/enrollment.h"
+#include "coterie/server/node/group/erasure.h"
 #include "coterie/server/node/group/group_messages.h"
 #include "coterie/server/node/group/member_changes.h"
 #include "coterie/server/node/messages/group_port.h"
@@ -80,6 +81,10 @@ class Group : public GroupPort {
   // Files that are not under the current one of these keys are replaced from now on. REQUIRES: the
   // node was started with a keyring, and `keys` is not null
   virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
+  // As Erasure::ask, done_ms and waits_for. The first returns whether the group needs a turn for it.
+  bool erase(int64_t request_ms) { return erasure_.ask(request_ms), erasure_.has_work(); }
+  int64_t erased_ms() const;
+  std::string_view erasure_waits_for() const { return erasure_.waits_for(); }
   void set_ceiling_of_node(NodeCeiling ceiling);  // its limit of memory has changed
   // From now on published messages go there, and not to the clients.
   using MessageTaker = std::function<void(const state::Published&, Index entry,
@@ -209,6 +214,7 @@ class Group : public GroupPort {
   std::shared_ptr<Tiering> tiering_ = make_tiering(io_, log_, options_.replica);
   PeerTable peers_;
   DiskWatch disks_{io_, log_, peers_, election_timeout()};
+  Erasure erasure_{io_};
   std::optional<Members> members_;  // from open() on
   std::unique_ptr<Replica> replica_;
   std::optional<MemberChanges> member_changes_;  // with the replica

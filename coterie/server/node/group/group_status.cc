@@ -104,7 +104,7 @@ NodeStatus Group::status() const {
                           options_.replica.feature_level,
                           replica_ ? replica_->levels().held_at() : parameters_.feature_level_max};
   if (const store::Keyring* keys = log_.keys()) {
-    status.encryption = replica_ ? replica_->snapshotter().reencryption()->status()
+    status.encryption = replica_ ? replica_->snapshotter().renewal().status()
                                  : EncryptionStatus{.key_id = keys->current()};
   }
   const raft::Raft* raft = replica_ ? &replica_->raft() : nullptr;

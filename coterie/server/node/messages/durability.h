@@ -65,6 +65,9 @@ class Durability {
   // Answered when a snapshot with all that is applied now is durable. It is made even if the ticket
   // is cancelled. None: the node is in no cluster yet.
   virtual std::optional<Ticket> save() = 0;
+  // Has all nodes erase the data that are deleted by now. Answered when they have begun, or with `waits`
+  // when they have finished. It goes on even if the ticket is cancelled.
+  virtual Ticket erase(bool waits) = 0;
   // Answered with a piece of a backup (backup_piece.h). `reader` names the connection, which has one
   // request under way at a time. 0: the node is in no cluster yet.
   virtual Ticket read_backup(uint64_t reader, const BackupRequest& request) = 0;

@@ -118,6 +118,16 @@ struct BackupStatus {
   std::optional<WallTime> last_verified;
 };
 
+// Of the requests to erase deleted data from all disks of the cluster.
+struct ErasureStatus {
+  WallTime asked = {};  // the last one; 0: there has been none
+  // Data that were deleted before this are on no node's disk, as far as this node knows.
+  WallTime done = {};
+  std::vector<NodeId> unfinished = {};
+  std::string waits_for = {};  // on this node; empty: nothing
+  bool is_overdue = false;     // by `erase-deleted-within`
+};
+
 // Beyond these, the log, the console and `coterie doctor` warn. A running import takes a step every minute.
 inline constexpr int64_t log_time_ahead_ms_tolerated = 10'000;
 inline constexpr int64_t import_silence_ms_tolerated = 120'000;
@@ -134,6 +144,7 @@ struct NodeStatus {
   Index snapshot;
   SaveStatus saves;
   BackupStatus backups;
+  ErasureStatus erasure = {};
   EventualStatus eventual;
   FeatureLevelStatus feature_level;
   std::optional<EncryptionStatus> encryption;  // none: the node has no source of keys

@@ -109,6 +109,7 @@ struct Hello {
   bool tiering = false;
   bool witness = false;
   uint64_t rules_digest = 0;  // of a witness; 0: it has got no WitnessRules since its start
+  int64_t erased_ms = 0;      // the last request for an erasure that the node has finished
 
   static constexpr size_t wire_fields_min = 19;
 

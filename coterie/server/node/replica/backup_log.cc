@@ -57,15 +57,19 @@ void BackupLog::read_entries(Index first, Index last,
   finish(std::move(entries));
 }
 
-Index BackupLog::first_kept(Index needed) {
-  Index first = needed;
+Index BackupLog::first_unread() const {
+  Index first(UINT64_MAX);
   for (const auto& [index, until] : kept_) {
     if (io_.now().monotonic < until) first = std::min(first, index);
   }
   for (const auto& [reader, index] : readers_) {
     first = std::min(first, index);
   }
-  return std::max(first, std::min(needed, std::exchange(needed_before_, needed)));
+  return first;
+}
+
+Index BackupLog::first_kept(Index needed) {
+  return std::min(needed, std::max(first_unread(), std::exchange(needed_before_, needed)));
 }
 
 }  // namespace coterie::node

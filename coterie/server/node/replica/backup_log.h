@@ -44,6 +44,7 @@ class BackupLog {
   // The first entry to keep on the disk, when the replica itself needs those from `needed` on.
   // Readers hold the log back by one compaction at most.
   Index first_kept(Index needed);
+  Index first_unread() const;  // above all entries if there is no reader
 
  private:
   std::vector<StateDigest> digests_between(Index first, Index end) const;

@@ -119,6 +119,7 @@ class Replica {
   }
   MemoryPressure pressure() const { return core_.pressure; }
   bool wants_tiering() const;  // what this node tells the leader
+  Tiering& tiering() { return *core_.tiering; }
   FrozenCopies& frozen_copies() { return core_.frozen; }
   void recall_commit(Index index) { core_.raft.recall_commit(index); }
   void set_replicas_of_node(uint64_t count) { core_.replicas_of_node = count; }
@@ -160,6 +161,7 @@ class Replica {
   bool idle() const {
     return session_.pending() == 0 && reads_.pending_bytes() == 0 && !snapshotter_.saves().wanted();
   }
+  Index last_read_index() const { return last_read_index_; }  // that a leader has granted
   Instant last_read_granted() const { return reads_.last_granted(); }
   // It has all that was committed so long ago, not counting long work.
   bool is_behind_by_at_most(Duration lag) const;
@@ -259,7 +261,8 @@ class Replica {
   NodeId last_leader_;
   Term last_term_;
   bool awaits_rules_ = core_.raft.is_witness();
-  Index first_read_index_;     // that was granted since the start
+  Index first_read_index_;  // that was granted since the start
+  Index last_read_index_;
   bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};

@@ -47,6 +47,7 @@ void Replica::grant_read(uint64_t round, Index index, Now now) {
   if (awaits_rules_ || core_.state.feature_level() < level_of_next_write())
     return reads_.refused(round, now);
   if (!first_read_index_) first_read_index_ = index;
+  last_read_index_ = std::max(last_read_index_, index);
   // A witness asks only to know that it is in touch.
   reads_.granted(round, core_.raft.is_witness() ? core_.state.applied() : index, now);
 }

@@ -10,10 +10,9 @@ bool Replica::is_settled() {
   if (core_.state.applied() != core_.raft.last_index() || !core_.raft.is_settled() || !leader() ||
       !core_.state.has(Feature::resting_groups))
     return false;
-  const auto& reencryption = snapshotter_.reencryption();
   const bool works_on_files = snapshotter_.files().making() || snapshotter_.saves().wanted() ||
                               snapshotter_.scrubber().has_damage() ||
-                              (reencryption && reencryption->next_deadline() != Instant::never());
+                              !snapshotter_.renewal().is_done();
   const auto& shard = core_.state.data().shard;
   const bool has_requests = !proposer_.queue().empty() || !proposer_.set_aside().empty() ||
                             core_.frozen.pace().has_copies() ||

@@ -62,9 +62,7 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
     list_header_checks(core_.tiering->store(), checks);
     snapshots_.list_checks(checks);
   });
-  if (core_.log.keys() == nullptr) return;
-  reencryption_.emplace(core_.io, core_.log, snapshots_);
-  reencryption_->also_wait_for([this] { return core_.tiering->master_keys(); });
+  renewal_.also_wait_for([this] { return core_.tiering->master_keys(); });
 }
 
 // Values that did not fit into memory were stored on the way, as every start would store them again.
@@ -84,6 +82,7 @@ state::ChangedKeys Snapshotter::take_changes() {
 }
 
 bool Snapshotter::may_keep_old_files() const {
+  if (snapshots_.newest() && renewal_.is_outdated(*snapshots_.newest())) return false;
   return !disk_budget_.is_tight() && !snapshots_.is_newest_damaged() &&
          !core_.raft.hard_state().damaged && core_.tiering->store().damaged().empty();
 }
@@ -138,8 +137,7 @@ void Snapshotter::carry_out(raft::Effects& effects) {
 }
 
 Instant Snapshotter::next_deadline() const {
-  return std::min({snapshot_step_at_, scrubber_.next_deadline(),
-                   reencryption_ ? reencryption_->next_deadline() : Instant::never()});
+  return std::min({snapshot_step_at_, scrubber_.next_deadline(), renewal_.next_deadline()});
 }
 
 bool Snapshotter::is_ready_to_stop(Instant now) {
@@ -166,8 +164,10 @@ bool Snapshotter::compact(Now now) {
   if (snapshots_.receiving())
     snapshots_.abandon_up_to(core_.raft.role() == raft::Role::leader ? Index(UINT64_MAX)
                                                                      : core_.state.applied());
-  if (reencryption_ &&
-      reencryption_->step(core_.state.applied(), core_.raft.hard_state().damaged, now.monotonic)) {
+  if (!renewal_.is_done() &&
+      renewal_.step(core_.state.applied(),
+                    std::min(catch_up_.first_needed(), backup_log_.first_unread()),
+                    core_.raft.hard_state().damaged, now.monotonic)) {
     callbacks_.wants_entry(now.monotonic);
   }
   snapshot_if_due(now);
@@ -240,8 +240,7 @@ void Snapshotter::snapshot_if_due(Now now) {
       core_.options.snapshot_log_bytes, data_bytes * core_.options.snapshot_log_percent / 100));
   const bool is_padded = within_room > core_.raft.snapshot().index.next() &&
                          core_.state.applied() >= first_within_room(core_.options.keep_log_bytes);
-  const bool asked =
-      saves_.wanted() || is_padded || (reencryption_ && reencryption_->wants_snapshot());
+  const bool asked = saves_.wanted() || is_padded || renewal_.wants_snapshot();
   disk_budget_.observe(core_.log.space(), tiering.checkpoint_bytes(core_.state), now.monotonic);
   const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
   const bool replaces_files =

@@ -1,5 +1,5 @@
 // The Snapshotter keeps a replica's log short. It makes a snapshot when compaction.h, the disk budget,
-// SAVE, a new key or a damaged file asks for one, and takes in the snapshots of the leader.
+// SAVE, a renewal or a damaged file asks for one, and takes in the snapshots of the leader.
 #pragma once
 
 #include <deque>
@@ -8,7 +8,7 @@
 
 #include "coterie/server/node/replica/backup_log.h"
 #include "coterie/server/node/replica/catch_up.h"
-#include "coterie/server/node/replica/reencryption.h"
+#include "coterie/server/node/replica/file_renewal.h"
 #include "coterie/server/node/replica/replica_core.h"
 #include "coterie/server/node/replica/saves.h"
 #include "coterie/server/node/replica/scrubber.h"
@@ -53,8 +53,8 @@ class Snapshotter {
   Scrubber& scrubber() { return scrubber_; }
   Saves& saves() { return saves_; }
   const Saves& saves() const { return saves_; }
-  std::optional<Reencryption>& reencryption() { return reencryption_; }  // none: no keyring
-  const std::optional<Reencryption>& reencryption() const { return reencryption_; }
+  FileRenewal& renewal() { return renewal_; }
+  const FileRenewal& renewal() const { return renewal_; }
 
  private:
   void give_up_copy();  // a snapshot that is still reading the state fails
@@ -77,7 +77,7 @@ class Snapshotter {
   const Callbacks callbacks_;
   Snapshots snapshots_;
   DiskBudget disk_budget_{core_.log.reserve_bytes(), sizes_of_snapshot()};
-  std::optional<Reencryption> reencryption_;  // none: the log has no keyring
+  FileRenewal renewal_{core_.io, core_.log, snapshots_};
   Scrubber scrubber_{core_};
   Saves saves_{core_.state.revision(), scrubber_, core_.io.now()};
   std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft

@@ -72,8 +72,8 @@ ValueFile* FileCare::file_to_empty(bool is_tight, Instant now) {
   uint64_t unused = 0;
   for (auto& [number, file] : store_.files().all()) {
     if (file.live_bytes == 0 || stuck_.contains(number)) continue;
-    if (file.is_damaged || (!is_tight && store_.files().cannot_get_index(file)) ||
-        file.format.key.master() != key)
+    if (file.is_damaged || file.is_outdated ||
+        (!is_tight && store_.files().cannot_get_index(file)) || file.format.key.master() != key)
       return &file;
     unused += records_bytes(file) - file.live_bytes;
     if (emptiest == nullptr ||

@@ -1,6 +1,6 @@
 // Works through the value files in the background, one at a time. It empties those that are mostly unused,
-// damaged or under an old key, by moving their values to the newest file, and then removes them. Otherwise it
-// scrubs: it slowly reads all values, so that damage is found while the peers still have good copies.
+// damaged, outdated or under an old key, by moving their values to the newest file, and then removes them.
+// Otherwise it scrubs: it slowly reads all values, so that damage is found while the peers still have good copies.
 #pragma once
 
 #include <cstdint>

@@ -52,6 +52,8 @@ std::vector<store::IndexEntry> ValueFiles::entries_of(ValueFile& file) {
     const Payload index = read_now({number, offset, file.size - offset}).value_or(Payload());
     if (auto entries = file.format.decode_index(index, offset)) {
       file.index_offset = offset;
+      file.record_bytes = 0;
+      for (const store::IndexEntry& entry : *entries) *file.record_bytes += entry.bytes;
       return *std::move(entries);
     }
   }
@@ -75,10 +77,14 @@ void ValueFiles::scan(ValueFile& file) {
     at += size;
   }
   const Payload bytes = whole.take();
+  bool has_fragment = false;
   for (uint32_t at = store::value_header_bytes; at < file.size;) {
     const uint32_t size = store::ValueFormat::record_bytes(bytes.view().substr(at), at);
     const auto record = size > 0 ? file.format.decode(bytes.slice(at, size), at) : std::nullopt;
     if (record) file.entries.push_back({record->name, at, size});
+    // An entry without a name shows later processes that the file holds more than its values.
+    if (!record && bytes.view()[at] != '\0' && !std::exchange(has_fragment, true))
+      file.entries.push_back({{}, at, 1});
     at += record ? size : 1;
   }
   // If the last process was killed, they may be only in the page cache.
@@ -120,6 +126,7 @@ std::optional<state::FilePlace> ValueFiles::append(const state::ValueName& name,
   const store::IndexEntry entry =
       open_->format.encode(buffer_, offset, {name.high, name.low}, compressed(content, room));
   open_->entries.push_back(entry);
+  open_->record_bytes = open_->record_bytes.value_or(0) + entry.bytes;
   appended_ += entry.bytes;
   const state::FilePlace place{open_->format.number, offset, entry.bytes};
   if (buffer_.size() >= buffer_bytes) flush();
@@ -162,6 +169,14 @@ void ValueFiles::close_file() {
   if (open_ == nullptr || !flush_whole_sectors()) return;
   std::exchange(open_, nullptr)->synced_size = 0;  // its index follows the next sync
   ++appended_;
+}
+
+void ValueFiles::outdate_those_with_unused_records() {
+  for (auto& [number, file] : files_) file.is_outdated |= file.record_bytes != file.live_bytes;
+}
+
+bool ValueFiles::has_outdated() const {
+  return std::ranges::any_of(files_, [](const auto& one) { return one.second.is_outdated; });
 }
 
 bool ValueFiles::is_behind() const { return appended_ - durable_ > unsynced_value_bytes_max; }

@@ -24,9 +24,11 @@ struct ValueFile {
   uint32_t index_offset = 0;                    // 0: it has no index yet
   std::vector<store::IndexEntry> entries = {};  // until it has
   uint64_t live_bytes = 0;
+  std::optional<uint64_t> record_bytes = {};  // live or not; none: there may be unknown ones
   uint64_t needed_until =
       0;  // the copies of its values are durable when ValueFiles::durable() is here
   bool is_damaged = false;
+  bool is_outdated = false;  // it holds deleted values that are to be erased
   bool is_being_removed = false;
 
   std::string name() const { return store::value_file_name(format.number); }
@@ -65,6 +67,8 @@ class ValueFiles {
   std::optional<Payload> content_of(const Result<Payload>& record, const state::FilePlace& place,
                                     const state::ValueName& name) const;
 
+  void outdate_those_with_unused_records();  // FileCare then empties and removes them
+  bool has_outdated() const;
   void remove(ValueFile& file);
   std::map<uint32_t, ValueFile>& all() { return files_; }
   const std::map<uint32_t, ValueFile>& all() const { return files_; }

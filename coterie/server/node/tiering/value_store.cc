@@ -28,8 +28,7 @@ ValueStore::ValueStore(const TieringIo& io, const TieringOptions& options, uint6
 
 ValueStore::~ValueStore() { values_->close(); }
 
-Result<void> ValueStore::open() {
-  COTERIE_TRY(directory, io_.disk.list());
+Result<void> ValueStore::open(std::span<const world::FileInfo> directory) {
   for (const world::FileInfo& file : directory) {
     if (file.name.ends_with(damage_mark_suffix)) marks_.push_back(file.name);
   }

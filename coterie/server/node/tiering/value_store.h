@@ -28,12 +28,13 @@ class ValueStore final : public state::ValueStorage {
   ValueStore& operator=(const ValueStore&) = delete;
 
   // At the start: before and after the newest checkpoint is read. `is_whole`: none was passed over.
-  Result<void> open();
+  Result<void> open(std::span<const world::FileInfo> directory);
   void find_values(bool is_whole);
   // Until then, files that seem unused may belong to a checkpoint that could not be read.
   bool knows_checkpoint() const { return knows_checkpoint_; }
 
   uint32_t begin_checkpoint() { return ++last_checkpoint_; }
+  void doubt_values() { values_->doubt_all(last_checkpoint_ + 1); }
   // Both may call `done` at once. The second is for a checkpoint from a peer, whose values must be fetched.
   void when_durable(const Done& done);
   void when_complete(uint32_t checkpoint, const Done& done);

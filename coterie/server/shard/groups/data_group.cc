@@ -216,7 +216,7 @@ void DataGroup::hear_beats() {
 void DataGroup::rest_or_wake(Instant now) {
   if (!replica_) return;
   const bool settled = awake() && !is_stopping() && !removed() && !has_diverged() &&
-                       !disk_is_full() && !changes_members();
+                       !disk_is_full() && !changes_members() && !erasure_.has_work();
   set_resting(rest_.end_turn(*replica_, cluster(), settled, now), now);
 }
 

@@ -22,7 +22,7 @@ constexpr std::string_view pubsub_defaults[] = {"resetchannels", "allchannels"};
 
 constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
 constexpr uint8_t bit_nominal_ceiling = 4, bit_tiering = 8;
-constexpr uint8_t bit_has_drains = 32;
+constexpr uint8_t bit_has_erasure = 16, bit_has_drains = 32;
 constexpr uint8_t bit_has_backups = 64;
 constexpr uint8_t bit_has_time_resets = 128;
 
@@ -62,6 +62,11 @@ constexpr ClusterSetting setting_table[] = {
      syntax::one_of(pubsub_defaults),
      {},
      6},
+    {"erase-deleted-within",
+     &ClusterSettings::erase_deleted_within,
+     syntax::integer(0, INT32_MAX),
+     {},
+     first_level_of(Feature::erasure)},
     {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
 };
 
@@ -222,7 +227,7 @@ std::string ClusterSettings::encode() const {
       (out_of_memory ? bit_out_of_memory : 0) | (memory_ceiling > 0 ? bit_has_ceiling : 0) |
       (drains.empty() ? 0 : bit_has_drains) | (backups.taken_ms > 0 ? bit_has_backups : 0) |
       (has_time_resets ? bit_has_time_resets : 0) | (tiering ? bit_tiering : 0) |
-      (ceiling_is_nominal ? bit_nominal_ceiling : 0)));
+      (ceiling_is_nominal ? bit_nominal_ceiling : 0) | (erasure_ms > 0 ? bit_has_erasure : 0)));
   if (memory_ceiling > 0) out.put(memory_ceiling);
   if (!drains.empty()) encode_drains(drains, out);
   if (backups.taken_ms > 0) {
@@ -230,6 +235,7 @@ std::string ClusterSettings::encode() const {
     out.put(backups.verified_ms);
   }
   if (has_time_resets) out.put_bytes(to_wire(time_resets).view());
+  if (erasure_ms > 0) out.put(erasure_ms);
   for (const auto& [node, values] : all) {
     for (const auto& [name, text] : values) {
       out.put(uint64_t{node.value});
@@ -257,6 +263,8 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
     if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0)
       settings.time_resets = *resets;
   }
+  if ((bits & bit_has_erasure) != 0 && level_has(level, Feature::erasure))
+    settings.erasure_ms = in.get<int64_t>();
   while (valid && !in.at_end()) {
     const NodeId node(in.get<uint64_t>());
     const std::string_view name = in.get_bytes();

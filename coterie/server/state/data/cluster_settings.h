@@ -65,14 +65,15 @@ struct ClusterSettings {
   int64_t stream_idmp_duration = 100;  // seconds
   int64_t stream_idmp_maxsize = 100;
   int64_t hll_sparse_max_bytes = 3'000;
-  int64_t once_memory = 256 << 20;  // bytes; for these three see name_limits.h
-  int64_t once_retention = 3'600;   // seconds
-  int64_t fence_memory = 64 << 20;  // bytes
-  int64_t acl_pubsub_default = 0;   // 1: new users and selectors may use all channels
-  int64_t view_memory = 0;          // bytes that views may pin on a node; 0: see view_copies.h
-  int64_t json_delete_empty = 0;    // 1: JSON.DEL deletes a key whose document it has emptied
-  int64_t memory_credit = 0;        // 1: see charged_bytes() in memory_limits.h
-  std::string prefer_zone = {};     // for the leader; empty: none
+  int64_t once_memory = 256 << 20;   // bytes; for these three see name_limits.h
+  int64_t once_retention = 3'600;    // seconds
+  int64_t fence_memory = 64 << 20;   // bytes
+  int64_t acl_pubsub_default = 0;    // 1: new users and selectors may use all channels
+  int64_t view_memory = 0;           // bytes that views may pin on a node; 0: see view_copies.h
+  int64_t json_delete_empty = 0;     // 1: JSON.DEL deletes a key whose document it has emptied
+  int64_t memory_credit = 0;         // 1: see charged_bytes() in memory_limits.h
+  int64_t erase_deleted_within = 0;  // seconds; 0: deleted data are erased only on request
+  std::string prefer_zone = {};      // for the leader; empty: none
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;
@@ -83,6 +84,7 @@ struct ClusterSettings {
   // From level 14 on: all voters have tiering, so storable values do not count against the ceiling.
   bool tiering = false;
   BackupTimes backups;
+  int64_t erasure_ms = 0;  // the log time of the last request to erase deleted data; 0: none
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;
   Drains drains = {};

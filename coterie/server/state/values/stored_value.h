@@ -3,7 +3,6 @@
 // and frozen copies with the same content share one, so moving the content updates a single place.
 #pragma once
 
-#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <new>
@@ -66,9 +65,7 @@ struct StoredValue {
   const Value& content();  // REQUIRES: !is_block
   const tree::Node*
   leaf();  // the same for a block of a collection, whose validity blocks.h describes
-  void keep_for(uint32_t naming_checkpoint) {
-    checkpoint = std::max(checkpoint, naming_checkpoint);
-  }
+  void keep_for(uint32_t naming_checkpoint);
   bool is_cached() const;
   ValueSummary summary() const;
   // They follow this object in its allocation. REQUIRES: has_deadlines

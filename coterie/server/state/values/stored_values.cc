@@ -32,6 +32,12 @@ ValueSummary StoredValue::summary() const {
   return own;
 }
 
+void StoredValue::keep_for(uint32_t naming_checkpoint) {
+  if (checkpoint < table->doubted_below_ && naming_checkpoint >= table->doubted_below_)
+    --table->doubted_;
+  checkpoint = std::max(checkpoint, naming_checkpoint);
+}
+
 bool StoredValue::is_cached() const { return cached != nullptr && cached->is_loaded; }
 
 CachedValue& StoredValues::use(StoredValue& value) {
@@ -156,6 +162,7 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
                                             .digest = summary.digest,
                                             .name = summary.name};
     if (summary.deadlines) new (value + 1) FieldDeadlines(*summary.deadlines);
+    if (doubted_below_ > 0) ++doubted_;
     if (size_++ == 0) self_ = shared_from_this();
     Part& part = parts_[summary.name.high % parts];
     if (++part.size > part.buckets.size()) resize(part, part.buckets.size() * 2);
@@ -197,6 +204,7 @@ StoredRef StoredValues::store(ValueSummary summary, std::string_view content) {
   summary.name = name_of_content(content);
   StoredRef stored = adopt(summary, 0);
   if (!stored || (stored->is_missing && !storage_->write(*stored, content))) return {};
+  stored->keep_for(doubted_below_);
   return stored;
 }
 
@@ -223,6 +231,7 @@ void StoredValues::release(StoredValue& value) {
     return;
   }
   if (storage_ != nullptr) storage_->forget(value);
+  if (value.checkpoint < doubted_below_) --doubted_;
   link_to(value.name) = value.next;
   Part& part = parts_[value.name.high % parts];
   if (--part.size < part.buckets.size() / 4) resize(part, part.buckets.size() / 2);
@@ -233,6 +242,11 @@ void StoredValues::release(StoredValue& value) {
 void StoredValues::keep_checkpoints_from(uint32_t oldest) {
   oldest_checkpoint_ = std::max(oldest_checkpoint_, oldest);
   to_review_ = retired_.size();
+}
+
+void StoredValues::doubt_all(uint32_t next_checkpoint) {
+  doubted_below_ = next_checkpoint;
+  doubted_ = size_;
 }
 
 bool StoredValues::free_retired(uint64_t most) {

@@ -84,6 +84,11 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   uint64_t retired() const { return retired_.size(); }
   uint64_t retired_bytes() const { return to_review_ > 0 ? 0 : retired_bytes_; }
 
+  // All values are in doubt until this checkpoint or a later one names them, or they are stored again. The
+  // others stay in doubt until they are freed: they were deleted before this call.
+  void doubt_all(uint32_t next_checkpoint);
+  uint64_t doubted() const { return doubted_; }
+
   Limits limits;
   ValueCache cache;
   uint64_t block_bytes = storable::block_bytes;  // only tests choose less. REQUIRES: at least 2
@@ -117,6 +122,8 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   ValueName last_used_;
   std::array<ValueName, recent_blocks> last_blocks_;  // the latest first
   uint32_t oldest_checkpoint_ = 1;
+  uint32_t doubted_below_ = 0;  // in StoredValue::checkpoint
+  uint64_t doubted_ = 0;
   std::deque<StoredValue*> retired_;
   uint64_t retired_bytes_ = 0;
   uint64_t to_review_ = 0;  // at the front of `retired_`

@@ -1,5 +1,5 @@
-// See reencryption.h.
-#include "coterie/server/node/replica/reencryption.h"
+// See file_renewal.h.
+#include "coterie/server/node/replica/file_renewal.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,51 +12,65 @@ namespace coterie::node {
 
 namespace {
 // Between two requests for an entry, and two attempts at the last step.
-constexpr Duration reencryption_interval = milliseconds(250);
+constexpr Duration renewal_interval = milliseconds(250);
+constexpr Duration log_reader_patience = seconds(10);
 }  // namespace
 
-// Also without old files it is not done yet: the previous process may have removed the last one.
-Reencryption::Reencryption(GroupIo& io, store::Log& log, const Snapshots& snapshots)
+// With keys it is never done at the start: the previous process may have removed the last old file.
+FileRenewal::FileRenewal(GroupIo& io, store::Log& log, const Snapshots& snapshots)
     : io_(io),
       log_(log),
       snapshots_(snapshots),
-      key_(log.keys()->current()),
+      key_(log.keys() != nullptr ? log.keys()->current() : 0),
       leftovers_(log.leftovers()) {
-  note_old_snapshots();
+  begin();
+  done_ = has_current_key_ = log.keys() == nullptr;
 }
 
-void Reencryption::keys_changed() {
+void FileRenewal::keys_changed() {
   if (std::exchange(key_, log_.keys()->current()) == key_) return;
-  done_ = false;
-  look_at_ = {0};
-  if (removal_) removal_->outdated = true;
-  note_old_snapshots();
+  has_current_key_ = false;
+  begin();
+}
+
+void FileRenewal::outdate_all(Instant now) {
+  log_.outdate_segments();
+  old_snapshots_.merge(snapshots_.keys_in_use());
+  spares_readers_until_ = now + log_reader_patience;
+  begin();
 }
 
 // Snapshots that begin later are under the current key.
-void Reencryption::note_old_snapshots() {
+void FileRenewal::begin() {
+  done_ = false;
+  look_at_ = {0};
+  if (removal_) removal_->outdated = true;
   for (const auto& [index, master] : snapshots_.keys_in_use()) {
     if (master != key_) old_snapshots_[index] = master;
   }
 }
 
-std::vector<store::KeyId> Reencryption::other_files() const {
+bool FileRenewal::is_outdated(const store::SnapshotFile& snapshot) const {
+  return std::ranges::any_of(old_snapshots_,
+                             [&](const auto& old) { return snapshot.has_file(old.first); });
+}
+
+std::vector<store::KeyId> FileRenewal::other_files() const {
   std::vector<store::KeyId> masters;
   for (const auto& master_keys : others_)
     std::ranges::copy(master_keys(), std::back_inserter(masters));
   return masters;
 }
 
-bool Reencryption::step(Index applied, bool damaged, Instant now) {
+bool FileRenewal::step(Index applied, Index first_unread, bool damaged, Instant now) {
   if (done_) return false;
   const bool due = now >= look_at_;
-  if (due) look_at_ = now + reencryption_interval;
+  if (due) look_at_ = now + renewal_interval;
   wants_snapshot_ = false;
   if (removal_ || !log_.recovered_is_durable()) return false;
 
   const store::OldSegments segments = log_.old_segments();
-  const bool has_old_segments = segments.in_clear + segments.under_old_keys > 0;
-  had_old_files_ = had_old_files_ || has_old_segments || !old_snapshots_.empty();
+  had_old_files_ |= !has_current_key_ && (segments.all > 0 || !old_snapshots_.empty());
   Index needed = segments.keep_from;  // a snapshot must reach this far
   if (!old_snapshots_.empty()) needed = std::max(needed, old_snapshots_.rbegin()->first.next());
   if (applied < needed) {
@@ -68,8 +82,9 @@ bool Reencryption::step(Index applied, bool damaged, Instant now) {
     wants_snapshot_ = true;
     return false;
   }
+  if (first_unread < segments.keep_from && now < spares_readers_until_) return false;
   if (segments.keep_from) log_.compact(segments.keep_from);
-  if (has_old_segments) return false;
+  if (segments.all > 0) return false;
   if (std::ranges::any_of(other_files(), [&](store::KeyId master) { return master != key_; })) {
     had_old_files_ = true;
     return false;
@@ -82,7 +97,7 @@ bool Reencryption::step(Index applied, bool damaged, Instant now) {
 
 // Most of these files are gone already, or their removal is under way; a second removal waits for
 // the first. All are submitted at once, so that none can hit a snapshot that begins later.
-void Reencryption::remove_the_rest() {
+void FileRenewal::remove_the_rest() {
   std::vector<std::string> names = leftovers_;
   for (const auto& [index, master] : old_snapshots_) {
     names.push_back(store::snapshot_name(index));
@@ -102,7 +117,7 @@ void Reencryption::remove_the_rest() {
 }
 
 // Creating any file does that (world::Disk::remove). This one has a name that a start cleans up.
-void Reencryption::make_removals_durable() {
+void FileRenewal::make_removals_durable() {
   if (removal_->failed) return end_removal(false);
   world::Disk& disk = io_.disk();
   store::run_steps(
@@ -112,11 +127,11 @@ void Reencryption::make_removals_durable() {
       [this](Result<void> result) { end_removal(result.has_value()); });
 }
 
-void Reencryption::end_removal(bool succeeded) {
+void FileRenewal::end_removal(bool succeeded) {
   const bool outdated = std::exchange(removal_, nullptr)->outdated;
   removal_failed_ = !succeeded;
   if (!succeeded || outdated) return;
-  done_ = true;
+  done_ = has_current_key_ = true;
   old_snapshots_.clear();
   leftovers_.clear();
   if (!std::exchange(had_old_files_, false)) return;
@@ -126,11 +141,12 @@ void Reencryption::end_removal(bool succeeded) {
                           ": this node needs no other key");
 }
 
-EncryptionStatus Reencryption::status() const {
+EncryptionStatus FileRenewal::status() const {
   const store::OldSegments segments = log_.old_segments();
-  EncryptionStatus status{key_, segments.in_clear, segments.under_old_keys, done_};
-  for (const auto& [index, master] : old_snapshots_)
-    ++(master == 0 ? status.plaintext_files : status.old_key_files);
+  EncryptionStatus status{key_, segments.in_clear, segments.under_old_keys, has_current_key_};
+  for (const auto& [index, master] : old_snapshots_) {
+    if (master != key_) ++(master == 0 ? status.plaintext_files : status.old_key_files);
+  }
   for (const store::KeyId master : other_files()) {
     if (master != key_) ++(master == 0 ? status.plaintext_files : status.old_key_files);
   }
