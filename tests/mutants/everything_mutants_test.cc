@@ -94,6 +94,30 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
   }
 }
 
+TEST(EverythingMutants, OfErasures) {
+  std::vector<uint64_t> seeds(100);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  for (const auto& [mutant, file] : {std::pair("erasure-keeps-segments", ".log"),
+                                     {"erasure-keeps-value-files", ".values"},
+                                     {"erasure-keeps-journal", "shared.journal"},
+                                     {"erasure-waits-for-no-peer", ""}}) {
+    PlanOptions options;
+    options.focus = "erasure";
+    const auto failure = hunt(mutant, seeds, options);
+    EXPECT_THAT(failure ? failure->reason : "",
+                ::testing::ContainsRegex(std::string(file) + ".* of node"))
+        << mutant;
+  }
+}
+
+TEST(EverythingMutants, OfTheBlocksInIncrements) {
+  std::vector<uint64_t> seeds(100);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  PlanOptions options;
+  options.focus = "erasure";
+  EXPECT_TRUE(hunt("increment-blocks-misplaced", seeds, options));
+}
+
 TEST(EverythingMutants, OfTheShortcutsForDistantNodes) {
   use_cryptography(encryption::openssl_cryptography());
   std::vector<uint64_t> seeds(100);

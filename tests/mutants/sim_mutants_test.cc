@@ -124,7 +124,7 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("copy-"); });
   // These have tests of their own: see tiering_bugs.cmake, and the files that are named after them.
   for (const char* prefix : {"tiering-", "increment-", "search-", "witness-", "reused-",
-                             "replicaof-", "survey-", "bundle-", "rest-", "distance-"})
+                             "replicaof-", "survey-", "bundle-", "rest-", "distance-", "erasure-"})
     std::erase_if(names, [&](const std::string& name) { return name.starts_with(prefix); });
   // These need an import: import_mutants_test.cc.
   for (const char* name :

@@ -87,7 +87,8 @@ class Reuse(Log):
 
 
 class Tiering(Snapshots):
-    """Every value is on the disk, and most keys never change, so most snapshots are increments. Before each, one more of those keys is deleted."""
+    """Every value is on the disk, and most keys never change, so most snapshots are increments. Before each, one more of those keys is deleted,
+    and leaves a list that is stored in blocks. Some are those of an erasure."""
 
     def __init__(self, rng):
         super().__init__(rng)
@@ -102,15 +103,22 @@ class Tiering(Snapshots):
         numbers = [*range(self.deleted), *range(self.deleted + 1, len(self.lasting), 200)]
         expected = [None if number < self.deleted else self.lasting[number] for number in numbers]
         for node in self.members if self.deleted else []:
+            if nodes.client(node).lrange("queue", self.deleted - len(self.lasting) + 1, -1) != self.lasting[self.deleted + 1:]:
+                raise Violation(f"node {node} has lost a part of a list")
             if nodes.client(node).mget([f"lasting:{number}" for number in numbers]) != expected:
                 raise Violation(f"node {node} has a deleted key, or has lost an old one")
 
     def plan(self, nodes):
         if not self.deleted:
             nodes.client(1).mset({f"lasting:{number}": value for number, value in enumerate(self.lasting)})
-        nodes.client(1).delete(f"lasting:{self.deleted}")
+            nodes.client(1).pipeline().delete("queue").rpush("queue", *self.lasting).execute()
+        nodes.client(1).pipeline().delete(f"lasting:{self.deleted}").ltrim("queue", self.deleted + 1 - len(self.lasting), -1).execute()
         self.deleted += 1
-        return self.save, self.members
+        return self.rng.choice([self.save, self.erase]), self.members
+
+    def erase(self, nodes):
+        nodes.client(1).execute_command("COTERIE", "ERASE", "ASYNC")
+        nodes.machine.wait_until(lambda: not nodes.client(1).info("persistence")["erase_in_progress"], "the erasure")
 
 
 class Encryption(Log):

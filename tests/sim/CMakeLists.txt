@@ -90,8 +90,10 @@ add_test(NAME sim.search_before_index_arrives COMMAND coterie sim --seed 880280 
 add_test(NAME sim.two_nodes_of_a_group_removed COMMAND coterie sim --seed 880292 ${tiered_search})
 coterie_move_to_tier(soak TESTS sim.search_while_keys_expire sim.slots_arrive_at_maxmemory sim.index_dropped_during_transaction
                      sim.search_before_index_arrives sim.two_nodes_of_a_group_removed)
+add_test(NAME sim.witness_keeps_entries_for_a_replaced_voter COMMAND coterie sim --seed 97 --everything --focus erasure --quiet)
+add_test(NAME sim.erasure_while_slots_arrive COMMAND coterie sim --seed 21 --everything --focus erasure --quiet)
 add_test(NAME sim.fields_of_a_cold_hash_expire COMMAND coterie sim --seed 20 --everything --focus mix --quiet)
-coterie_move_to_tier(sweeps TESTS sim.fields_of_a_cold_hash_expire)
+coterie_move_to_tier(sweeps TESTS sim.fields_of_a_cold_hash_expire sim.witness_keeps_entries_for_a_replaced_voter sim.erasure_while_slots_arrive)
 add_test(NAME sim.witness_and_shards COMMAND coterie sim --seeds 1..10 --nodes 3 --duration 5 --clients 4 --witness --shards 2 --shard-first --local-delays)
 add_test(NAME sim.witness COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --witness)
 add_test(NAME sim.witness_and_features COMMAND coterie sim --seeds 1..12 --everything --witness)

@@ -183,9 +183,8 @@ void KeyChanges::change(NodeId node, std::optional<size_t> key) {
 bool KeyChanges::reports_up_to_date(NodeId node) const {
   const node::ControlGroup* served = node_of(simulation_, node);
   if (served == nullptr || node::inspect(served) == nullptr) return false;
-  const auto& reencryption = node::inspect(served)->snapshotter().reencryption();
-  if (!reencryption) return false;
-  const node::EncryptionStatus status = reencryption->status();
+  if (node::inspect(served)->log().keys() == nullptr) return false;
+  const node::EncryptionStatus status = node::inspect(served)->snapshotter().renewal().status();
   if (!status.up_to_date || status.key_id != id_of(nodes_.at(node).current)) return false;
   return plan_.shards == 0 ||
          served_at(simulation_, node)->sharded()->status().encryption->up_to_date;
@@ -196,7 +195,7 @@ NodeId KeyChanges::behind(const std::vector<NodeId>& members) const {
   for (const NodeId node : members) {
     const node::ControlGroup* served = node_of(simulation_, node);
     const bool without_setting = served != nullptr && node::inspect(served) != nullptr &&
-                                 !node::inspect(served)->snapshotter().reencryption();
+                                 node::inspect(served)->log().keys() == nullptr;
     if (!without_setting && !reports_up_to_date(node)) return node;
   }
   return {};

@@ -129,6 +129,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.copy_starts) text += "copy-starts yes\n";
   if (plan.backups) text += "backups yes\n";
   if (plan.chores) text += "chores yes\n";
+  if (plan.erasures) text += "erasures yes\n";
   if (plan.imports) text += "imports yes\n";
   if (plan.absence) text += "absence yes\n";
   if (plan.recovery) text += "recovery yes\n";

@@ -167,6 +167,7 @@ std::vector<Setting> yes_or_no_settings() {
       {"copy-starts", "yes or no", read_plan_switch<&Plan::copy_starts>},
       {"backups", "yes or no", read_plan_switch<&Plan::backups>},
       {"chores", "yes or no", read_plan_switch<&Plan::chores>},
+      {"erasures", "yes or no", read_plan_switch<&Plan::erasures>},
       {"imports", "yes or no", read_plan_switch<&Plan::imports>},
       {"absence", "yes or no", read_plan_switch<&Plan::absence>},
       {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},

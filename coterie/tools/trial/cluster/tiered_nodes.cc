@@ -39,6 +39,8 @@ bool survives_copying(const state::State& state) {
 }  // namespace
 
 node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& world) {
+  if (plan_.tiny_blocks && !plan_.tiering)
+    options.replica.increments = {0, 2 + random_.below(30), 0, 40u << plan_.seed % 3};
   if (!plan_.tiering) return options;
   node::TieringOptions& tiering = options.replica.tiering;
   tiering.on = random_.chance(0.9);

@@ -18,6 +18,7 @@ Operations::Operations(TalkSetting setting, const GroupReplicas& groups, Watched
   if (plan.knobs.cold_keys > 0) workloads_.push_back(cold_keys_workload());
   if (plan.imports) workloads_.push_back(imports_workload());
   if (plan.chores) workloads_.push_back(chores_workload(groups));
+  if (plan.erasures) workloads_.push_back(erasures_workload(setting_.simulation));
   if (plan.backups) workloads_.push_back(backups_workload(watched));
   uint32_t number = first_operating_client;
   for (const auto& workload : workloads_)

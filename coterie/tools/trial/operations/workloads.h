@@ -13,6 +13,8 @@ namespace coterie::trial {
 std::unique_ptr<Workload> backups_workload(WatchedGroups& watched);
 // Saves, waits for copies, hands leadership over, and asks for the status. `groups` outlives it.
 std::unique_ptr<Workload> chores_workload(const GroupReplicas& groups);
+// Deletes values in many ways, has them erased, and searches all disks for them. `simulation` outlives it.
+std::unique_ptr<Workload> erasures_workload(sim::Simulation& simulation);
 // Sends the steps of an import, some of them twice or for another owner.
 std::unique_ptr<Workload> imports_workload();
 // Writes Knobs::cold_keys keys of all types, a few with large elements, and then uses one now and then.

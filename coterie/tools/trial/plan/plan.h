@@ -147,20 +147,21 @@ struct Plan {
   bool governor = false;                               // each node is short of memory at times
   bool tiering = false;                                // cluster/tiered_nodes.h
   bool value_damage = false;                           // to the value files of damaged_node()
-  bool tiny_blocks = false;     // with tiering: collections have them; collection_client.h
-  bool readers = false;         // reads keep arriving at every node: steady_readers.h
-  bool logins = false;          // passwords change while clients log in: login_clients.h
-  bool replays = false;         // old requests of ONCE and FENCE come again: replay_clients.h
-  bool many_names = false;      // ONCE gets more names than it keeps; the same
-  bool ambushes = false;        // nodes lose power just after rare steps: ambushes.h
+  bool tiny_blocks = false;  // for large collections, on disk or in snapshots; collection_client.h
+  bool readers = false;      // reads keep arriving at every node: steady_readers.h
+  bool logins = false;       // passwords change while clients log in: login_clients.h
+  bool replays = false;      // old requests of ONCE and FENCE come again: replay_clients.h
+  bool many_names = false;   // ONCE gets more names than it keeps; the same
+  bool ambushes = false;     // nodes lose power just after rare steps: ambushes.h
   bool dependent_jobs = false;  // the clients of `recipes` also add jobs that wait for others
   bool shard_first = false;     // the cluster is sharded before clients and faults begin
   bool witness = false;         // the last node is one: plan_witness.h
   bool reuse = false;           // logs reuse their old segments
   bool self_repair = false;     // nodes check their files, and send frames around broken links
   bool copy_starts = false;     // nodes start from copies of their disks: cluster/copy_starts.h
-  bool backups = false, chores = false, imports = false;  // operations/workloads.h
-  bool absence = false, recovery = false;                 // operations/drills.h
+  // See operations/workloads.h.
+  bool backups = false, chores = false, erasures = false, imports = false;
+  bool absence = false, recovery = false;  // operations/drills.h
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }

@@ -134,6 +134,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"dependent-jobs", plan.dependent_jobs},
       {"documents", has_client_of(plan, Kind::documents)},
       {"encryption", plan.encryption},
+      {"erasures", plan.erasures},
       {"eventual", plan.eventual > 0},
       {"eviction", has_client_of(plan, Kind::memory)},
       {"feeds", plan.feeds > 0},

@@ -348,6 +348,26 @@ void focus_on_operations(Draft& draft) {
   plan.recovery = draft.random.chance(0.7);
 }
 
+void focus_on_erasure(Draft& draft) {
+  using enum FaultKind;
+  draft.options.clients = 2;
+  draft.options.encryption = false;  // the check reads the files
+  draft.options.tiering = draft.random.chance(0.6);
+  if (draft.random.chance(0.4)) {
+    draft.draw_sharded({stop, crash});
+    if (draft.random.chance(0.5)) draft.thin_out_moves();
+  } else {
+    draft.options.witness = draft.random.chance(0.3);
+    draft.options.duration = seconds(6);
+    draft.draw({lag, wipe, crash, kill, stop, full}, 1);
+  }
+  draft.strikes_max = 4;
+  if (draft.random.chance(0.5)) draft.make_snapshots_often();
+  draft.plan.knobs.cold_keys = draft.some(10, 40);
+  draft.plan.tiny_blocks |= !draft.plan.tiering;
+  draft.plan.erasures = true;
+}
+
 void focus_on_access(Draft& draft) {
   using enum FaultKind;
   draft.options.clients = 2;
@@ -413,7 +433,7 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"log", focus_on_log},
                                    {"progress", focus_on_progress},
                                    {"moves", focus_on_moves},
-                                   {"witness", focus_on_witness},
+                                   {"erasure", focus_on_erasure},
                                    {"snapshots", focus_on_snapshots},
                                    {"sessions", focus_on_sessions},
                                    {"search", focus_on_search},
@@ -443,7 +463,7 @@ std::optional<Plan> draw_focused(const PlanOptions& options) {
   focus->draw(draft);
   Plan& plan = draft.plan;
   // A forgotten request ends by its timeout of 10 s. But SAVE may wait as long after a full disk.
-  if (!plan.chores) plan.knobs.healing_ms = 7'000;
+  if (!plan.chores && !plan.erasures) plan.knobs.healing_ms = 7'000;
   draft.add(FaultKind::strikes, 0, 100, plan.duration.ms());
   plan.faults.back().amount = draft.random.between(1, draft.strikes_max);
   plan.faults.back().seed = draft.some(1, 1'000'000);
