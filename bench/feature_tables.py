@@ -87,6 +87,14 @@ def large_collections(find: Finder) -> list[str]:
                     f"{one['read_bytes'] / 1e3:.1f} kB", f"{one['written_bytes'] / 1e3:.1f} kB"] for run in runs for name, one in run["commands"].items()])]
 
 
+def shapes(find: Finder) -> list[str]:
+    run = find.newest("shapes")
+    rows = [[shape, f"{held['without']} MiB", f"{'more than ' if held['with'] >= run['held_mib_max'] else ''}{held['with']:,} MiB"]
+            for shape, held in run["held_mib"].items()]
+    return [table([f"what a node with {run['limit_mib']} MiB holds", "without tiering", "with tiering"], rows),
+            f"Strings of repetitive JSON take {run['compressed_json']} of their disk space with compression."]
+
+
 def search(find: Finder) -> list[str]:
     nearest = [find.newest("search-vectors", vectors=size) for size in (1000, 10_000, 100_000)]
     lookups = {"tag": "@t:{$x}", "range": "@n:[$x,$x]"}
@@ -139,4 +147,4 @@ def backup(find: Finder) -> list[str]:
 
 
 FEATURES: dict[str, Callable[[Finder], list[str]]] = {
-    tables.__name__: tables for tables in (memory, tiering, large_collections, search, security, distance, locks, queues, backup)}
+    tables.__name__: tables for tables in (memory, tiering, large_collections, shapes, search, security, distance, locks, queues, backup)}

@@ -44,12 +44,16 @@ def bulk(text: bytes) -> bytes:
     return b"$%d\r\n%s\r\n" % (len(text), text)
 
 
+def in_order_of_hashes(names: list[bytes]) -> list[bytes]:
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+    xxh3.restype, xxh3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
+    return sorted(names, key=lambda name: int(xxh3(name, len(name))))
+
+
 def requests_to_fill(shape: Shape, key: int, count: int) -> Iterator[bytes]:
     names = [b"%dkey:%0*d" % (key, shape.name_bytes - 4, number) for number in range(count)]
     if shape.adds != "RPUSH":
-        xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
-        xxh3.restype, xxh3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
-        names.sort(key=lambda name: int(xxh3(name, len(name))))
+        names = in_order_of_hashes(names)
     value = bulk(b"v" * (ELEMENT_BYTES - 1 - shape.name_bytes)) if shape.adds == "HSET" else b""
     for first in range(0, count, BATCH):
         elements = [bulk(name) + value for name in names[first:first + BATCH]]

@@ -20,7 +20,7 @@ import throughput  # noqa: E402
 from feature_tables import FEATURES, Finder  # noqa: E402
 from page_parts import Run, machine, method, origin, paragraph, ratio, table  # noqa: E402
 
-PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md")
+PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md", "docs/operate/tiering.md")
 BLOCK = re.compile(r"(<!-- generated: (\S+) -->\n).*?(<!-- end -->)", re.DOTALL)
 HEADLINE_ROWS = ("set", "get", "eval", "set-16k")  # the weakest load is added to these
 OTHERS = {"redis-always": "Redis, `appendfsync always`", "redis": "Redis, no files", "redis-wait": "Redis, 2 replicas, `WAIT 2`", "etcd": "etcd, 3 members"}
