@@ -65,6 +65,21 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
   done ? reply.simple("OK") : reply.error(done.error().message);
 }
 
+// At most this much of the record is in the reply, with its name, which BLPOP answers too. A pop of one element
+// from a large queue would otherwise copy the path to it, for an Undo.
+uint64_t answerable_bytes(const Execution& x, const Record& record, uint64_t safe_bytes) {
+  constexpr uint64_t framing_bytes = 64;
+  const uint64_t all = Keyspace::record_bytes(record);
+  const CommandDefinition& command = x.command();
+  const bool pops_first = command.needs == Needs::first_elements;
+  if (all <= safe_bytes || !record.value.is(ValueType::list) || record.value.is_stored() ||
+      (!pops_first && command.needs != Needs::last_elements) ||
+      (x.args().size() > 1 && !command.has(flag_blocking)))
+    return all;
+  const ListValue& list = record.value.list();
+  return framing_bytes + record.key().size() + list.at(pops_first ? 0 : list.size() - 1).size();
+}
+
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
   // A rehearsal does not have the large values, which stay with their owners.
@@ -75,7 +90,7 @@ bool may_take_too_much(const StateData& state, Execution& x) {
   if (bytes + state.keyspace.footprint().nominal <= safe_bytes) return false;
   const auto add = [&](std::string_view key) {
     if (const Record* record = state.keyspace.find(x.db(), KeyPlace(key), state.now_ms))
-      bytes += Keyspace::record_bytes(*record);  // with its name, which BLPOP answers too
+      bytes += answerable_bytes(x, *record, safe_bytes);
   };
   if (const KeyRange range = plain_key_range(command.keys); range.whole && range.last == 1) {
     add(x.arg(0));

@@ -18,6 +18,7 @@ namespace {
 using ElementArgs = std::span<const std::string_view>;
 
 constexpr uint64_t followed_elements_max = 128;  // whose blocks in the other order are fetched too
+constexpr int queue_blocks_ahead = 2;
 
 // Every `step`-th of these words names an element.
 struct NamedWords {
@@ -246,6 +247,18 @@ class ElementForecast {
     if (taken >= size_) return;
     const uint64_t left = std::min(count, size_ - taken);
     want_members({from_end ? size_ - taken - left : taken, left});
+    if (value_.is(ValueType::list))
+      read_queue_ahead(from_end ? size_ - 1 - taken : taken, from_end);
+  }
+
+  // A pop that begins a block is a sign that the next ones will be needed soon.
+  void read_queue_ahead(uint64_t rank, bool from_end) const {
+    CollectionTrees::Leaf at = trees_.leaf_at(rank);
+    if (!at.leaf->is_stored_leaf()) return;
+    for (int i = 0; i < queue_blocks_ahead && (from_end ? at.first > 0 : at.end() < size_); ++i) {
+      at = trees_.leaf_at(from_end ? at.first - 1 : at.end());
+      read_leaf_ahead(at.leaf);
+    }
   }
 
   void want_scanned() {

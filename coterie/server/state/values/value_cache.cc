@@ -85,7 +85,7 @@ void ValueCache::trim(uint64_t bytes_max) {
 bool ValueCache::defragment(StoredValue& stored, Mover& mover) {
   if (stored.cached == nullptr) return true;
   stored.cached->stored = &stored;
-  if (stored.cached->holds > 0) return true;
+  if (stored.cached->holds > 0 || !stored.cached->is_loaded) return true;
   mover.offer(stored.cached);
   stored.cached->older->newer = stored.cached->newer->older = stored.cached;
   return stored.cached->value.defragment(mover);
