@@ -43,8 +43,8 @@ class Erasures {
   int64_t asked_ms_ = 0;
   Instant asked_at_{INT64_MIN / 2};  // when this process heard of that
   int64_t erased_by_replicas_ms_ = 0;
-  int64_t known_erased_ms_ =
-      0;  // the last request that all nodes finished, or else the first one seen
+  // The last request that all nodes finished, or else the first one seen.
+  int64_t known_erased_ms_ = 0;
   std::vector<std::pair<Ticket, int64_t>> waiting_;
   Group::Answers answers_;
   bool is_asking_ = false;

@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 class Publish(unittest.TestCase):
     def setUp(self):
         self.copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-")))
-        for path in "README.md", "docs/performance.md", "docs/concepts/sharding.md", "bench/results.jsonl":
+        for path in "README.md", "docs/performance.md", "docs/concepts/sharding.md", "docs/operate/tiering.md", "bench/results.jsonl":
             (self.copy / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, self.copy / path)
         self.readme = self.copy / "README.md"
