@@ -101,7 +101,8 @@ struct ClusterFacts {
   WallTime now;
   // Ordered by id. The leader was asked before the other nodes, unless it was unknown.
   std::vector<NodeReport> nodes;
-  std::optional<ShardFacts> shards = {};  // none: it is not sharded
+  std::optional<ShardFacts> shards = {};         // none: it is not sharded
+  std::vector<std::string> failed_indexes = {};  // that did not fit into memory
 };
 
 // Whether the nodes may only need a moment more: they have just started, or are electing a leader.

@@ -131,6 +131,29 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
   return answer;
 }
 
+// It stops at the first error, such as a missing permission.
+std::vector<std::string> failed_indexes_of(const client::Client& nodes, Duration patience) {
+  bool has_failed = false;
+  const auto ask = [&](const client::Command& words) {
+    const auto reply = nodes.ask(words, {.reply_timeout = patience});
+    has_failed = !reply || reply->value.is_error();
+    return has_failed ? resp::Value() : reply->value;
+  };
+  ReportedFields info;
+  info.add_info(ask({"INFO", "search"}).text);
+  std::vector<std::string> failed;
+  if (info.number("search_number_of_indexes") == 0) return failed;
+  const resp::Value names = ask({"FT._LIST"});
+  for (const resp::Value& name : names.elements) {
+    const std::vector<resp::Value> about =
+        has_failed ? std::vector<resp::Value>() : ask({"FT.INFO", name.text}).elements;
+    if (!about.empty() &&
+        std::ranges::count(about.back().elements, "OOM failure", &resp::Value::text) > 0)
+      failed.push_back(readable(name.text));
+  }
+  return failed;
+}
+
 bool mentions(const Error& error, std::string_view text) {
   return error.message.find(text) != std::string::npos;
 }
@@ -336,9 +359,11 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
     facts = examine_once(urls, quickly, progress);
   }
   if (facts && how.digests) facts = examine_once(urls, how, progress);
-  if (!facts || !facts->shards) return facts;
-  if (const Result<client::Client> nodes = examining_client(urls, how))
-    facts->shards->proposals = ask_for_proposals(*nodes, how.patience);
+  const Result<client::Client> nodes = examining_client(urls, how);
+  if (!facts || !nodes) return facts;
+  if (facts->shards) facts->shards->proposals = ask_for_proposals(*nodes, how.patience);
+  if (std::ranges::any_of(facts->nodes, &NodeReport::ready))
+    facts->failed_indexes = failed_indexes_of(*nodes, how.patience);
   return facts;
 }
 
