@@ -119,6 +119,7 @@ enum class Feature : uint16_t {
   bounded_loads = 18,
   cold_collections = 18,  // large ones are stored in blocks
   cold_field_deadlines = 18,
+  compact_indexes = 18,  // the second edition of indexes, and how they are built
   compressed_values = 18,
   erasure = 18,
   eviction_at_ceiling = 18,

@@ -81,6 +81,16 @@ TEST_F(DistantNodes, EachWritesAndReadsInOneRoundTripAndCountsItsCommandsOnce) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(process(id).activity.counters.hits, 4u);
 }
 
+TEST_F(DistantNodes, AnIndexGrowsByManyStepsInARoundTrip) {
+  constexpr int keys = 300;  // each is one step
+  for (int key = 0; key < keys; ++key)
+    run(1, {"hset", std::to_string(key), "t", "tag", "rest", std::string(5'000, 'x')});
+  set_round_trip(far);
+  EXPECT_EQ(run(1, {"ft.create", "index", "schema", "t", "tag"}), ok);
+  simulation.run_for(far * (keys / 10));
+  EXPECT_NE(run(1, {"ft.info", "index"}).find("+indexing\r\n:0"), std::string::npos);
+}
+
 TEST_F(DistantNodes, WritesLeaveInWavesOnlyForNearLeaders) {
   shard(4);
   set_round_trip(near);

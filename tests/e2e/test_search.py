@@ -34,6 +34,9 @@ def answers(node):
             ask("FT.SEARCH", "items", "cup | tea", "WITHSCORES", "LIMIT", 5, 20),
             ask("FT.SEARCH", "items", "@price:[10 20]", "SORTBY", "price", "DESC", "RETURN", 1, "text"),
             ask(*"FT.AGGREGATE items * GROUPBY 1 @kind REDUCE AVG 1 @price".split()),
+            ask(*"FT.AGGREGATE items tea ADDSCORES GROUPBY 1 @kind REDUCE SUM 1 @__score REDUCE QUANTILE 2 @price 0.9 REDUCE FIRST_VALUE 1 @text".split()),
+            ask(*"FT.AGGREGATE items * LOAD 1 @__key FILTER @kind==2 SORTBY 2 @price DESC MAX 5".split()), ask("FT.TAGVALS", "items", "kind"),
+            ask(*"FT.HYBRID items SEARCH green|pot VSIM @v $v PARAMS 2 v".split(), vector(KEYS).tobytes())[:-1],
             ask("VSIM", "set", "ELE", 1, "WITHSCORES"), ask("BF.MEXISTS", "filter", "in", "out")]
 
 
@@ -114,6 +117,47 @@ class Search(ImportTest):
                 (_, *more), cursor = ask("FT.CURSOR", "READ", "items", cursor)
                 rows += more
             self.assertEqual([key for _, key in rows], sorted(f"item:{key}" for key in range(KEYS)))
+
+    def test_a_cursor_reads_more_than_the_working_memory_holds(self):
+        for shards in 0, 2:
+            client = self.cluster(1, ["--memory-limit", "128mb"], shards=shards)[1].client()
+            client.execute_command(*"FT.CREATE items SCHEMA n NUMERIC".split())
+            for first in range(0, 20_000, 1000):
+                client.eval("for i = ARGV[1], ARGV[1] + 999 do redis.call('HSET', '{a}' .. i, 'n', i); redis.call('HSET', '{b}' .. i, 'n', i) end", 0, first)
+            query = "FT.AGGREGATE items * LOAD 1 @__key FILTER @n>=10".split()
+            self.assertRaisesRegex(redis.ResponseError, "working memory", client.execute_command, *query)
+            (_, *rows), cursor = client.execute_command(*query, "WITHCURSOR", "COUNT", 3000)
+            while cursor:
+                (_, *more), cursor = client.execute_command("FT.CURSOR", "READ", "items", cursor)
+                rows += more
+            self.assertEqual([row[1] for row in rows], sorted(f"{{{tag}}}{key}" for tag in "ab" for key in range(10, 20_000)))
+
+    def test_a_timeout_ends_a_query(self):
+        for shards in 0, 2:
+            client = self.filled(shards=shards)[1].client()
+            slow = "FT.AGGREGATE items * LOAD 1 @rest".split() + ["APPLY", "+".join(["strlen(upper(@rest))"] * 150), "AS", "x"] * 50 + ["GROUPBY", 0]
+            self.assertRaisesRegex(redis.ResponseError, "Timeout", client.execute_command, *slow, "TIMEOUT", 1)
+            self.assertEqual(client.execute_command("FT.CONFIG", "SET", "TIMEOUT", 1), "OK")
+            self.assertEqual(client.execute_command("FT.CONFIG", "GET", "TIMEOUT"), [["TIMEOUT", "1"]])
+            self.assertRaisesRegex(redis.ResponseError, "Timeout", client.execute_command, *slow)
+            self.assertRaisesRegex(redis.ResponseError, "search-timeout", client.execute_command, "FT.CONFIG", "SET", "TIMEOUT", "soon")
+
+    def test_an_index_that_does_not_fit_fails_by_itself(self):
+        for shards in 0, 2:
+            node = self.cluster(1, shards=shards)[1]
+            client = node.client()
+            pipeline = client.pipeline(transaction=False)
+            for key in range(KEYS):
+                pipeline.hset(f"item:{key}", "text", " ".join(f"w{key}x{number}" for number in range(60)))
+            pipeline.execute()
+            client.config_set("maxmemory", 8_000_000, "maxmemory-policy", "allkeys-lru")
+            client.execute_command(*CREATE)
+            wait_until(lambda client=client: "OOM failure" in client.execute_command("FT.INFO", "items")[-1], "the index to fail")
+            self.assertRaisesRegex(redis.ResponseError, "'items' did not fit", count, client)
+            self.assertEqual(client.dbsize(), KEYS)
+            self.assertTrue(client.set("other", "x" * 500_000))
+            doctor = subprocess.run([BINARY, "doctor", "--url", node.url()], capture_output=True, text=True)
+            self.assertIn("index 'items'", doctor.stdout)
 
     def test_an_index_counts_for_the_memory_limit(self):
         client = self.cluster(1)[1].client()

@@ -109,6 +109,8 @@ std::multimap<std::string_view, std::string> written_forms() {
           {"ft.aggregate", "1 * LOAD *"},
           {"ft.search", "1 * RETURN 1 2 LIMIT 0 10000"},
           {"ft.search", "1 * LIMIT 0 10000"},
+          {"ft.tagvals", "1 3"},
+          {"ft.hybrid", "1 SEARCH * VSIM @4 abcd COMBINE RRF 2 WINDOW 10000 LOAD * LIMIT 0 10000"},
           {"ft.aliasadd ft.aliasupdate", "other 1"},
           {"ft.aliasdel", "alias"},
           {"feed|create", "other PREFIX {k}"},
@@ -227,7 +229,9 @@ const std::vector<Family>& families() {
 }
 
 std::vector<Words> requests_to_fill(const Family& family) {
-  std::vector<Words> all{split("ft.create 1 SCHEMA 1 NUMERIC"), split("ft.aliasadd alias 1")};
+  std::vector<Words> all{split("ft.create 1 SCHEMA 1 NUMERIC 3 TAG 4 VECTOR FLAT 6 TYPE FLOAT32 "
+                               "DIM 1 DISTANCE_METRIC L2"),
+                         split("ft.aliasadd alias 1")};
   for (int key = 0; key < family.keys; ++key) {
     for (Words& request : family.fill(key)) all.push_back(std::move(request));
     all.push_back({"rpush", "numbers", std::to_string(key)});

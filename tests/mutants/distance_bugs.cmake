@@ -8,6 +8,7 @@ storage_bug(distance-command-counted-twice DistantNodes.EachWritesAndReadsInOneR
 storage_bug(distance-commit-before-own-sync EarlyCommits.AFollowerWaitsForItsOwnSync)
 storage_bug(distance-delegated-votes-withdrawn DelegatedVerdicts.KeepTheOtherVotesWhileTheDelegateIsSilent)
 storage_bug(distance-idle-waiter-locks ContendedQueues.IdleWorkersLockNothingAndTimeOutOnTime)
+storage_bug(distance-index-waits-for-each-step DistantNodes.AnIndexGrowsByManyStepsInARoundTrip)
 storage_bug(distance-latecomer-sees-expired-key ContendedQueues.ALatecomerTakesNoJobThatHasExpiredBeforeItCame)
 storage_bug(distance-lent-locks-released-undecided BacklogPops.LocksStayWhileTheHomeMayStillPop)
 storage_bug(distance-lock-waits-for-any-rank RankedLocks.NodesThatRaceForTwoKeysDoNotDeadlock)

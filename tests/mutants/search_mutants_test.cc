@@ -22,14 +22,15 @@ class SearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(SearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 0)); }
 INSTANTIATE_TEST_SUITE_P(All, SearchMutants,
                          ::testing::Values("bounds-by-nearest", "filter-forgets-layers",
-                                           "ignores-backlog", "keeps-old-number",
-                                           "keeps-overwritten-key", "trusts-sketch",
-                                           "union-drops-negation"));
+                                           "ignores-backlog", "keeps-old-frequency",
+                                           "keeps-old-number", "keeps-overwritten-key",
+                                           "trusts-sketch", "union-drops-negation"));
 
 class ShardedSearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(ShardedSearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 3)); }
 INSTANTIATE_TEST_SUITE_P(All, ShardedSearchMutants,
-                         ::testing::Values("misses-arriving-slots", "scores-by-one-group",
+                         ::testing::Values("ignores-added-fields", "misses-arriving-slots",
+                                           "scores-by-one-group", "sum-of-last-group",
                                            "ties-by-group"));
 
 }  // namespace

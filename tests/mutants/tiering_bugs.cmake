@@ -56,4 +56,8 @@ storage_bug(reused-segment-needs-zeros LogReuse.OldContentsAreNeitherEntriesNorD
 storage_bug(reused-segment-without-secret LogReuse.AClientCannotLeaveARecordBehind)
 storage_bug(search-finds-expired-keys Search.ExpiredKeysAreNotFoundWhileTheyWaitToBeRemoved)
 storage_bug(search-forgets-its-moment Search.AGroupThatPutsOffItsAnswerGivesThatOfTheMomentOfTheQuestion)
+storage_bug(search-bounds-words-singly SearchModel.TheListsGiveTheSameAnswers)
+storage_bug(search-increment-misses-indexed-key SearchModel.AnIncrementHasTheKeysThatWereIndexedMeanwhile)
+storage_bug(search-outline-without-rest SearchModel.OutlinesChangeNoResult)
+storage_bug(search-saved-index-keeps-dead-words SearchModel.ASavedIndexIsLoadedWithTheChangesOfIncrements)
 storage_bug(search-keeps-old-sketch Search.TheNearestAreExactWhileVectorsChange)

@@ -89,7 +89,8 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   Pipeline& pipeline = client.pipeline();
   // One that reads what only this node has (VIEW SCAN) cannot take the way through the log.
   const bool opens_cursor = command.has(state::trait_opens_cursor) && asks_for_cursor(args);
-  const bool avoids_log = opens_cursor || command.has(state::flag_refused_in_multi);
+  const bool reports_time = command.has(state::trait_reports_time);
+  const bool avoids_log = opens_cursor || reports_time || command.has(state::flag_refused_in_multi);
   if (pipeline.replies().log_under_way() > 0) {
     if (avoids_log) return Outcome::held;
     const uint64_t window_bytes = services.clients().output().window_bytes();
@@ -100,6 +101,7 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
     if (const auto stopped = services.bounded_reads().stop_read(client)) return *stopped;
   }
   if (opens_cursor) return open_cursor(services, client, command, args), Outcome::done;
+  if (reports_time) return search_with_time(services, client, command, args), Outcome::done;
   pipeline.defer_read(command, args);
   if (avoids_log) pipeline.decide_reads(Route::read);
   return Outcome::done;

@@ -76,7 +76,7 @@ class Application {
     if (state_.fences.size() > 0)
       state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     if (state_.quotas != nullptr && is_counting(state_.keyspace)) state_.keyspace.count_for_meter();
-    if (is_indexing(state_)) state_.keyspace.index_some();
+    if (is_indexing(state_)) continue_indexing(state_, build_rules(state_));
     if (state_.feeds != nullptr) trim_feeds(state_);
     executor_.serve_waiters();
   }

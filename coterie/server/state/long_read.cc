@@ -108,6 +108,10 @@ bool LongRead::is_waiting() const {
   return impl_->large.reply != nullptr && impl_->large.reply->is_waiting();
 }
 
+uint64_t LongRead::timeout_ms() const {
+  return impl_->large.reply != nullptr ? impl_->large.reply->timeout_ms() : 0;
+}
+
 std::optional<Reply> LongRead::advance(size_t elements) {
   LargeReply* large = impl_->large.reply.get();  // nullptr: a short one, which is there
   Observer* observer = impl_->observer;

@@ -29,7 +29,9 @@ class LongRead {
   // Looks at `elements` more, or at about 1 MiB of them; the reply when it is complete. Gives the
   // same bytes as State::read() would.
   std::optional<Reply> advance(size_t elements);
-  bool is_waiting() const;  // as LargeReply
+  // As those of LargeReply.
+  bool is_waiting() const;
+  uint64_t timeout_ms() const;
 
  private:
   struct Impl;

@@ -264,8 +264,9 @@ void visit_expiring_hashes(const StateData& state, const Entry& entry,
 void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted) {
   visit_expiring_hashes(state, entry, [&](const Value& hash) { want_expiring(hash, wanted); });
   if (is_indexing(state))
-    state.keyspace.visit_next_to_index(
-        [&](const Record& record) { want_content(record.value, 0, 0, wanted); });
+    state.keyspace.visit_next_to_index(build_rules(state), [&](const Record& record) {
+      want_content(record.value, 0, 0, wanted);
+    });
   if (state.feeds == nullptr) return;
   for (const Feed& feed : state.feeds->all) {
     const Stream* stream = stream_of(state, feed);

@@ -117,6 +117,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   options.asks_for_detours = plan.self_repair;
   if (knobs.distant_us != 0)
     options.distant_from = microseconds(static_cast<int64_t>(knobs.distant_us));
+  options.replica.increments.saved_words_least = plan.seed % 4 == 0 ? UINT64_MAX : 0;
   if (plan.self_repair) options.replica.scrub_pause = milliseconds(500);
   options.replica.raft.witness = node == witness_of(plan);
   set(options.replica.snapshot_log_bytes, knobs.snapshot_log_kib << 10);

@@ -1,5 +1,5 @@
 // The rules of the reference model (model.h) for search. It keeps no index, and answers each query by examining every
-// key. It knows the schema and the forms that search_commands.cc draws, and does not judge scores.
+// key. It knows the schema and the forms that search_commands.cc draws.
 #include <algorithm>
 #include <bit>
 #include <cmath>
@@ -19,6 +19,13 @@ const std::string* hash_field(const Item& item, const std::string& name) {
 }
 std::optional<double> number_field(const Item& item) {
   return item.hash.contains("n") ? to_real(*hash_field(item, "n")) : std::nullopt;
+}
+
+Words words_in(const std::string* value) {
+  Words all;
+  std::istringstream words(value != nullptr ? *value : "");
+  for (std::string word; std::getline(words, word, ',');) all.push_back(word);
+  return all;
 }
 
 std::vector<IndexedHash> hashes_with(const Call& c, const std::string& prefix) {
@@ -44,16 +51,61 @@ bool meets_condition(const Item& item, std::istream& query, const std::string& t
     const bool second = meets_condition(item, query, between);
     return next(), between == "|" ? first || second : first && second;
   }
-  const std::string* value = hash_field(item, token.substr(1, 1));
+  const std::string* value = hash_field(item, token.starts_with("@u") ? "t" : token.substr(1, 1));
   if (value == nullptr) return token == "*";
   if (token[1] == 'n')
     return number_field(item) >= token[4] - '0' && number_field(item) <= token[6] - '0';
-  std::istringstream words(*value);
-  for (std::string word; std::getline(words, word, ',');) {
-    if (glob(token[1] == 't' ? token.substr(4, token.size() - 5) : token.substr(3), word))
-      return true;
+  return std::ranges::any_of(words_in(value), [&](const std::string& word) {
+    return glob(token[1] == 'w' ? token.substr(3) : token.substr(4, token.size() - 5), word);
+  });
+}
+
+// FT.ALTER adds the field u, which has the tags of t. An entry of this name says so.
+std::string mark_of_altered(const std::string& index) { return index + " is altered"; }
+
+Reply all_tags(Call& c) {
+  const Words args = c.rest();
+  if (c.command.db != 0 ||
+      !c.data.indexes.contains(args[1] == "u" ? mark_of_altered(args[0]) : args[0]))
+    return c.refuse();
+  std::set<std::string> tags;
+  for (const auto& [key, item] : hashes_with(c, c.data.indexes[args[0]])) {
+    for (const std::string& tag : words_in(hash_field(*item, "t"))) tags.insert(tag);
   }
-  return false;
+  return texts(Words(tags.begin(), tags.end()));
+}
+
+// By BM25, for any of two words. It allows for rounding, so close scores may come in either order.
+Reply best_by_score(Call& c, const std::vector<IndexedHash>& all, const std::string& query) {
+  double words = 0;
+  for (const auto& [key, item] : all)
+    words += static_cast<double>(words_in(hash_field(*item, "w")).size());
+  const auto documents = static_cast<double>(all.size());
+  std::map<std::string, double> scores;
+  for (const std::string& word :
+       {query.substr(0, query.find('|')), query.substr(query.find('|') + 1)}) {
+    const auto times_in = [&](const IndexedHash& one) {
+      return static_cast<double>(std::ranges::count(words_in(hash_field(*one.second, "w")), word));
+    };
+    const auto with_it = static_cast<double>(std::ranges::count_if(all, times_in));
+    const double rarity = std::log(1 + (documents - with_it + 0.5) / (with_it + 0.5));
+    for (const IndexedHash& one : all) {
+      if (const double times = times_in(one); times > 0)  // each text has three words
+        scores[one.first] +=
+            rarity * times * 2.2 / (times + 1.2 * (0.25 + 0.75 * 3 * documents / words));
+    }
+  }
+  const auto& reply = c.reply.elements;
+  bool is_right = reply.size() == 1 + 2 * std::min<size_t>(scores.size(), 3) &&
+                  reply[0].text == std::to_string(scores.size());
+  for (size_t i = 1; is_right && i < reply.size(); i += 2) {
+    const double best =
+        std::ranges::max_element(scores, {}, [](const auto& one) { return one.second; })->second;
+    const auto own = scores.extract(reply[i].text);
+    is_right = own && own.mapped() > best - 1e-9 &&
+               std::abs(to_real(reply[i + 1].text).value_or(0) - own.mapped()) < 1e-9;
+  }
+  return c.accept_if(is_right, "other keys or scores");
 }
 
 Reply sums_by_tag(const std::vector<IndexedHash>& found) {
@@ -102,8 +154,12 @@ Reply sorted_hashes(std::vector<IndexedHash> found, double sign, size_t offset, 
 
 Reply search_all_keys(Call& c) {
   const Words args = c.rest();
-  if (c.command.db != 0 || !c.data.indexes.contains(args[0])) return c.refuse();
+  const bool needs_added = args[1].find("@u") != std::string::npos;
+  if (c.command.db != 0 ||
+      !c.data.indexes.contains(needs_added ? mark_of_altered(args[0]) : args[0]))
+    return c.refuse();
   std::vector<IndexedHash> found = hashes_with(c, c.data.indexes[args[0]]);
+  if (args[4] == "NOCONTENT") return best_by_score(c, found, args[1]);
   std::erase_if(found, [&](const IndexedHash& one) {
     std::istringstream query(args[1]);
     return !meets_condition(*one.second, query, "");
@@ -171,13 +227,24 @@ void add_search_rules(Rules& rules) {
     const Words args = c.rest();
     return c.command.db == 0 && c.data.indexes.emplace(args[0], args[3]).second ? ok() : c.refuse();
   });
+  add_rules(rules, "ft.tagvals", all_tags);
+  add_rules(rules, "ft.alter", [](Call& c) {
+    const std::string index = c.word();
+    const bool adds = c.command.db == 0 && c.data.indexes.contains(index) &&
+                      c.data.indexes.emplace(mark_of_altered(index), "").second;
+    return adds ? ok() : c.refuse();
+  });
   add_rules(rules, "ft.dropindex", [](Call& c) {
     const auto index = c.data.indexes.extract(c.word());
+    if (index) c.data.indexes.erase(mark_of_altered(index.key()));
     return index.empty() || c.command.db != 0 ? c.refuse()
            : c.word() == "DD"                 ? delete_hashes(c, index.mapped())
                                               : ok();
   });
-  add_rules(rules, "delete-documents", [](Call& c) { return delete_hashes(c, c.rest()[3]); });
+  add_rules(rules, "delete-documents", [](Call& c) {
+    const Words args = c.rest();
+    return delete_hashes(c, std::ranges::find(args, "PREFIX")[2]);
+  });
 }
 
 }  // namespace coterie::workload::model

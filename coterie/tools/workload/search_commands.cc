@@ -21,6 +21,14 @@ class SearchDraft {
   Words command(bool may_swap) {
     const uint64_t chosen = random_.below(230);
     if (chosen >= 200) return of_vector_set_or_filter();
+    if (chosen < 3) return {"FT.ALTER", index(), "SCHEMA", "ADD", "t", "AS", "u", "TAG"};
+    if (chosen < 6) return {"FT.TAGVALS", index(), one_of({"t", "u"})};
+    if (chosen < 12)
+      return {
+          "FT.SEARCH",  index(), glued({one_of({"red", "reef"}), "|", one_of({"green", "blue"})}),
+          "DIALECT",    "2",     "NOCONTENT",
+          "WITHSCORES", "LIMIT", "0",
+          "3"};
     if (chosen < 80) return query();
     if (chosen < 150) return write();
     if (chosen < 158)
@@ -103,7 +111,7 @@ class SearchDraft {
   std::string condition(int depth) {
     const uint64_t chosen = random_.below(depth == 0 ? 4 : 8);
     if (chosen == 0) return random_.chance(0.5) ? "*" : one_of({"@t:{re*}", "@t:{*ee*}", "@w:*en"});
-    if (chosen == 1) return "@t:{" + word() + "}";
+    if (chosen == 1) return glued({one_of({"@t:{", "@t:{", "@t:{", "@u:{"}), word(), "}"});
     if (chosen == 2) return "@w:" + word();
     if (chosen == 3) return glued({"@n:[", number(6), ",", number(10), "]"});
     if (chosen == 4) return "- " + condition(depth - 1);

@@ -10,6 +10,7 @@
 #include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/node/tiering/tiering.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/format/leader_block.h"
@@ -98,7 +99,8 @@ Instant Proposer::next_deadline() const {
         std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, rests ? 2'000 : 1'000);
     next = std::min(next, now.monotonic + milliseconds(away_ms));
   }
-  if (overdue()) next = std::min(next, core_.io.now().monotonic + overdue_interval);
+  if (overdue() || may_build_ahead())
+    next = std::min(next, core_.io.now().monotonic + overdue_interval);
   return next;
 }
 
@@ -231,6 +233,13 @@ bool Proposer::overdue() const {
   return next_due_ms() <= core_.state.now_ms() && core_.state.applied() == core_.raft.last_index();
 }
 
+// An index grows by a small step with each entry. Over slow links, one for each round trip would take hours.
+bool Proposer::may_build_ahead() const {
+  constexpr uint64_t entries_ahead_max = 32;
+  return core_.state.has(Feature::compact_indexes) && state::is_indexing(core_.state.data()) &&
+         core_.raft.last_index().value < core_.state.applied().value + entries_ahead_max;
+}
+
 // Idle sessions write nothing to a data group. But replicas are compared, old records dropped and files
 // encrypted anew only as entries come. Resting groups differ in their pace, so that they do not wake together.
 bool Proposer::is_stamp_too_old(Now now) const {
@@ -247,7 +256,8 @@ bool Proposer::is_stamp_too_old(Now now) const {
 void Proposer::propose_housekeeping(Now now) {
   const int64_t due_ms = next_due_ms();
   const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
-  if (falls_due || overdue() || is_stamp_too_old(now)) {
+  const bool builds = may_build_ahead() && log_time_.stamp_ms(now) > newest_stamp_ms_ + 1;
+  if (falls_due || overdue() || builds || is_stamp_too_old(now)) {
     PayloadBuilder body;
     reserve_entry_header(body);
     propose(EntryKind::stamp, body);

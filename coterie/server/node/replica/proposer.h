@@ -65,6 +65,7 @@ class Proposer {
   void propose_verdict(Now now);
   int64_t next_due_ms() const;
   bool overdue() const;
+  bool may_build_ahead() const;
   bool is_stamp_too_old(Now now) const;
   void propose_housekeeping(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;

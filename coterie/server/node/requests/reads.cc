@@ -26,6 +26,8 @@ constexpr size_t long_reads_at_once = 4;    // each builds its reply in memory; 
 constexpr size_t reply_bytes_a_turn = 2u << 20;
 constexpr size_t arguments_kept = 1'024;  // a read of a million keys leaves no room behind
 constexpr std::string_view read_timed_out = "CLUSTERDOWN not executed: no majority";
+constexpr std::string_view query_timed_out =
+    "ERR Timeout limit was reached: narrow the query, or raise TIMEOUT or search-timeout";
 
 // Under load, reads wait briefly for the round that is under way, and then share the next one. Rounds
 // are small while there are few clients, and then no read waits.
@@ -399,7 +401,11 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
       if (running == 0) return false;
       --running;
     }
-    auto reply = read.work.advance(share);
+    if (!read.first_turn) read.first_turn = now.monotonic;
+    const Duration timeout = milliseconds(static_cast<int64_t>(read.work.timeout_ms()));
+    auto reply = timeout > Duration() && now.monotonic - *read.first_turn > timeout
+                     ? reply_error(query_timed_out)
+                     : read.work.advance(share);
     if (!reply) return false;
     answers_.emplace_back(read.ticket, *std::move(reply));
     return true;

@@ -144,6 +144,7 @@ class Reads {
     Recalled request;
     state::LongRead work;
     bool is_script = false;
+    std::optional<Instant> first_turn = {};
   };
   struct GrantedProbe {
     uint64_t number = 0;

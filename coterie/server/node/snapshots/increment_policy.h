@@ -16,6 +16,7 @@ struct IncrementPolicy {
   // of a start.
   uint64_t current_percent_least = 75;
   uint64_t block_bytes = state::storable::block_bytes;  // as in state::SavedBlocks
+  uint64_t saved_words_least = 100'000;  // a smaller index is quickly made anew from its keys
 
   // Whether a file of this form can stand on `base`.
   bool allows(const store::SnapshotFile& base, bool compressed, store::KeyId master) const;

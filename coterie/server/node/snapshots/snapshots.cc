@@ -176,6 +176,7 @@ void Snapshots::make(const state::State& frozen, const raft::Membership& members
   blocks_->block_bytes = increments_.block_bytes;
   making_->source->cut_into_blocks(*blocks_);
   consider_increment(std::move(changes), frozen.data().keyspace);
+  making_->source->save_indexes(increments_.saved_words_least);
 }
 
 void Snapshots::consider_increment(state::ChangedKeys changes, const state::Keyspace& keys) {

@@ -444,6 +444,7 @@ const std::map<std::string, Words> not_drawn = {
       "json.arrinsert", "json.arrpop",    "json.arrtrim",   "json.arrindex",  "json.numpowby"}},
     {"their arguments are programs: the tests of scripts",
      {"eval", "evalsha", "eval_ro", "evalsha_ro", "fcall", "fcall_ro", "script", "function"}},
+    {"Redis has them only with a module: search_options_test.cc", {"ft.tagvals", "ft.hybrid"}},
     {"sizes in memory are each server's own", {"memory"}},
     {"cursors are each server's own: AScanFindsTheSameKeys", {"scan"}},
 };

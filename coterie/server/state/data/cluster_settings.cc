@@ -67,6 +67,16 @@ constexpr ClusterSetting setting_table[] = {
      syntax::integer(0, INT32_MAX),
      {},
      first_level_of(Feature::erasure)},
+    {"search-default-dialect",
+     &ClusterSettings::search_default_dialect,
+     syntax::integer(1, 4),
+     {},
+     first_level_of(Feature::compact_indexes)},
+    {"search-timeout",
+     &ClusterSettings::search_timeout,
+     syntax::integer(0, INT32_MAX),
+     {},
+     first_level_of(Feature::compact_indexes)},
     {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
 };
 

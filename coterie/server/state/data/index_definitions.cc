@@ -1,6 +1,7 @@
 // See index_definitions.h.
 #include "coterie/server/state/data/index_definitions.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,6 +30,50 @@ std::optional<std::vector<search::Index>> decode_indexes(const Payload& encoded)
   }
   return indexes;
 }
+
+void write_backlog(const search::Backlog& backlog, snapshot::FrameWriter& frame) {
+  std::string bits(backlog.empty() ? 0 : slots / 8, '\0');
+  for (size_t slot = 0; slot < 8 * bits.size(); ++slot) {
+    if ((*backlog.slots)[slot]) bits[slot / 8] = static_cast<char>(bits[slot / 8] | 1 << slot % 8);
+  }
+  frame.put_bytes(bits);
+  frame.put(backlog.begun_slot);
+  frame.put(static_cast<uint32_t>(backlog.next_place));
+}
+
+bool read_backlog(snapshot::FrameReader& in, search::Backlog& backlog) {
+  const std::string_view bits = in.get_bytes();
+  backlog = {nullptr, in.get<uint16_t>(), in.get<uint32_t>()};
+  if (backlog.begun_slot >= slots || (!bits.empty() && bits.size() != slots / 8)) return false;
+  search::Backlog::Slots left;
+  for (size_t slot = 0; slot < 8 * bits.size(); ++slot)
+    left[slot] = (bits[slot / 8] >> slot % 8 & 1) != 0;
+  if (!bits.empty()) backlog.slots = std::make_shared<const search::Backlog::Slots>(left);
+  return true;
+}
+
+bool read_progress(snapshot::FrameReader& in, search::Index& index) {
+  using Build = search::Index::Build;
+  index.build = Build{in.get<uint8_t>()};
+  search::Widening& widening = index.widening = {in.get<uint16_t>(), in.get<uint16_t>()};
+  return read_backlog(in, widening.backlog) && index.build <= Build::failed &&
+         (index.build == Build::complete || !index.backlog.empty()) &&
+         widening.settled <= widening.added && widening.added <= index.schema->fields.size() &&
+         (widening.added == 0) == widening.backlog.empty();
+}
+
+// Building leaves an eighth of the limit to other clients.
+bool is_short_of_memory(const StateData& state) {
+  const uint64_t limit = own_limit_bytes(state);
+  return limit > 0 && counted_bytes(state) + nearest_limit(state).bytes / 8 > limit;
+}
+
+// Even a full cache has room for this.
+bool is_tiny(const StateData& state, const search::Index& index) {
+  return index.postings.totals().bytes + index.postings.shared_bytes(*index.schema) <=
+         nearest_limit(state).bytes / 256;
+}
+
 }  // namespace
 
 Payload encode_indexes(const Keyspace& keys) {
@@ -38,11 +83,11 @@ Payload encode_indexes(const Keyspace& keys) {
   return definitions.all.empty() ? Payload() : to_wire(definitions);
 }
 
-bool install_indexes(Keyspace& keys, const Payload& encoded) {
-  if (encoded == encode_indexes(keys)) return true;
+bool install_indexes(StateData& state, const Payload& encoded) {
+  if (encoded == encode_indexes(state.keyspace)) return true;
   auto indexes = decode_indexes(encoded);
   if (!indexes) return false;
-  keys.set_indexes(*std::move(indexes));
+  state.keyspace.set_indexes(*std::move(indexes), build_rules(state));
   return true;
 }
 
@@ -50,16 +95,13 @@ void write_indexes(const StateData& state, snapshot::FrameWriter& frame) {
   if (state.keyspace.indexes().empty()) return;
   frame.begin(snapshot::FrameKind::indexes);
   frame.put_bytes(encode_indexes(state.keyspace).view());
+  for (const auto& index : state.keyspace.indexes()) write_backlog(index->backlog, frame);
   for (const auto& index : state.keyspace.indexes()) {
-    const search::Backlog& backlog = index->backlog;
-    std::string bits(backlog.empty() ? 0 : slots / 8, '\0');
-    for (size_t slot = 0; slot < 8 * bits.size(); ++slot) {
-      if ((*backlog.slots)[slot])
-        bits[slot / 8] = static_cast<char>(bits[slot / 8] | 1 << slot % 8);
-    }
-    frame.put_bytes(bits);
-    frame.put(backlog.begun_slot);
-    frame.put(static_cast<uint32_t>(backlog.next_place));
+    if (!state.has(Feature::compact_indexes)) break;
+    frame.put(static_cast<uint8_t>(index->build));
+    frame.put(index->widening.settled);
+    frame.put(index->widening.added);
+    write_backlog(index->widening.backlog, frame);
   }
   frame.end();
 }
@@ -68,21 +110,36 @@ bool read_indexes(StateData& state, snapshot::FrameReader& in) {
   auto indexes = decode_indexes(Payload::copy_of(in.get_bytes()));
   if (!indexes || state.keyspace.records() > 0 || !state.keyspace.indexes().empty()) return false;
   for (search::Index& index : *indexes) {
-    const std::string_view bits = in.get_bytes();
-    index.backlog = {nullptr, in.get<uint16_t>(), in.get<uint32_t>()};
-    if (index.backlog.begun_slot >= slots || (!bits.empty() && bits.size() != slots / 8))
-      return false;
-    search::Backlog::Slots left;
-    for (size_t slot = 0; slot < 8 * bits.size(); ++slot)
-      left[slot] = (bits[slot / 8] >> slot % 8 & 1) != 0;
-    if (!bits.empty()) index.backlog.slots = std::make_shared<const search::Backlog::Slots>(left);
+    if (!read_backlog(in, index.backlog)) return false;
+  }
+  for (search::Index& index : *indexes) {
+    if (!in.at_end() && !read_progress(in, index)) return false;
   }
   state.keyspace.set_indexes(*std::move(indexes));
   return true;
 }
 
+search::BuildRules build_rules(const StateData& state) {
+  constexpr uint64_t bytes_a_step = 4u << 10;  // a few tenths of a millisecond of text
+  const bool has_room = !is_out_of_memory(state);
+  if (!state.has(Feature::compact_indexes)) return {.may_refill = has_room};
+  const bool is_short = is_short_of_memory(state) &&
+                        !std::ranges::all_of(state.keyspace.indexes(), [&](const auto& index) {
+                          return index->widening.added == 0 || is_tiny(state, *index);
+                        });
+  return {bytes_a_step, true, has_room, has_room && !is_short};
+}
+
 bool is_indexing(const StateData& state) {
-  return state.keyspace.has_backlog() && !is_out_of_memory(state);
+  return state.keyspace.has_backlog() && state.keyspace.has_backlog(build_rules(state));
+}
+
+void continue_indexing(StateData& state, const search::BuildRules& rules) {
+  const size_t number = state.keyspace.index_some(rules);
+  const search::Index& index = *state.keyspace.indexes()[number];
+  if (index.build == search::Index::Build::first && is_short_of_memory(state) &&
+      !is_tiny(state, index))
+    state.keyspace.give_up_index(number);
 }
 
 }  // namespace coterie::state

@@ -206,7 +206,8 @@ uint64_t cache_room_bytes(const StateData& state) {
 uint64_t counted_bytes(const StateData& state) {
   const uint64_t on_disk = state.settings.maxmemory == 0 ? tiered_bytes(state) : 0;
   return empty_state_bytes + state.keyspace.footprint().at(state.feature_level) -
-         std::max(credit_bytes(state), on_disk) + counted_table_bytes(state);
+         std::max(credit_bytes(state), on_disk) + counted_table_bytes(state) +
+         state.keyspace.dictionary_bytes();
 }
 
 uint64_t counted_bytes(const StateData& state, const Record& record) {

@@ -43,8 +43,8 @@ BudgetShare share_of_node(const StateData& state);
 // data_limit_bytes() for what cannot leave memory.
 uint64_t resident_limit_bytes(const StateData& state);
 
-// What is compared with the limit: the estimate of keys and values, what an empty state takes, and
-// counted_table_bytes().
+// What is compared with the limit: the estimate of keys and values, what an empty state takes,
+// counted_table_bytes(), and the dictionaries of indexes.
 uint64_t counted_bytes(const StateData& state);
 // What removing it gains towards the nearest limit.
 uint64_t counted_bytes(const StateData& state, const Record& record);

@@ -199,6 +199,7 @@ enum CommandTrait : uint32_t {
   // Its reply can change with time even if none of its keys in the selected database expires.
   trait_depends_on_time = 1 << 25,
   trait_compares_deadlines = 1 << 26,  // likewise, but only with GT or LT
+  trait_reports_time = 1 << 27,        // the connection ends its reply with the time that it took
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of

@@ -33,6 +33,14 @@ NamedElements elements_named_by(const CommandDefinition& command,
   return command.has(trait_names_elements) ? NamedElements{args.subspan(1)} : NamedElements{};
 }
 
+search::Touched touched_by(const CommandDefinition& command,
+                           std::span<const std::string_view> args) {
+  if (command.family == Family::json)
+    return {.path = args.size() > 1 && command.name != "json.mset" ? args[1] : ""};
+  if (!command.has(trait_names_pairs) && !command.has(trait_names_elements)) return {};
+  return {args.subspan(1), command.has(trait_names_pairs) ? 2u : 1u};
+}
+
 }  // namespace
 
 Edit::Edit(Execution* execution, const KeyPlace& place, Record* record, bool created)
@@ -88,7 +96,10 @@ Edit::~Edit() {
   if (record_ == nullptr) return;
   execution_->editing_ = false;
   Keyspace& keyspace = execution_->writable();
-  keyspace.update_size(execution_->db_, *record_, bytes_before_);
+  keyspace.update_size(execution_->db_, *record_, bytes_before_,
+                       created_ || keyspace.indexes().empty()
+                           ? search::Touched()
+                           : touched_by(execution_->command(), execution_->args()));
   if (changed_) keyspace.note_fields(execution_->db_, *record_);
   const bool only_expired_fields = record_->expired(execution_->expiry_ms());
   if ((created_ && !changed_) || only_expired_fields || record_->value.elements() == 0) {

@@ -32,6 +32,8 @@ class LargeReply {
   // True: each string of more than slice_bytes that it writes stays valid as long as it lives, and
   // so can be copied a slice at a time.
   virtual bool keeps_long_strings() const { return false; }
+  // If it is written in slices, it is given up after so long. 0: never.
+  virtual uint64_t timeout_ms() const { return 0; }
 };
 
 // What becomes of the LargeReply that a handler makes, where it is not written at once.

@@ -65,6 +65,7 @@ enum class FrameKind : uint8_t {
   changed_record = 127,   // a key of an increment, whose frames of elements may be in the base
   kept_blocks = 128,      // its next frames of elements are these ones of the base
   indexes = 130,          // the definitions of the search indexes, and their backlogs
+  saved_index = 131,      // a part of the words, documents and lists of an index
   end = 255,              // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 

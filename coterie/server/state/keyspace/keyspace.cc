@@ -39,6 +39,7 @@ Keyspace::Keyspace(const Keyspace& other)
       removed_streams_(other.removed_streams_),
       meter_(other.meter_),
       indexes_(other.indexes_),
+      dictionary_bytes_(other.dictionary_bytes_),
       rules_(other.rules_),
       changes_(other.changes_) {
   for (Database& database : databases_) {
@@ -51,6 +52,7 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
       removed_streams_(std::move(other.removed_streams_)),
       meter_(std::move(other.meter_)),
       indexes_(std::move(other.indexes_)),
+      dictionary_bytes_(std::exchange(other.dictionary_bytes_, 0)),
       rules_(std::move(other.rules_)),
       changes_(std::move(other.changes_)) {
   for (Database& database : other.databases_) database = Database{};
@@ -65,6 +67,7 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(removed_streams_, other.removed_streams_);
   std::swap(meter_, other.meter_);
   std::swap(indexes_, other.indexes_);
+  std::swap(dictionary_bytes_, other.dictionary_bytes_);
   std::swap(rules_, other.rules_);
   std::swap(changes_, other.changes_);
   return *this;
@@ -245,11 +248,12 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
   follow(db, record.reallocate(), address);
 }
 
-void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
+void Keyspace::update_size(uint8_t db, const Record& record, Footprint before,
+                           const search::Touched& touched) {
   const Footprint growth = footprint_of(record) - before;
   if (!growth.is_zero()) resize(db, slot_of(record.key()), record.key(), growth);
   if (may_be_indexed(db, record)) [[unlikely]]
-    update_indexes(record.key(), &record);
+    update_indexes(record.key(), &record, touched);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {

@@ -35,6 +35,7 @@
 #include "coterie/server/state/keyspace/deadline_index.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
+#include "coterie/server/state/search/index_rules.h"
 #include "coterie/server/state/values/deadlines.h"
 #include "coterie/server/state/values/record.h"
 #include "coterie/server/state/values/value.h"
@@ -43,6 +44,8 @@ namespace coterie::state {
 
 namespace search {
 struct Document;
+struct NumberedDocument;
+class Postings;
 struct Index;
 struct Schema;
 }  // namespace search
@@ -129,7 +132,8 @@ class Keyspace {
   // update_size() with its footprint_of() of before. nullptr: absent or expired. Valid
   // until the next change.
   Record* find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms);
-  void update_size(uint8_t db, const Record& record, Footprint before);
+  void update_size(uint8_t db, const Record& record, Footprint before,
+                   const search::Touched& touched = {});
   // Moves a record into an allocation that fits its value. REQUIRES: it is there
   void reallocate(uint8_t db, const KeyPlace& place);
   // Replaces a value by an equal one that is stored, or is not. The watcher is not told. REQUIRES: it is there
@@ -257,17 +261,24 @@ class Keyspace {
       const std::shared_ptr<const search::Schema>& schema) const;
   std::vector<search::Index> empty_indexes() const;  // with the same definitions
   // One whose definition is here already keeps its content. REQUIRES: `wanted` have no documents
-  void set_indexes(std::vector<search::Index> wanted);
-  bool has_backlog() const {
-    return indexes_ != nullptr && first_with_backlog() < indexes_->size();
+  void set_indexes(std::vector<search::Index> wanted, const search::BuildRules& rules = {});
+  bool has_backlog(const search::BuildRules& rules = {}) const {
+    return indexes_ != nullptr && first_with_backlog(rules) < indexes_->size();
   }
-  // REQUIRES for both: has_backlog()
-  void index_some();
-  void visit_next_to_index(const std::function<void(const Record&)>& visit) const;
-  // As put() into database 0, but the value is not read. False: these are not its documents.
+  // REQUIRES for both: has_backlog(). The first returns the number of the index.
+  size_t index_some(const search::BuildRules& rules = {});
+  void visit_next_to_index(const search::BuildRules& rules,
+                           const std::function<void(const Record&)>& visit) const;
+  void give_up_index(size_t number);  // for lack of memory
+  // What the indexes take besides their documents. No footprint includes it.
+  uint64_t dictionary_bytes() const { return dictionary_bytes_; }
+  // As put() into database 0, for a snapshot. With `documents`, the value is not read. False: these are not its
+  // documents. A document that `saved` gives for the number of an index is only counted, until adopt_postings().
   bool put_with_documents(const KeyPlace& place, Value value, Revision revision,
-                          int64_t deadline_ms, std::span<const search::Document> documents,
+                          int64_t deadline_ms, const std::vector<search::Document>* documents,
+                          const std::function<const search::NumberedDocument*(size_t)>& saved,
                           const Record** stored);
+  void adopt_postings(size_t number, search::Postings postings);  // whose documents are all counted
   // All sums have this besides footprint_of().
   Footprint footprint_in_indexes(uint8_t db, const Record& record) const;
   void add_indexes_to(Digest& digest) const;
@@ -346,14 +357,16 @@ class Keyspace {
     return indexes_ != nullptr && db == 0 &&
            (record.value.is(ValueType::hash) || record.value.is(ValueType::json));
   }
-  void update_indexes(std::string_view key, const Record* record);  // nullptr: it is gone
+  // `record`: nullptr if it is gone.
+  void update_indexes(std::string_view key, const Record* record,
+                      const search::Touched& touched = {});
   void set_document(size_t number, uint16_t slot, std::string_view key,
                     const search::Document* document);
   search::Index& index_for_write(size_t number);
   void clear_index(size_t number);  // its backlog then has all keys
   void release_documents();         // without changing any sum
   void add_to_backlogs(const std::bitset<slots>& arrived);
-  size_t first_with_backlog() const;
+  size_t first_with_backlog(const search::BuildRules& rules) const;
   bool defragment_indexes(Mover& mover);
 
   std::array<Database, databases> databases_;
@@ -361,6 +374,7 @@ class Keyspace {
   std::vector<RemovedStream> removed_streams_;
   std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
   std::shared_ptr<Indexes> indexes_;    // likewise; null: there are none
+  uint64_t dictionary_bytes_ = 0;
   SharedPrefixRules rules_;
   std::shared_ptr<ChangedKeys> changes_;
   KeyspaceWatcher* watcher_ = nullptr;

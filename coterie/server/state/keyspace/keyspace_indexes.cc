@@ -1,6 +1,7 @@
 // How a Keyspace (keyspace.h) keeps its search indexes in step. The memory of a document counts for its key,
 // and so for the key's slot and quotas.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "coterie/server/state/containers/mover.h"
@@ -11,25 +12,27 @@ namespace coterie::state {
 
 namespace {
 
-// How far a step gets is format, because the estimate of memory follows it.
-constexpr uint64_t indexed_bytes_a_step = 256u << 10, bytes_of_passed_key = 64;
+constexpr uint64_t bytes_of_passed_key = 64;
 
-// Calls visit(slot, record) for the keys of the next step, and returns what is left. The keys stay as they are.
+// Calls visit(slot, place, record) for the keys of the next step, and returns what is left of the backlog that is
+// due. The keys stay as they are.
 template <class Visit>
-search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index, const Visit& visit) {
-  search::Backlog::Slots left = *index.backlog.slots;
-  uint64_t place = index.backlog.next_place, work = 0;
-  for (uint16_t slot = index.backlog.begun_slot, turns = 0; turns < slots;
+search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index,
+                             const search::BuildRules& rules, const Visit& visit) {
+  const search::Backlog backlog = index.backlog.empty() ? index.widening.backlog : index.backlog;
+  search::Backlog::Slots left = *backlog.slots;
+  uint64_t place = backlog.next_place, work = 0;
+  for (uint16_t slot = backlog.begun_slot, turns = 0; turns < slots;
        ++turns, ++slot %= slots, place = 0) {
     const Keyspace::SlotTable* table = left[slot] ? keys.slot_table(0, slot) : nullptr;
     for (uint64_t rank = table != nullptr ? table->rank_of_place(place) : 0;
          table != nullptr && rank < table->size(); ++rank) {
       const uint64_t before = std::exchange(place, table->place_at(rank));
-      if (place != before && work >= indexed_bytes_a_step)
+      if (place != before && work >= rules.bytes_a_step)
         return {std::make_shared<const search::Backlog::Slots>(left), slot, place};
       const Record& record = **table->at(rank);
       work += index.is_about(record) ? Keyspace::record_bytes(record) : bytes_of_passed_key;
-      if (index.is_about(record)) visit(slot, record);
+      if (index.is_about(record)) visit(slot, place, record);
     }
     left.reset(slot);
   }
@@ -64,20 +67,24 @@ search::Index& Keyspace::index_for_write(size_t number) {
   return *index;
 }
 
-void Keyspace::set_indexes(std::vector<search::Index> wanted) {
+void Keyspace::set_indexes(std::vector<search::Index> wanted, const search::BuildRules& rules) {
   Indexes next;
-  for (search::Index& index : wanted)
+  std::map<std::string_view, search::Index*> by_name;
+  for (search::Index& index : wanted) {
+    if (rules.is_compact) index.build = search::Index::Build::first;
     next.push_back(std::make_shared<search::Index>(std::move(index)));
+    by_name[next.back()->schema->name()] = next.back().get();
+  }
   for (size_t i = 0; i < indexes().size(); ++i) {
     const search::Index& old = *indexes()[i];
-    const auto same = std::ranges::find_if(
-        next, [&](const auto& one) { return one->schema->words == old.schema->words; });
-    if (same == next.end()) {
+    search::Index* now = by_name[old.schema->name()];
+    if (now == nullptr || (now->schema->words != old.schema->words &&
+                           !(rules.is_compact && now->schema->only_adds_fields_to(*old.schema)))) {
       clear_index(i);
-    } else {
-      (*same)->backlog = old.backlog;
-      (*same)->postings = old.postings;
+      continue;
     }
+    *now = {now->schema, now->aliases, old.backlog, old.widening, old.build, old.postings};
+    if (old.widening.added == 0) now->widen_from(old.schema->fields.size());
   }
   indexes_ = next.empty() ? nullptr : std::make_shared<Indexes>(std::move(next));
   changes_ = nullptr;  // snapshots hold the documents of stored values
@@ -92,6 +99,8 @@ std::vector<search::Index> Keyspace::empty_indexes() const {
 void Keyspace::clear_index(size_t number) {
   search::Index& index = index_for_write(number);
   index.backlog = search::Backlog::of_everything();
+  index.widening = {};
+  dictionary_bytes_ -= index.postings.shared_bytes(*index.schema);
   std::exchange(index.postings, {})
       .documents()
       .visit(0, [&](const search::NumberedDocument& document) {
@@ -102,7 +111,14 @@ void Keyspace::clear_index(size_t number) {
       });
 }
 
+void Keyspace::give_up_index(size_t number) {
+  clear_index(number);
+  index_for_write(number).build = search::Index::Build::failed;
+  changes_ = nullptr;  // snapshots hold the documents of stored values
+}
+
 void Keyspace::release_documents() {
+  dictionary_bytes_ = 0;
   for (size_t i = 0; i < indexes().size(); ++i) index_for_write(i).postings = {};
 }
 
@@ -110,44 +126,66 @@ void Keyspace::set_document(size_t number, uint16_t slot, std::string_view key,
                             const search::Document* document) {
   search::Index& index = index_for_write(number);
   const uint64_t before = index.postings.totals().bytes;
+  dictionary_bytes_ -= index.postings.shared_bytes(*index.schema);
   index.postings.set(*index.schema, key, document);
+  dictionary_bytes_ += index.postings.shared_bytes(*index.schema);
   if (index.postings.totals().bytes == before) return;
   page_for_write(0, slot);
   resize(0, slot, key, {.heap = index.postings.totals().bytes - before});
 }
 
-void Keyspace::update_indexes(std::string_view key, const Record* record) {
+void Keyspace::update_indexes(std::string_view key, const Record* record,
+                              const search::Touched& touched) {
   for (size_t i = 0; i < indexes_->size(); ++i) {
     const search::Index& index = *(*indexes_)[i];
     if (!index.schema->has_prefix_of(key)) continue;
     const uint16_t slot = slot_of(key);
-    if (!index.backlog.empty() && index.backlog.has(slot, RecordTraits::place({key}))) continue;
+    const uint64_t place = RecordTraits::place({key});
+    if (index.backlog.has(slot, place)) continue;
     if (record == nullptr || !index.is_about(*record)) {
       set_document(i, slot, key, nullptr);
-    } else {
-      const auto document = search::Document::of(*index.schema, key, record->value, INT64_MIN);
+    } else if (index.may_be_changed_by(touched)) {
+      const auto document = search::Document::of(*index.schema, key, record->value, INT64_MIN,
+                                                 index.fields_of(slot, place));
       set_document(i, slot, key, &document);
     }
   }
 }
 
-bool Keyspace::put_with_documents(const KeyPlace& place, Value value, Revision revision,
-                                  int64_t deadline_ms, std::span<const search::Document> documents,
-                                  const Record** stored) {
+bool Keyspace::put_with_documents(
+    const KeyPlace& place, Value value, Revision revision, int64_t deadline_ms,
+    const std::vector<search::Document>* documents,
+    const std::function<const search::NumberedDocument*(size_t)>& saved, const Record** stored) {
   auto aside = std::exchange(indexes_, nullptr);
   put(0, place, std::move(value), revision, deadline_ms, stored);
   indexes_ = std::move(aside);
+  const uint16_t slot = slot_of(place);
+  const uint64_t in_slot = RecordTraits::place_of_hash(place.hash);
+  size_t used = 0;
   for (size_t i = 0; i < indexes().size(); ++i) {
     const search::Index& index = *indexes()[i];
-    if (!index.is_about(**stored) ||
-        index.backlog.has(slot_of(place), RecordTraits::place_of_hash(place.hash)))
+    if (!index.is_about(**stored) || index.backlog.has(slot, in_slot)) continue;
+    const size_t fields = index.fields_of(slot, in_slot);
+    if (documents != nullptr && used++ == documents->size()) return false;
+    if (const search::NumberedDocument* known = saved(i)) {
+      resize(0, slot, place.key, {.heap = known->bytes});
       continue;
-    if (documents.empty() || !documents[0].fits(*index.schema) || documents[0].key() != place.key)
-      return false;
-    set_document(i, slot_of(place), place.key, documents.data());
-    documents = documents.subspan(1);
+    }
+    const auto document =
+        documents != nullptr
+            ? (*documents)[used - 1]
+            : search::Document::of(*index.schema, place.key, (*stored)->value, INT64_MIN, fields);
+    if (!document.fits(fields) || document.key() != place.key) return false;
+    set_document(i, slot, place.key, &document);
   }
-  return documents.empty();
+  return documents == nullptr || used == documents->size();
+}
+
+void Keyspace::adopt_postings(size_t number, search::Postings postings) {
+  search::Index& index = index_for_write(number);
+  dictionary_bytes_ +=
+      postings.shared_bytes(*index.schema) - index.postings.shared_bytes(*index.schema);
+  index.postings = std::move(postings);
 }
 
 Footprint Keyspace::footprint_in_indexes(uint8_t db, const Record& record) const {
@@ -170,27 +208,36 @@ void Keyspace::add_to_backlogs(const std::bitset<slots>& arrived) {
   }
 }
 
-size_t Keyspace::first_with_backlog() const {
+size_t Keyspace::first_with_backlog(const search::BuildRules& rules) const {
+  const auto all = indexes();
   size_t number = 0;
-  while (number < indexes().size() && indexes()[number]->backlog.empty()) ++number;
+  while (number < all.size() && !all[number]->has_work(rules)) ++number;
   return number;
 }
 
-void Keyspace::visit_next_to_index(const std::function<void(const Record&)>& visit) const {
-  walk_backlog(*this, *indexes()[first_with_backlog()],
-               [&](uint16_t, const Record& record) { visit(record); });
+void Keyspace::visit_next_to_index(const search::BuildRules& rules,
+                                   const std::function<void(const Record&)>& visit) const {
+  walk_backlog(*this, *indexes()[first_with_backlog(rules)], rules,
+               [&](uint16_t, uint64_t, const Record& record) { visit(record); });
 }
 
-void Keyspace::index_some() {
-  const size_t number = first_with_backlog();
+size_t Keyspace::index_some(const search::BuildRules& rules) {
+  const size_t number = first_with_backlog(rules);
   search::Index& index = index_for_write(number);
+  const bool widens = index.backlog.empty();
   // A page that this copies stays alive in the keyspace that shares it.
-  index.backlog = walk_backlog(*this, index, [&](uint16_t slot, const Record& record) {
-    const auto document =
-        search::Document::of(*index.schema, record.key(), record.value, INT64_MIN);
-    note_change(KeyPlace(record.key()), &record);
-    set_document(number, slot, record.key(), &document);
-  });
+  const search::Backlog left =
+      walk_backlog(*this, index, rules, [&](uint16_t slot, uint64_t place, const Record& record) {
+        const auto document =
+            search::Document::of(*index.schema, record.key(), record.value, INT64_MIN,
+                                 widens ? index.widening.added : index.fields_of(slot, place));
+        note_change(KeyPlace(record.key()), &record);
+        set_document(number, slot, record.key(), &document);
+      });
+  (widens ? index.widening.backlog : index.backlog) = left;
+  if (left.empty()) index.build = search::Index::Build::complete;
+  if (left.empty() && widens) index.widen_from(index.widening.added);
+  return number;
 }
 
 void Keyspace::add_indexes_to(Digest& digest) const {

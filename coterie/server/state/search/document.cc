@@ -24,14 +24,15 @@ void append_number(std::string& out, Number number) {
   out.append(bytes, sizeof bytes);
 }
 
-size_t header_bytes(const Schema& schema) { return 4 * (schema.fields.size() + 4); }
+size_t header_bytes(size_t fields) { return 4 * (fields + 4); }
 
 class DocumentBuilder {
  public:
-  DocumentBuilder(const Schema& schema, std::string_view key, std::string_view failure = {})
-      : schema_(schema) {
+  DocumentBuilder(const Schema& schema, size_t fields, std::string_view key,
+                  std::string_view failure = {})
+      : schema_(schema), fields_(schema.fields.data(), std::min(fields, schema.fields.size())) {
     packed_.reserve(256);
-    packed_.resize(header_bytes(schema));
+    packed_.resize(header_bytes(fields_.size()));
     for (const std::string_view part : {key, failure}) {
       begin_part();
       packed_ += part;
@@ -41,7 +42,7 @@ class DocumentBuilder {
   // Returns why it cannot be indexed, or nothing.
   std::string add_fields(const Value& value, int64_t now_ms) {
     json::Budget budget;
-    for (const Field& field : schema_.fields) {
+    for (const Field& field : fields_) {
       begin_part();
       field_ = &field;
       if (!schema_.is_json) {
@@ -57,7 +58,7 @@ class DocumentBuilder {
   }
 
   Document finish() {
-    while (4 + 4 * parts_ < header_bytes(schema_)) begin_part();
+    while (4 + 4 * parts_ < header_bytes(fields_.size())) begin_part();
     store_le(packed_.data(), words_);
     return {Bytes(packed_), Bytes(vectors_)};
   }
@@ -77,8 +78,7 @@ class DocumentBuilder {
   void add_item(std::string_view item) {
     if (item.size() > limits::term_bytes)
       fault_ = fmt::format("has a word or tag of more than {} bytes", limits::term_bytes);
-    append_number(packed_, static_cast<uint16_t>(item.size()));
-    packed_ += item;
+    append_item(packed_, item);
   }
   void add_double(double number) {
     note_presence();
@@ -137,11 +137,18 @@ class DocumentBuilder {
 
   void add_words(std::string_view text, bool is_first) {
     if (!is_first) add_item({}), add_item({});
-    for (std::string word; goes_on() && !(word = take_word(text)).empty();) {
+    packed_.reserve(packed_.size() + std::min(2 * text.size(), limits::document_bytes));
+    Tokenizer words(text, schema_.rules);
+    for (std::string_view word; goes_on() && !(word = words.next()).empty();) {
+      if (words.follows_gap()) add_item({}), add_item({});
       if (schema_.is_stop_word(word)) continue;
-      const std::string stem = field_->stems ? stem_of(word) : word;
       add_item(word);
-      add_item(stem == word ? std::string_view() : stem);
+      if (field_->stems && !schema_.is_second_edition) {
+        const std::string stem = stem_of(std::string(word));
+        add_item(stem == word ? std::string_view() : stem);
+      } else {
+        packed_ += '\0', packed_ += '\0';
+      }
       ++words_;
     }
   }
@@ -179,6 +186,7 @@ class DocumentBuilder {
   }
 
   const Schema& schema_;
+  const std::span<const Field> fields_;
   const Field* field_ = nullptr;
   std::string packed_, vectors_, fault_;
   size_t parts_ = 0;
@@ -188,26 +196,61 @@ class DocumentBuilder {
 
 }  // namespace
 
-Document Document::of(const Schema& schema, std::string_view key, const Value& value,
-                      int64_t now_ms) {
-  DocumentBuilder builder(schema, key);
-  const std::string failure = builder.add_fields(value, now_ms);
-  return failure.empty() ? builder.finish() : DocumentBuilder(schema, key, failure).finish();
+void append_item(std::string& items, std::string_view item) {
+  items += static_cast<char>(item.size());
+  items += static_cast<char>(item.size() >> 8);
+  items += item;
 }
 
-bool Document::fits(const Schema& schema) const {
-  size_t offset = header_bytes(schema);
-  for (size_t at = 4; at < header_bytes(schema) && offset <= packed.size(); at += 4) {
+Document Document::of(const Schema& schema, std::string_view key, const Value& value,
+                      int64_t now_ms, size_t fields) {
+  DocumentBuilder builder(schema, fields, key);
+  const std::string failure = builder.add_fields(value, now_ms);
+  return failure.empty() ? builder.finish()
+                         : DocumentBuilder(schema, fields, key, failure).finish();
+}
+
+bool Document::has_fields_from(size_t first, const Schema& schema, const Value& value) {
+  json::Budget budget;
+  return std::ranges::any_of(std::span(schema.fields).subspan(first), [&](const Field& field) {
+    if (!schema.is_json) return value.hash().find(field.identifier, INT64_MIN).has_value();
+    const auto matches = field.path.find(value.json().root(), budget);
+    return !matches || !matches->empty();
+  });
+}
+
+bool Document::fits(size_t fields) const {
+  size_t offset = header_bytes(fields);
+  if (packed.size() < offset || load_le<uint32_t>(&packed.view()[4]) != offset) return false;
+  for (size_t at = 4; at < header_bytes(fields) && offset <= packed.size(); at += 4) {
     const size_t next = load_le<uint32_t>(&packed.view()[at]);
     if (next < std::exchange(offset, next)) return false;
   }
   return offset == packed.size();
 }
 
-Items Document::terms(uint16_t field) const {
-  Items items(content(field));
-  items.next();
-  return items;
+Document Document::with_texts(
+    const Schema& schema,
+    const std::function<void(uint16_t, std::string_view, std::string&)>& change) const {
+  const auto is_text = [&](size_t i) { return schema.fields[i].type == FieldType::text; };
+  size_t first_text = 0;
+  while (first_text < fields() && !is_text(first_text)) ++first_text;
+  if (first_text == fields()) return *this;
+  std::string changed(packed.view().substr(0, load_le<uint32_t>(&packed.view()[12])));
+  changed.reserve(packed.size());
+  for (size_t i = 0; i < fields(); ++i) {
+    const auto field = static_cast<uint16_t>(i);
+    const std::string_view whole = part(i + 2), terms = is_text(i) ? bytes_of_terms(field) : "";
+    changed += whole.substr(0, whole.size() - terms.size());
+    if (!terms.empty()) change(field, terms, changed);
+    store_le(&changed[16 + 4 * i], static_cast<uint32_t>(changed.size()));
+  }
+  return {Bytes(changed), vectors};
+}
+
+std::string_view Document::bytes_of_terms(uint16_t field) const {
+  const std::string_view all = content(field);
+  return all.substr(std::min(2 + sorted_text(field).size(), all.size()));
 }
 
 std::string_view Document::sorted_text(uint16_t field) const {

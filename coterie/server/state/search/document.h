@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <functional>
+#include <string>
 #include <string_view>
 
 #include "coterie/base/codec.h"
@@ -34,6 +36,8 @@ class Items {
   std::string_view rest_;
 };
 
+void append_item(std::string& items, std::string_view item);
+
 class Numbers {
  public:
   explicit Numbers(std::string_view bytes) : bytes_(bytes) {}
@@ -49,20 +53,29 @@ class Numbers {
 
 // Copies share their memory. May be moved by memmove.
 struct Document {
-  // Fields that have expired by `now_ms` are left out. REQUIRES: the value has the schema's type
-  static Document of(const Schema& schema, std::string_view key, const Value& value,
-                     int64_t now_ms);
-  bool fits(const Schema& schema) const;  // for bytes from a snapshot
+  // Of the first `fields` fields. Those that have expired by `now_ms` are left out.
+  // REQUIRES: the value has the schema's type
+  static Document of(const Schema& schema, std::string_view key, const Value& value, int64_t now_ms,
+                     size_t fields = SIZE_MAX);
+  // Whether the value has something for a field from `first` on, or could have.
+  static bool has_fields_from(size_t first, const Schema& schema, const Value& value);
+  bool fits(size_t fields) const;  // for bytes from a snapshot
+  // A copy in which `change(field, terms, out)` has appended other bytes in place of the terms of each text.
+  Document with_texts(
+      const Schema& schema,
+      const std::function<void(uint16_t, std::string_view, std::string&)>& change) const;
 
+  size_t fields() const { return load_le<uint32_t>(packed.view().data() + 4) / 4 - 4; }
   std::string_view key() const { return part(0); }
   // If this is not empty, the document has no fields, for this reason.
   std::string_view failure() const { return part(1); }
   uint32_t length() const { return load_le<uint32_t>(packed.view().data()); }  // in words
 
   bool has(uint16_t field) const { return !part(field + 2u).empty(); }
-  // The tags, or for each word of a text that word and its stem, which is empty if it is the same. An empty
-  // word stands between two texts.
-  Items terms(uint16_t field) const;
+  // The tags, or for each word of a text that word and its stem, which is empty if it is the same, and always in
+  // the second edition. An empty word stands between two texts.
+  Items terms(uint16_t field) const { return Items(bytes_of_terms(field)); }
+  std::string_view bytes_of_terms(uint16_t field) const;
   std::string_view sorted_text(uint16_t field) const;
   Numbers numbers(uint16_t field) const { return Numbers(content(field)); }  // two for each place
   // For each vector, its u32 offset in `vectors`, and its sketch.
@@ -77,6 +90,7 @@ struct Document {
  private:
   [[gnu::always_inline]] std::string_view part(size_t number) const {
     const char* bytes = packed.view().data();
+    if (8 + 4 * number >= load_le<uint32_t>(bytes + 4)) return {};  // a field that was added later
     const auto begin = load_le<uint32_t>(bytes + 4 + 4 * number);
     return {bytes + begin, load_le<uint32_t>(bytes + 8 + 4 * number) - begin};
   }

@@ -7,6 +7,9 @@ namespace {
 
 int32_t plain_dot_product(const int16_t* wide, const char* narrow, size_t size) {
   int32_t sum = 0;
+#ifdef __clang__  // its wider steps would leave all of an outline to the scalar loop
+#pragma clang loop vectorize_width(32) interleave_count(1)
+#endif
   for (size_t i = 0; i < size; ++i) sum += wide[i] * static_cast<int8_t>(narrow[i]);
   return sum;
 }

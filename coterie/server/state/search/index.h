@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/search/index_rules.h"
 #include "coterie/server/state/search/postings.h"
 
 namespace coterie::state {
@@ -38,15 +39,37 @@ struct Definition {
   std::vector<std::string> words, aliases;
 };
 
+// After FT.ALTER, the documents get the new fields in a pass of their own. Meanwhile those in its backlog have only
+// the `settled` fields, and the others the `added` ones. If the schema has even more, another pass follows.
+struct Widening {
+  uint16_t settled = 0, added = 0;  // how many fields. Both are 0 if no pass is due
+  Backlog backlog = {};
+};
+
+// It is replicated, except for the form of its postings.
 struct Index {
+  enum class Build : uint8_t {
+    complete,  // it has had all keys once
+    first,
+    failed,  // there was not enough memory, so it has no documents, and refuses queries
+  };
+
   bool is_named(std::string_view name) const;  // also by an alias
   bool is_about(const Record& record) const;
+  bool may_be_changed_by(const Touched& touched) const;
+  bool has_work(const BuildRules& rules) const;
+  size_t fields_of(uint16_t slot, uint64_t place) const;  // that the document of such a key has
+  void widen_from(size_t fields);  // begins a pass, unless the schema has no more
 
   SharedSchema schema;
   std::vector<std::string> aliases = {};
   Backlog backlog = Backlog::of_everything();
+  Widening widening = {};
+  Build build = Build::complete;
   Postings postings = {};
 };
+
+std::string failed_index_error(const Schema& schema);  // for a query
 
 }  // namespace search
 

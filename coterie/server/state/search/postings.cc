@@ -4,7 +4,6 @@
 #include <bit>
 #include <utility>
 
-#include "coterie/base/digest.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/geohash.h"
@@ -12,8 +11,6 @@
 namespace coterie::state::search {
 
 namespace {
-
-uint64_t place_of_term(std::string_view term) { return hash_of(term) >> 33 << 32; }
 
 uint64_t place_of_number(double number) {
   const auto bits = std::bit_cast<uint64_t>(number + 0.0);
@@ -73,59 +70,155 @@ std::vector<uint64_t> places_of_numbers(const Document* document, uint16_t field
   return places;
 }
 
-// Most words are in the dictionary already, and many tags are not.
-uint64_t estimate_of(const Schema& schema, const Document& document,
-                     const std::vector<std::string>& terms) {
-  constexpr uint64_t of_any_document = 100, of_number = 34, of_word = 48, of_tag = 64;
-  uint64_t bytes = of_any_document;
-  for (const size_t size : {document.key().size(), document.packed.size(), document.vectors.size()})
-    bytes += estimate::slab_bytes(size);
-  for (const std::string& term : terms)
-    bytes += (Space{term[0]} == Space::tag ? of_tag : of_word) + estimate::slab_bytes(term.size());
-  for (size_t i = 0; i < schema.fields.size(); ++i) {
-    if (has_numbers(schema.fields[i]))
-      bytes += of_number * document.numbers(static_cast<uint16_t>(i)).size();
-    if (schema.fields[i].type == FieldType::vector && document.has(static_cast<uint16_t>(i)))
-      bytes += sketch_bytes(schema.fields[i].dimensions) * 9 / 8;
+}  // namespace
+
+// A term of one field of a document.
+struct Postings::Use {
+  uint64_t order() const { return uint64_t{term} << 16 | field; }
+
+  TermId term = 0;
+  uint32_t count = 0;
+  uint16_t field = 0;
+  Space space = Space::word;
+  std::string_view tag = {};
+};
+
+namespace {
+
+// Adds the terms of one field to a list of uses, each once.
+template <class Use>
+class UseCounter {
+ public:
+  UseCounter(std::vector<Use>& uses, uint16_t field, size_t terms_most)
+      : uses_(uses), field_(field), places_(std::bit_ceil(terms_most + 1)) {}
+
+  Use& add(TermId term, Space space) {
+    size_t slot = term * size_t{0x9e3779b1} >> 8;
+    for (;; ++slot) {
+      uint32_t& place = places_[slot & (places_.size() - 1)];
+      if (place == 0) {
+        uses_.push_back({term, 0, field_, space});
+        place = static_cast<uint32_t>(uses_.size());
+      }
+      if (Use& use = uses_[place - 1]; use.term == term) return ++use.count, use;
+    }
   }
-  return bytes;
-}
+
+ private:
+  std::vector<Use>& uses_;
+  uint16_t field_;
+  std::vector<uint32_t> places_;  // in `uses_`, plus one
+};
 
 }  // namespace
 
-std::string term_of(Space space, uint16_t field, std::string_view text) {
-  std::string term(space_bytes, static_cast<char>(space));
-  if (space == Space::tag) store_le(&term[1], field);
-  term += text;
-  return term;
-}
-
-uint64_t IdTraits::place(Probe key) { return hash_of(key) >> 32; }
-
-uint64_t DictionaryTraits::place(Probe term) {
-  uint64_t first = 0;
-  for (size_t i = 0; i < sizeof first; ++i)
-    first = first << 8 | (i < term.size() ? static_cast<uint8_t>(term[i]) : 0u);
-  return first;
-}
-
-std::vector<std::string> Postings::terms_of(const Schema& schema, const Document& document) {
-  std::vector<std::string> terms;
-  terms.reserve(schema.fields.size());
-  if (!document.failure().empty()) terms.push_back(term_of(Space::failure, 0, document.key()));
-  for (size_t i = 0; i < schema.fields.size(); ++i) {
+void Postings::add_tags(const Schema& schema, const Document& document, std::vector<Use>& uses) {
+  for (size_t i = 0; i < document.fields(); ++i) {
     const auto field = static_cast<uint16_t>(i);
-    const FieldType type = schema.fields[i].type;
-    for (Items items = document.terms(field); type == FieldType::tag && !items.at_end();)
-      terms.push_back(term_of(Space::tag, field, items.next()));
-    for (Items items = document.terms(field); type == FieldType::text && !items.at_end();) {
-      for (const Space space : {Space::word, Space::stem}) {
-        if (const std::string_view text = items.next(); !text.empty())
-          terms.push_back(term_of(space, 0, text));
-      }
+    if (schema.fields[i].type != FieldType::tag || !document.has(field)) continue;
+    UseCounter counter(uses, field, document.bytes_of_terms(field).size() / 2);
+    for (Items tags = document.terms(field); !tags.at_end();) {
+      const std::string_view tag = tags.next();
+      Use& use = counter.add(dictionary_.add(term_of(Space::tag, field, tag)), Space::tag);
+      use.tag = tag, use.count = 1;
     }
   }
-  return sorted_set_of(std::move(terms));
+}
+
+NumberedDocument Postings::numbered(const Schema& schema, const Document& document,
+                                    std::vector<Use>& uses) {
+  uint32_t frequency_max = 0;
+  uses.reserve(document.length() + 8);
+  const auto number_words = [&](uint16_t field, std::string_view terms, std::string& out) {
+    UseCounter counter(uses, field, terms.size() / 2);  // a word takes five bytes at least
+    const size_t begin = out.size();
+    out.resize(begin + 2 * terms.size() + 10);
+    char* at = &out[begin];
+    for (Items items(terms); !items.at_end(); items.next()) {
+      const std::string_view text = items.next();
+      const Dictionary::Word word = text.empty() ? Dictionary::Word() : dictionary_.add_word(text);
+      at = put_varint(at, word.id);
+      if (word.id != 0)
+        frequency_max = std::max(frequency_max, counter.add(word.id, Space::word).count);
+      if (word.stem != 0 && schema.fields[field].stems) counter.add(word.stem, Space::stem);
+    }
+    out.resize(static_cast<size_t>(at - out.data()));
+  };
+  NumberedDocument result{document.with_texts(schema, number_words)};
+  add_tags(schema, document, uses);
+  result.words = document.length();
+  result.frequency_max = static_cast<uint16_t>(std::min<uint32_t>(frequency_max, UINT16_MAX));
+  result.plain_kib = document.packed.size() / 1'024 & 0x7fff;
+  result.has_failed = document.failure().empty() ? 0 : 1;
+  return result;
+}
+
+auto Postings::uses_of(const Schema& schema, const NumberedDocument& document) -> std::vector<Use> {
+  std::vector<Use> uses;
+  for (size_t i = 0; i < document.fields(); ++i) {
+    const auto field = static_cast<uint16_t>(i);
+    if (schema.fields[i].type != FieldType::text) continue;
+    const std::string_view ids = document.bytes_of_terms(field);
+    UseCounter counter(uses, field, 2 * ids.size());
+    for (const char* at = ids.data(); at != ids.data() + ids.size();) {
+      const auto word = static_cast<TermId>(take_varint(at));
+      if (word == 0) continue;
+      counter.add(word, Space::word);
+      if (const TermId stem = schema.fields[i].stems ? dictionary_.stem_of_word(word) : 0)
+        counter.add(stem, Space::stem);
+    }
+  }
+  add_tags(schema, document, uses);
+  return uses;
+}
+
+Document Postings::plain(const Schema& schema, const NumberedDocument& document) const {
+  return document.with_texts(schema, [&](uint16_t field, std::string_view ids, std::string& out) {
+    const bool has_stems = schema.fields[field].stems && !schema.is_second_edition;
+    for (const char* at = ids.data(); at != ids.data() + ids.size();) {
+      const auto word = static_cast<TermId>(take_varint(at));
+      const TermId stem = word != 0 && has_stems ? dictionary_.stem_of_word(word) : 0;
+      for (const TermId id : {word, stem}) append_item(out, id != 0 ? dictionary_.text_of(id) : "");
+    }
+  });
+}
+
+// The first edition charges each document for a part of the dictionary.
+uint64_t Postings::estimate_of(const Schema& schema, const Document& plain,
+                               const NumberedDocument& document,
+                               const std::vector<Use>& uses) const {
+  constexpr uint64_t of_number = 34, of_word = 48, of_tag = 64, of_posting = 4;
+  uint64_t bytes =
+      estimate::slab_bytes(plain.key().size()) + estimate::slab_bytes(plain.vectors.size());
+  uint64_t size = plain.packed.size();
+  for (size_t i = 0; i < plain.fields(); ++i) {
+    const Field& own = schema.fields[i];
+    const auto field = static_cast<uint16_t>(i);
+    if (has_numbers(own)) bytes += of_number * plain.numbers(field).size();
+    if (own.type == FieldType::vector && plain.has(field)) {
+      const bool counts_outline =
+          schema.is_second_edition && own.dimensions >= outlined_dimensions_least;
+      bytes +=
+          (sketch_bytes(own.dimensions) + (counts_outline ? sizeof(OutlineSketch) : 0)) * 9 / 8;
+    }
+    if (own.type == FieldType::text && schema.is_second_edition)
+      size -= plain.bytes_of_terms(field).size();
+  }
+  if (schema.is_second_edition)
+    return bytes + 120 + estimate::slab_bytes(size + uint64_t{document.words} * 5 / 2) +
+           of_posting * uses.size();
+  const auto of_term = [](uint64_t fixed, std::string_view text) {
+    return fixed + estimate::slab_bytes(space_bytes + text.size());
+  };
+  std::vector<TermId> words;
+  for (const Use& use : uses) {
+    if (use.space == Space::tag) bytes += of_term(of_tag, use.tag);
+    if (use.space != Space::tag) words.push_back(use.term);
+  }
+  for (const TermId word : sorted_set_of(std::move(words)))
+    bytes += of_term(of_word, dictionary_.text_of(word));
+  return bytes + 100 + estimate::slab_bytes(size) +
+         (document.has_failed ? of_term(of_word, plain.key()) : 0);
 }
 
 const NumberedDocument* Postings::find(std::string_view key) const {
@@ -135,17 +228,25 @@ const NumberedDocument* Postings::find(std::string_view key) const {
 
 void Postings::set(const Schema& schema, std::string_view key, const Document* document) {
   const NumberedDocument* old = find(key);
-  if (old == nullptr ? document == nullptr
-                     : document != nullptr && old->packed == document->packed &&
-                           old->vectors == document->vectors)
-    return;
+  if (old == nullptr && document == nullptr) return;
+  std::vector<Use> uses;
+  NumberedDocument now =
+      document != nullptr ? numbered(schema, *document, uses) : NumberedDocument();
+  if (old != nullptr && old->packed == now.packed && old->vectors == now.vectors) return;
   // After the ids have wrapped around, some are taken.
-  while (old == nullptr && documents_.find(++last_id_) != nullptr) continue;
-  const uint32_t id = old != nullptr ? old->id : last_id_;
-  std::vector<std::string> before, after;
-  if (old != nullptr) before = terms_of(schema, *old);
-  if (document != nullptr) after = terms_of(schema, *document);
-  if (before != after) change_terms(id, before, after);
+  while (old == nullptr && documents_.find(static_cast<uint32_t>(++ids_given_)) != nullptr)
+    continue;
+  const uint32_t id = now.id = old != nullptr ? old->id : static_cast<uint32_t>(ids_given_);
+  if (document != nullptr)
+    now.bytes = static_cast<uint32_t>(estimate_of(schema, *document, now, uses));
+  if (now.has_failed) dictionary_.add(term_of(Space::failure, 0, key));
+  if (old != nullptr && old->has_failed && !now.has_failed)
+    dictionary_.remove(term_of(Space::failure, 0, key));
+  if (old == nullptr && id == ids_given_) {
+    for (const Use& use : uses) lists_.append(use.term, {id, use.count, use.field});
+  } else {
+    change_lists(id, old != nullptr ? uses_of(schema, *old) : std::vector<Use>(), std::move(uses));
+  }
   change_numbers(schema, id, old, document);
   change_sketches(schema, id, old, document);
   if (old != nullptr) count(*old, -1);
@@ -154,10 +255,27 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
     documents_.erase(id);
     return;
   }
-  NumberedDocument now{*document, id, static_cast<uint32_t>(estimate_of(schema, *document, after))};
   count(now, 1);
   if (old == nullptr) ids_.insert({Bytes(key), id});
   *documents_.find_or_insert(id, id).first = std::move(now);
+}
+
+bool Postings::restore(const Schema& schema, NumberedDocument document) {
+  if (ids_.find(document.key()) != nullptr) return false;
+  const uint32_t id = document.id;
+  ids_given_ = id;
+  document.words = document.length();
+  document.has_failed = document.failure().empty() ? 0 : 1;
+  if (document.has_failed) dictionary_.add(term_of(Space::failure, 0, document.key()));
+  std::vector<Use> tags;
+  add_tags(schema, document, tags);
+  for (const Use& use : tags) lists_.append(use.term, {id, use.count, use.field});
+  change_numbers(schema, id, nullptr, &document);
+  change_sketches(schema, id, nullptr, &document);
+  count(document, 1);
+  ids_.insert({Bytes(document.key()), id});
+  documents_.insert(std::move(document));
+  return true;
 }
 
 void Postings::count(const NumberedDocument& document, int sign) {
@@ -167,19 +285,24 @@ void Postings::count(const NumberedDocument& document, int sign) {
   totals_.bytes += factor * document.bytes;
 }
 
-void Postings::change_terms(uint32_t id, const std::vector<std::string>& before,
-                            const std::vector<std::string>& after) {
-  each_difference(before, after, [&](std::string_view term, bool is_added) {
-    const auto [entry, is_new] = dictionary_.find_or_insert(term, DictionaryTraits::place(term));
-    if (is_new) entry->name = Bytes(term);
-    if ((is_added ? ++entry->number : --entry->number) == 0) dictionary_.erase(term);
-  });
-  const auto places_of = [&](const std::vector<std::string>& terms) {
-    std::vector<uint64_t> places(terms.size());
-    for (size_t i = 0; i < terms.size(); ++i) places[i] = place_of_term(terms[i]) | id;
-    return places;
+// Additions come first, so that a term which only moves to another field stays in the dictionary.
+void Postings::change_lists(uint32_t id, std::vector<Use> before, std::vector<Use> after) {
+  const auto is_same = [](const Use& one, const Use& other) {
+    return one.order() == other.order() && one.count == other.count;
   };
-  change_list(terms_, id, places_of(before), places_of(after));
+  if (std::ranges::equal(before, after, is_same)) return;
+  std::ranges::sort(before, {}, &Use::order);
+  for (const Use& use : after) {
+    const auto old = std::ranges::lower_bound(before, use.order(), {}, &Use::order);
+    const bool was_there = old != before.end() && old->order() == use.order();
+    if (!was_there || old->count != use.count) lists_.set(use.term, {id, use.count, use.field});
+    if (was_there) old->count = 0;
+  }
+  for (const Use& use : before) {
+    if (use.count == 0 || lists_.set(use.term, {id, 0, use.field})) continue;
+    if (use.space == Space::word) dictionary_.remove_word(use.term);
+    if (use.space == Space::tag) dictionary_.remove(term_of(Space::tag, use.field, use.tag));
+  }
 }
 
 void Postings::change_numbers(const Schema& schema, uint32_t id, const Document* before,
@@ -198,21 +321,21 @@ void Postings::change_sketches(const Schema& schema, uint32_t id, const Document
                                const Document* after) {
   sketches_.resize(schema.fields.size());
   for (size_t i = 0; i < schema.fields.size(); ++i) {
-    const auto of = [&](const Document* one) {
-      return one != nullptr ? one->sketches(static_cast<uint16_t>(i)) : "";
-    };
-    if (schema.fields[i].type == FieldType::vector && of(before) != of(after))
-      set_sketches(sketches_[i], schema.fields[i].dimensions, id, of(after));
+    const auto field = static_cast<uint16_t>(i);
+    if (schema.fields[i].type != FieldType::vector) continue;
+    const auto of = [&](const Document* one) { return one != nullptr ? one->sketches(field) : ""; };
+    if (of(before) != of(after) || (!of(after).empty() && before->vectors != after->vectors))
+      set_sketches(sketches_[i], schema, field, id, after);
   }
 }
 
-auto Postings::with_term(std::string_view term) const -> Range {
-  const uint64_t first = place_of_term(term);
-  return {&terms_, terms_.rank_of_place(first), terms_.rank_of_place(first + UINT32_MAX + 1)};
+const SketchColumn& Postings::sketches(uint16_t field) const {
+  static const SketchColumn none;
+  return field < sketches_.size() ? sketches_[field] : none;
 }
 
 auto Postings::with_number(uint16_t field, double least, double most) const -> Range {
-  if (numbers_.empty() || least > most) return {};
+  if (field >= numbers_.size() || least > most) return {};
   const auto& list = numbers_[field];
   return {&list, list.rank_of_place(place_of_number(least)),
           list.rank_of_place(place_of_number(most) + 1)};
@@ -223,14 +346,16 @@ bool Postings::defragment(Mover& mover) {
   const auto move_document = [&](NumberedDocument& one) {
     one.packed.defragment(mover), one.vectors.defragment(mover);
   };
-  const auto move_sketches = [&](SketchBlock& one) { one.sketches.defragment(mover); };
+  const auto move_sketches = [&](SketchBlock& one) {
+    one.sketches.defragment(mover), one.outlines.defragment(mover);
+  };
   const size_t others = 4 + numbers_.size();
   return mover.each(others + sketches_.size(), [&](uint64_t i) {
     if (i >= others) return sketches_[i - others].defragment(mover, move_sketches);
     if (i == 0) return ids_.defragment(mover, move_name);
-    if (i == 1) return dictionary_.defragment(mover, move_name);
+    if (i == 1) return dictionary_.defragment(mover);
     if (i == 2) return documents_.defragment(mover, move_document);
-    return (i == 3 ? terms_ : numbers_[i - 4]).defragment(mover);
+    return i == 3 ? lists_.defragment(mover) : numbers_[i - 4].defragment(mover);
   });
 }
 

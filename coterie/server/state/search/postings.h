@@ -1,24 +1,18 @@
-// The documents of one index, and the lists that lead from a term or a number to candidates among them. Copies
+// The documents of one index, and the lists that lead from a term or a number to them. Copies
 // share their memory. The ids of documents depend on this node's history, so no reply may depend on them.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/search/dictionary.h"
 #include "coterie/server/state/search/document.h"
 #include "coterie/server/state/search/sketch_column.h"
 
 namespace coterie::state::search {
-
-// A term is a word, a stem, a tag or the name of a key that has failed, after three bytes that say which.
-enum class Space : char { word = 'w', stem = 's', tag = 't', failure = 'f' };
-inline constexpr size_t space_bytes = 3;
-// `field` only counts for tags.
-std::string term_of(Space space, uint16_t field, std::string_view text);
 
 struct Posting {
   uint64_t place = 0;
@@ -35,36 +29,15 @@ struct PostingTraits {
   static uint64_t place(const Posting& posting) { return posting.place; }
 };
 
-struct NamedNumber {
-  Bytes name;
-  uint32_t number = 0;
-};
-struct NameTraits {
-  using Element = NamedNumber;
-  using Probe = std::string_view;
-  static constexpr bool ordered = true;
-  static constexpr unsigned leaf_max = 63;
-  static Probe probe(const NamedNumber& one) { return one.name.view(); }
-};
-struct IdTraits : NameTraits {
-  static constexpr bool uniform_places = true;
-  static uint64_t place(Probe key);
-};
-struct DictionaryTraits : NameTraits {
-  static uint64_t place(Probe term);  // in the order of the terms
-};
-
+// In place of its terms, a text has the id of each word as a varint, and 0 for an empty word. So it has the
+// positions of the words, and tells from which lists to remove the document.
 struct NumberedDocument : Document {
   uint32_t id = 0;
   // With its postings. This estimate depends on the document alone, and is format.
   uint32_t bytes = 0;
-
-  [[gnu::always_inline]] void prefetch() const {
-    const char* front = packed.view().data();
-    const size_t size = std::min<size_t>(packed.size(), vectors.empty() ? 128 : 2'048);
-    for (size_t at = 0; at < size; at += 64) __builtin_prefetch(front + at);
-    __builtin_prefetch(front + size);
-  }
+  uint32_t words = 0;                               // length(), without a look at the bytes
+  uint16_t frequency_max = 0;                       // of a word in one field
+  uint16_t plain_kib : 15 = 0, has_failed : 1 = 0;  // the former of Postings::plain()
 };
 struct DocumentTraits {
   using Element = NumberedDocument;
@@ -77,50 +50,62 @@ struct DocumentTraits {
 
 class Postings {
  public:
-  // Ranks of a list. It has every document that was asked for, and may have others. Valid until a change.
+  // Ranks of a list of numbers. Valid until a change.
   struct Range {
     const CowTree<PostingTraits>* list = nullptr;
     uint64_t first = 0, end = 0;
   };
   struct Totals {
     uint64_t documents = 0, failures = 0, words = 0;
-    uint64_t bytes = 0;
+    uint64_t bytes = 0;  // of the documents
   };
-
-  // They are sorted and distinct.
-  static std::vector<std::string> terms_of(const Schema& schema, const Document& document);
 
   const NumberedDocument* find(std::string_view key) const;
   // `document`: nullptr removes the key.
   void set(const Schema& schema, std::string_view key, const Document* document);
 
+  Document plain(const Schema& schema, const NumberedDocument& document) const;  // as it was set
+
   const Totals& totals() const { return totals_; }
+  // What no document accounts for. The estimates of the first edition include it.
+  uint64_t shared_bytes(const Schema& schema) const {
+    return schema.is_second_edition ? dictionary_.bytes() : 0;
+  }
   const CowTree<DocumentTraits>& documents() const { return documents_; }
-  // Each term, with the number of documents that have it.
-  const CowTree<DictionaryTraits>& dictionary() const { return dictionary_; }
-  Range with_term(std::string_view term) const;
+  const NamedNumbers& ids() const { return ids_; }  // of the documents, in the order of their keys
+  const Dictionary& dictionary() const { return dictionary_; }
+  const InvertedLists& lists() const { return lists_; }
   Range with_number(uint16_t field, double least, double most) const;  // of a place: its geohash
-  // REQUIRES: there is a document
-  const SketchColumn& sketches(uint16_t field) const { return sketches_[field]; }
+  const SketchColumn& sketches(uint16_t field) const;
+
+  // For snapshots: first the words, then the documents by their ids, and then the lists of words.
+  Dictionary& dictionary_to_restore() { return dictionary_; }
+  bool restore(const Schema& schema, NumberedDocument document);  // false: it has that key already
+  InvertedLists& lists_to_restore() { return lists_; }
 
   bool defragment(Mover& mover);
 
  private:
   void count(const NumberedDocument& document, int sign);
-  void change_terms(uint32_t id, const std::vector<std::string>& before,
-                    const std::vector<std::string>& after);
+  struct Use;
+  std::vector<Use> uses_of(const Schema& schema, const NumberedDocument& document);
+  NumberedDocument numbered(const Schema& schema, const Document& document, std::vector<Use>& uses);
+  void add_tags(const Schema& schema, const Document& document, std::vector<Use>& uses);
+  void change_lists(uint32_t id, std::vector<Use> before, std::vector<Use> after);
+  uint64_t estimate_of(const Schema& schema, const Document& plain,
+                       const NumberedDocument& document, const std::vector<Use>& uses) const;
   void change_numbers(const Schema& schema, uint32_t id, const Document* before,
                       const Document* after);
   void change_sketches(const Schema& schema, uint32_t id, const Document* before,
                        const Document* after);
 
-  CowTree<IdTraits> ids_;  // by key
+  NamedNumbers ids_;
   CowTree<DocumentTraits> documents_;
-  CowTree<DictionaryTraits> dictionary_;
-  CowTree<PostingTraits> terms_;                 // by half of a term's hash, and then the id
+  Dictionary dictionary_;
+  InvertedLists lists_;
   std::vector<CowTree<PostingTraits>> numbers_;  // by field
   std::vector<SketchColumn> sketches_;           // by field
-  uint32_t last_id_ = 0;
+  uint64_t ids_given_ = 0;
   Totals totals_;
 };
 

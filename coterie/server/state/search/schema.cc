@@ -2,6 +2,7 @@
 #include "coterie/server/state/search/schema.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <fmt/format.h>
@@ -20,14 +21,49 @@ constexpr std::string_view usual_stop_words[] = {
     "in",  "into",  "is",   "it",    "no",    "not",  "of",   "on",  "or",  "such", "that",
     "the", "their", "then", "there", "these", "they", "this", "to",  "was", "will", "with"};
 
-void parse_vector_field(Arguments& outer, Field& field) {
-  constexpr std::string_view algorithms[] = {"FLAT", "HNSW"};
-  field.is_hnsw = outer.choice("the algorithm", algorithms) == 1;
+constexpr size_t usual_stop_word_bytes_max = 5;
+
+uint64_t number_of_short_word(std::string_view word) {
+  uint64_t number = 1;
+  for (const char letter : word) number = number << 8 | static_cast<uint8_t>(letter);
+  return number;
+}
+
+// Each word of each text comes here.
+bool is_usual_stop_word(std::string_view word) {
+  static const auto numbers = [] {
+    std::array<uint64_t, 128> table{};
+    for (const std::string_view one : usual_stop_words) {
+      size_t slot = number_of_short_word(one) % (table.size() - 1);
+      while (table[slot] != 0) ++slot %= table.size();
+      table[slot] = number_of_short_word(one);
+    }
+    return table;
+  }();
+  if (word.size() > usual_stop_word_bytes_max) return false;
+  const uint64_t number = number_of_short_word(word);
+  size_t slot = number % (numbers.size() - 1);
+  while (numbers[slot] != 0 && numbers[slot] != number) ++slot %= numbers.size();
+  return numbers[slot] != 0;
+}
+
+bool take_option_of_vamana(Arguments& in) {
+  for (const char* option : {"COMPRESSION", "CONSTRUCTION_WINDOW_SIZE", "GRAPH_MAX_DEGREE",
+                             "SEARCH_WINDOW_SIZE", "TRAINING_THRESHOLD", "REDUCE"}) {
+    if (in.option(option)) return in.word(option), true;
+  }
+  return false;
+}
+
+void parse_vector_field(Arguments& outer, Field& field, bool is_second_edition) {
+  field.algorithm = algorithm_names[outer.choice(
+      "the algorithm", Words(algorithm_names).first(is_second_edition ? 3 : 2))];
   bool has_type = false, has_metric = false;
-  Arguments in(outer.counted(algorithms[field.is_hnsw ? 1 : 0]));
+  Arguments in(outer.counted(field.algorithm));
   while (!in.at_end()) {
     if (in.option("TYPE")) {
-      field.number_type = static_cast<NumberType>(in.choice("TYPE", number_type_names));
+      field.number_type = static_cast<NumberType>(
+          in.choice("TYPE", Words(number_type_names).first(is_second_edition ? 6 : 4)));
       has_type = true;
     } else if (in.option("DISTANCE_METRIC")) {
       field.metric = static_cast<Metric>(in.choice("DISTANCE_METRIC", metric_names));
@@ -41,7 +77,7 @@ void parse_vector_field(Arguments& outer, Field& field) {
     } else if (in.option("EF_RUNTIME") || in.option("EPSILON") || in.option("INITIAL_CAP") ||
                in.option("BLOCK_SIZE")) {
       in.real("an option of a vector", 0, 1e18);
-    } else {
+    } else if (field.algorithm != algorithm_names[2] || !take_option_of_vamana(in)) {
       in.refuse_option();
     }
   }
@@ -89,12 +125,21 @@ void parse_field(Arguments& in, Schema& schema) {
   }
   field.type = static_cast<FieldType>(
       in.choice("for " + shown(field.name) + ", the type", field_type_names));
-  if (field.type == FieldType::vector) parse_vector_field(in, field);
+  if (field.type == FieldType::vector) parse_vector_field(in, field, schema.is_second_edition);
   while (parse_field_option(in, field)) continue;
+  field.end = schema.words.size() - in.rest().size();
   if (!schema.numbers.emplace(field.name, static_cast<uint16_t>(schema.numbers.size())).second)
     in.refuse("Duplicate field in schema - " + shown(field.name));
   if (schema.fields.size() > limits::fields)
     in.refuse(fmt::format("ERR an index has at most {} fields", limits::fields));
+}
+
+bool take_option_of_second_edition(Arguments& in, Schema& schema) {
+  if (in.option("FOLDACCENTS")) return schema.rules.folds_accents = true;
+  for (const char* option : {"MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS"}) {
+    if (in.option(option)) return schema.idle_options.emplace_back(option), true;
+  }
+  return false;
 }
 
 void parse_index_option(Arguments& in, Schema& schema) {
@@ -106,11 +151,12 @@ void parse_index_option(Arguments& in, Schema& schema) {
   } else if (in.option("SCORE")) {
     schema.score = in.real("SCORE", 0, 1);
   } else if (in.option("LANGUAGE")) {
-    in.choice("LANGUAGE", languages);
+    schema.rules.splits_ideographs =
+        in.choice("LANGUAGE", Words(languages).first(schema.is_second_edition ? 3 : 1)) > 0;
   } else if (in.option("STOPWORDS")) {
     auto& all = schema.stop_words.emplace();
     for (const std::string_view word : in.counted("STOPWORDS")) all.insert(lower_case(word));
-  } else {
+  } else if (!schema.is_second_edition || !take_option_of_second_edition(in, schema)) {
     in.refuse_option();
   }
 }
@@ -128,7 +174,12 @@ Result<SharedSchema> Schema::parse(Words words) {
   }
   auto schema = std::make_shared<Schema>();
   schema->words.assign(words.begin(), words.end());
+  schema->rules.knows_unicode = schema->is_second_edition = in.option(second_edition_mark);
   while (!in.at_end() && !in.option("SCHEMA")) parse_index_option(in, *schema);
+  if (schema->rules.folds_accents && schema->stop_words) {
+    for (const std::string& word : std::exchange(*schema->stop_words, {}))
+      schema->stop_words->insert(normal_form(word, schema->rules));
+  }
   if (in.at_end()) in.refuse("ERR an index needs SCHEMA, and at least one field");
   while (!in.at_end()) parse_field(in, *schema);
   COTERIE_CHECK(in.outcome());
@@ -151,8 +202,14 @@ std::optional<uint16_t> Schema::field_named(std::string_view field) const {
 }
 
 bool Schema::is_stop_word(std::string_view word) const {
-  return stop_words ? stop_words->contains(word)
-                    : std::ranges::binary_search(usual_stop_words, word);
+  return stop_words ? stop_words->contains(word) : is_usual_stop_word(word);
+}
+
+// The first added word could also be an option of the last earlier field.
+bool Schema::only_adds_fields_to(const Schema& earlier) const {
+  return fields.size() > earlier.fields.size() &&
+         fields[earlier.fields.size() - 1].end == earlier.words.size() &&
+         std::equal(earlier.words.begin(), earlier.words.end(), words.begin());
 }
 
 }  // namespace coterie::state::search

@@ -13,6 +13,7 @@
 
 #include "coterie/server/state/json/path/path.h"
 #include "coterie/server/state/search/arguments.h"
+#include "coterie/server/state/search/tokenizer.h"
 #include "coterie/server/state/search/vectors.h"
 
 namespace coterie::state::search {
@@ -21,10 +22,14 @@ enum class FieldType : uint8_t { tag, text, numeric, geo, vector };
 
 // The keywords, in the order of the enumerators.
 inline constexpr std::string_view field_type_names[] = {"TAG", "TEXT", "NUMERIC", "GEO", "VECTOR"};
-inline constexpr std::string_view number_type_names[] = {"FLOAT32", "FLOAT64", "FLOAT16",
-                                                         "BFLOAT16"};
+inline constexpr std::string_view number_type_names[] = {"FLOAT32",  "FLOAT64", "FLOAT16",
+                                                         "BFLOAT16", "INT8",    "UINT8"};
 inline constexpr std::string_view metric_names[] = {"COSINE", "L2", "IP"};
-inline constexpr std::string_view languages[] = {"english"};
+inline constexpr std::string_view algorithm_names[] = {"FLAT", "HNSW", "SVS-VAMANA"};
+// The first edition has only the first.
+inline constexpr std::string_view languages[] = {"english", "chinese", "japanese"};
+// From level 18 on, FT.CREATE puts this word after the name.
+inline constexpr std::string_view second_edition_mark = "_EDITION2";
 
 struct Field {
   std::string identifier, name;
@@ -40,8 +45,9 @@ struct Field {
   size_t dimensions = 0;
   NumberType number_type = NumberType::float32;
   Metric metric = Metric::cosine;
-  bool is_hnsw = false;
+  std::string_view algorithm = algorithm_names[0];
   uint64_t links = 16, construction_width = 200;
+  size_t end = 0;  // of its words in the definition
 
   size_t vector_bytes() const { return dimensions * bytes_of(number_type); }
 };
@@ -55,8 +61,14 @@ struct Schema {
   bool has_prefix_of(std::string_view key) const;
   std::optional<uint16_t> field_named(std::string_view field) const;
   bool is_stop_word(std::string_view word) const;
+  bool only_adds_fields_to(const Schema& earlier) const;
 
   std::vector<std::string> words;
+  // It has Unicode's rules for words, more options, and another estimate of memory.
+  bool is_second_edition = false;
+  TextRules rules;
+  std::vector<std::string_view>
+      idle_options;  // they save memory in Redis, and are only shown again
   bool is_json = false;
   std::vector<std::string> prefixes;  // one at least
   double score = 1;

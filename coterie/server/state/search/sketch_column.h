@@ -15,11 +15,14 @@ struct SketchBlock {
   static constexpr uint32_t ids = 32;
 
   uint32_t with_any() const { return with_one | with_several; }
-  uint32_t possibly_within(const Probe& probe, double distance) const;
+  // Both return those of `among` that may be so near. The first takes a probe for outlines, and has the sketches of
+  // its result fetched into the processor's cache.
+  uint32_t possibly_within_by_outlines(const Probe& outline, double distance, uint32_t among) const;
+  uint32_t possibly_within(const Probe& probe, double distance, uint32_t among) const;
 
   uint32_t first_id = 0;
   uint32_t with_one = 0, with_several = 0;  // by how many vectors the field has
-  Bytes sketches;                           // of those with one
+  Bytes sketches, outlines;                 // of those with one
 };
 
 struct SketchBlockTraits {
@@ -32,7 +35,8 @@ struct SketchBlockTraits {
 };
 using SketchColumn = CowTree<SketchBlockTraits>;
 
-// `sketches`: as Document::sketches() returns them. If they are empty, the document is removed.
-void set_sketches(SketchColumn& column, size_t dimensions, uint32_t id, std::string_view sketches);
+// `document`: nullptr removes it.
+void set_sketches(SketchColumn& column, const Schema& schema, uint16_t field, uint32_t id,
+                  const Document* document);
 
 }  // namespace coterie::state::search

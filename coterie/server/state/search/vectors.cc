@@ -74,6 +74,7 @@ std::pair<double, double> quantize(const Vector& vector, double code_max, Code* 
 }  // namespace
 
 size_t bytes_of(NumberType type) {
+  if (type >= NumberType::int8) return 1;
   return type == NumberType::float64 ? 8 : type == NumberType::float32 ? 4 : 2;
 }
 
@@ -83,9 +84,11 @@ std::optional<Vector> decode_vector(std::string_view bytes, NumberType type) {
   Vector vector(bytes.size() / width);
   const char* at = bytes.data();
   for (double& number : vector) {
-    number = width == 4   ? double{std::bit_cast<float>(load_le<uint32_t>(at))}
-             : width == 8 ? double_at(at)
-                          : half.decode(load_le<uint16_t>(at));
+    number = width == 4                 ? double{std::bit_cast<float>(load_le<uint32_t>(at))}
+             : width == 8               ? double_at(at)
+             : width == 2               ? half.decode(load_le<uint16_t>(at))
+             : type == NumberType::int8 ? static_cast<int8_t>(*at)
+                                        : static_cast<uint8_t>(*at);
     if (!(std::abs(number) <= double{FLT_MAX})) return std::nullopt;
     if (std::abs(number) < double{FLT_TRUE_MIN}) number = 0;  // so that no square underflows
     at += width;
@@ -103,6 +106,9 @@ std::string encode_vector(const Vector& vector, NumberType type) {
       store_le(at, std::bit_cast<uint32_t>(std::abs(number) > double{FLT_MAX}
                                                ? HUGE_VALF
                                                : static_cast<float>(number)));
+    } else if (type >= NumberType::int8) {
+      const double least = type == NumberType::int8 ? INT8_MIN : 0;
+      *at = static_cast<char>(std::lround(std::clamp(number, least, least + UINT8_MAX)));
     } else {
       store_le(at, HalfFormat(type).encode(number));
     }
@@ -137,6 +143,13 @@ Probe::Probe(Vector vector, Metric metric)
   std::tie(scale_, error_) = quantize(vector_, wide_code_max, codes_.data());
 }
 
+std::optional<Probe> Probe::for_outlines() const {
+  if (dimensions() < outlined_dimensions_least) return std::nullopt;
+  const Outline outline = outline_of(vector_);
+  if (!is_telling(outline)) return std::nullopt;
+  return Probe({outline.begin(), outline.end()}, metric_);
+}
+
 double Probe::distance_by(double product, double other_length) const {
   if (metric_ == Metric::inner_product) return 1 - product;
   const double lengths = length_ * other_length;
@@ -167,19 +180,29 @@ int64_t Probe::product_of_codes(const char* sketch) const {
 }
 
 // In a loop of their own, the bounds of several sketches are computed side by side.
-[[gnu::flatten]] uint32_t Probe::possibly_within(std::string_view sketches, double distance) const {
+[[gnu::flatten]] uint32_t Probe::possibly_within(std::string_view sketches, double distance,
+                                                 uint32_t among) const {
   constexpr size_t ahead_bytes = 3'072;
-  const size_t each = sketch_bytes(dimensions()), count = sketches.size() / each;
+  const size_t each = sketch_bytes(dimensions());
+  const auto sketch_at = [&](uint32_t bits) {
+    return &sketches[static_cast<size_t>(std::countr_zero(bits)) * each];
+  };
+  among &= static_cast<uint32_t>((uint64_t{1} << sketches.size() / each) - 1);
   int64_t codes[32];
-  for (size_t i = 0, fetched = 0; i < count; ++i) {
-    for (const size_t end = std::min(i * each + ahead_bytes, sketches.size()); fetched < end;
-         fetched += 64)
-      __builtin_prefetch(&sketches[fetched]);
-    codes[i] = product_of_codes(&sketches[i * each]);
+  size_t count = 0, fetched_bytes = 0;
+  for (uint32_t left = among, unfetched = among; left != 0; left &= left - 1) {
+    for (; unfetched != 0 && fetched_bytes < count * each + ahead_bytes;
+         unfetched &= unfetched - 1, fetched_bytes += each) {
+      for (size_t at = 0; at < each; at += 64) __builtin_prefetch(sketch_at(unfetched) + at);
+    }
+    codes[count++] = product_of_codes(sketch_at(left));
   }
   uint32_t found = 0;
-  for (size_t i = 0; i < count; ++i)
-    found |= (double{distance_least(&sketches[i * each], codes[i])} > distance ? 0u : 1u) << i;
+  count = 0;
+  for (uint32_t left = among; left != 0; left &= left - 1) {
+    const bool is_far = double{distance_least(sketch_at(left), codes[count++])} > distance;
+    found |= (is_far ? 0u : 1u) << std::countr_zero(left);
+  }
   return found;
 }
 

@@ -16,7 +16,7 @@ namespace coterie::state::search {
 
 // 1 - cosine, the square of L2, 1 - product.
 enum class Metric : uint8_t { cosine, l2, inner_product };
-enum class NumberType : uint8_t { float32, float64, float16, bfloat16 };
+enum class NumberType : uint8_t { float32, float64, float16, bfloat16, int8, uint8 };
 using Vector = std::vector<double>;
 
 size_t bytes_of(NumberType type);
@@ -35,10 +35,12 @@ class Probe {
   Probe(Vector vector, Metric metric);
 
   size_t dimensions() const { return vector_.size(); }
+  std::optional<Probe> for_outlines() const;  // none: they would tell little
   float distance(const Vector& other) const;  // by cosine, 1 if either has the length 0
   float distance_least(std::string_view sketch) const;
-  // For up to 32 sketches in a row: a bit for each whose vector may be at most that far away.
-  uint32_t possibly_within(std::string_view sketches, double distance) const;
+  // For up to 32 sketches in a row: those bits of `among` whose vectors may be at most that far away.
+  uint32_t possibly_within(std::string_view sketches, double distance,
+                           uint32_t among = UINT32_MAX) const;
 
  private:
   int64_t product_of_codes(const char* sketch) const;

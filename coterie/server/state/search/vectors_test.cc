@@ -3,13 +3,16 @@
 
 #include <bit>
 #include <cmath>
+#include <numeric>
 #include <set>
 
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/state/json/text.h"
 #include "coterie/server/state/search/dot_product.h"
 #include "coterie/server/state/search/sketch_column.h"
+#include "coterie/server/state/values/value.h"
 
 namespace coterie::state::search {
 
@@ -39,6 +42,30 @@ TEST(Vectors, TheBoundOfASketchIsNeverAboveTheDistance) {
   }
 }
 
+TEST(Vectors, TheBoundOfAnOutlineIsNeverAboveTheDistance) {
+  Random random(5);
+  size_t ruled_out = 0;
+  for (int i = 0; i < 300; ++i) {
+    const size_t dimensions = 256 + random.below(600);
+    const auto smooth = [&] {
+      Vector walk = drawn_vector(random, dimensions, static_cast<int>(random.below(3)));
+      return std::partial_sum(walk.begin(), walk.end(), walk.begin()), walk;
+    };
+    const Vector one = smooth(), other = i % 7 == 0   ? one
+                                         : i % 5 == 0 ? drawn_vector(random, dimensions, 0)
+                                                      : smooth();
+    const OutlineSketch outline = outline_of_sketch(sketch_of(other));
+    for (const Metric metric : {Metric::cosine, Metric::l2, Metric::inner_product}) {
+      const Probe probe(one, metric), coarse = probe.for_outlines().value();
+      const double distance = probe.distance(other);
+      ASSERT_EQ(coarse.possibly_within({outline.data(), outline.size()}, distance), 1u) << i;
+      ruled_out += 1 - coarse.possibly_within({outline.data(), outline.size()},
+                                              distance - std::abs(distance) / 2);
+    }
+  }
+  EXPECT_GT(ruled_out, 450u);
+}
+
 TEST(Vectors, TheBoundIsCloseEnoughToRuleOutMostVectors) {
   Random random(2);
   const Probe probe(drawn_vector(random, 768, 0), Metric::cosine);
@@ -56,21 +83,28 @@ TEST(Vectors, DistancesAreThoseOfTheirDefinitions) {
 TEST(Vectors, AColumnFollowsItsDocuments) {
   Random random(4);
   SketchColumn column;
+  const std::string_view definition[] = {
+      "i", "ON",   "JSON",    "SCHEMA", "$[*]", "VECTOR",          "FLAT",
+      "6", "TYPE", "FLOAT32", "DIM",    "1",    "DISTANCE_METRIC", "L2"};
+  const SharedSchema schema = *Schema::parse(definition);
   std::set<uint32_t> expected;
   for (int i = 0; i < 3'000; ++i) {
     const auto id = static_cast<uint32_t>(random.below(100));
     const bool is_near = random.chance(0.5);
     const uint64_t count = random.below(3);
-    std::string sketches;
-    for (uint64_t j = 0; j < count; ++j)
-      sketches.append(4, '\0') += sketch_of({is_near ? 1.0 : 9.0});
-    set_sketches(column, 1, id, sketches);
+    const std::string one = is_near ? "[1]" : "[9]";
+    Value value(ValueType::json);
+    value.json().root() = (*json::parse(count == 0   ? "[]"
+                                        : count == 1 ? "[" + one + "]"
+                                                     : "[" + one + "," + one + "]"));
+    const Document document = Document::of(*schema, "key", value, 0);
+    set_sketches(column, *schema, 0, id, &document);
     expected.erase(id);
     if (count == 2 || (count == 1 && is_near)) expected.insert(id);
     std::set<uint32_t> found;
     column.visit(0, [&](const SketchBlock& block) {
-      for (uint32_t left = block.possibly_within(Probe({0.0}, Metric::l2), 2); left != 0;
-           left &= left - 1)
+      for (uint32_t left = block.possibly_within(Probe({0.0}, Metric::l2), 2, UINT32_MAX);
+           left != 0; left &= left - 1)
         found.insert(block.first_id + static_cast<uint32_t>(std::countr_zero(left)));
       return true;
     });

@@ -12,24 +12,25 @@
 namespace coterie::state::search {
 
 namespace {
-bool is_ascii(char letter) { return static_cast<unsigned char>(letter) < 0x80; }
+bool is_ascii_byte(char letter) { return static_cast<unsigned char>(letter) < 0x80; }
 
-std::vector<std::string_view> characters_of(std::string_view text) {
-  std::vector<std::string_view> all;
-  all.reserve(text.size());
-  while (!text.empty()) {
-    all.push_back(text.substr(0, std::max<size_t>(first_character(text).bytes, 1)));
-    text.remove_prefix(all.back().size());
-  }
-  return all;
+// A byte that is no UTF-8 gets a number above all characters.
+uint32_t take_code(std::string_view& text) {
+  constexpr uint32_t first_beyond_unicode = 0x110000;
+  const auto byte = static_cast<uint8_t>(text[0]);
+  const Character character = byte < 0x80 ? Character{byte, 1} : first_character(text);
+  text.remove_prefix(std::max<size_t>(character.bytes, 1));
+  return character.bytes > 0 ? character.code : first_beyond_unicode + byte;
 }
 }  // namespace
+
+bool is_ascii(std::string_view text) { return std::ranges::all_of(text, is_ascii_byte); }
 
 bool is_blank(char letter) { return letter == ' ' || (letter >= '\t' && letter <= '\r'); }
 
 bool is_separator(char letter) {
   const bool is_letter = (letter | 0x20) >= 'a' && (letter | 0x20) <= 'z';
-  return is_ascii(letter) && !is_letter && (letter < '0' || letter > '9') && letter != '_' &&
+  return is_ascii_byte(letter) && !is_letter && (letter < '0' || letter > '9') && letter != '_' &&
          letter != '\\';
 }
 
@@ -48,13 +49,8 @@ std::string take_letters(std::string_view& text) {
   return letters;
 }
 
-std::string take_word(std::string_view& text) {
-  while (!text.empty() && is_separator(text[0])) text.remove_prefix(1);
-  return lower_case(take_letters(text));
-}
-
 std::string lower_case(std::string_view text) {
-  if (!std::ranges::all_of(text, is_ascii) && is_utf8(text)) return json::folded(text);
+  if (!is_ascii(text) && is_utf8(text)) return json::folded(text);
   std::string lower(text);
   for (char& letter : lower) {
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter | 0x20);
@@ -62,20 +58,32 @@ std::string lower_case(std::string_view text) {
   return lower;
 }
 
+std::string upper_case(std::string_view text) {
+  if (!is_ascii(text) && is_utf8(text)) return json::in_capitals(text);
+  std::string upper(text);
+  for (char& letter : upper) {
+    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter & ~0x20);
+  }
+  return upper;
+}
+
 // Wagner & Fischer 1974, one row at a time.
 bool is_within_edits(std::string_view one, std::string_view other, size_t edits) {
   if (std::max(one.size(), other.size()) - std::min(one.size(), other.size()) > 4 * edits)
     return false;
-  const std::vector<std::string_view> columns = characters_of(other);
-  std::vector<size_t> row(columns.size() + 1);
-  std::iota(row.begin(), row.end(), size_t{0});
-  for (const std::string_view character : characters_of(one)) {
-    size_t diagonal = row[0]++;
+  thread_local std::vector<uint32_t> columns, row;  // a fuzzy query comes here for each word
+  for (columns.clear(); !other.empty();) columns.push_back(take_code(other));
+  row.resize(columns.size() + 1);
+  std::iota(row.begin(), row.end(), 0u);
+  while (!one.empty()) {
+    const uint32_t character = take_code(one);
+    uint32_t diagonal = row[0]++, least = row[0];
     for (size_t i = 1; i < row.size(); ++i) {
-      const size_t replaced = diagonal + (character == columns[i - 1] ? 0 : 1);
-      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
+      const uint32_t replaced = diagonal + (character == columns[i - 1] ? 0 : 1);
+      diagonal = std::exchange(row[i], std::min(replaced, std::min(row[i], row[i - 1]) + 1));
+      least = std::min(least, row[i]);
     }
-    if (std::ranges::min(row) > edits) return false;
+    if (least > edits) return false;
   }
   return row.back() <= edits;
 }

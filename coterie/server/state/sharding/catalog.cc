@@ -123,7 +123,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
     state.scripts = {};
   if (!install_users(state, catalog->users) || !install_libraries(state, catalog->libraries) ||
-      !adopt_quotas(state, catalog->quotas) || !install_indexes(state.keyspace, catalog->indexes) ||
+      !adopt_quotas(state, catalog->quotas) || !install_indexes(state, catalog->indexes) ||
       !install_voided_numbers(state, catalog->voided_numbers))
     return false;
   // The control group has yet to reach this group's level, and will then grant it too.

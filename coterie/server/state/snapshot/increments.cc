@@ -72,6 +72,7 @@ bool SnapshotParts::read_ranges(snapshot::FrameReader& in) {
 
 bool SnapshotParts::counts(snapshot::FrameKind kind, snapshot::FrameReader in, size_t bytes) {
   using enum snapshot::FrameKind;
+  if (kind == saved_index) return key_bytes_ += bytes, true;
   if (kind == record || kind == timed_hash || kind == stored_record || kind == record_by_trees) {
     key_counts_ = is_in_first() || !is_replaced(key_of_frame(kind, in));
   } else if (kind != elements && kind != stored_blocks && kind != named_leaves &&

@@ -7,6 +7,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/snapshot/block_merger.h"
 #include "coterie/server/state/snapshot/increments.h"
+#include "coterie/server/state/snapshot/saved_indexes.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
 
@@ -28,6 +29,7 @@ struct SnapshotLoader::Impl {
   StateData state;
   StoredFrames stored;
   SnapshotParts parts;
+  SavedIndexReader saved_indexes;
   BlockMerger merger;
   uint64_t merged_bytes = 0;
   std::string waiting;  // of a frame that is not complete

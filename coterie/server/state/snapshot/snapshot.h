@@ -32,6 +32,8 @@ class SnapshotSource {
   uint64_t kept_bytes() const;  // of the blocks that it has left to its base
   // Makes it an increment (increments.h). REQUIRES: before next(); changes.since()
   void keep_to(ChangedKeys changes);
+  // Includes the indexes of so many words (saved_indexes.h), unless it is an increment. REQUIRES: before next()
+  void save_indexes(uint64_t words_least);
   std::optional<Payload> next(size_t size_bytes);  // none: the end. An increment's may be empty
   uint64_t work_bytes()
       const;  // all pieces so far, and an allowance for the keys that were left out

@@ -209,6 +209,10 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return malformed_unless(read_views(state, in), "an impossible view");
     case FrameKind::indexes:
       return malformed_unless(read_indexes(state, in), "an impossible index");
+    case FrameKind::saved_index:
+      return malformed_unless(
+          state.has(Feature::compact_indexes) && saved_indexes.read(in, state.keyspace, parts),
+          "a malformed saved index");
     case FrameKind::budget:
       return malformed_unless(read_budget(state, in), "impossible shares of memory");
     case FrameKind::prefixes:
@@ -393,10 +397,15 @@ Result<void> SnapshotLoader::Impl::complete_record() {
   const Record* added = nullptr;
   const KeyPlace place(record.key.view());
   Value value = std::exchange(record.value, Value());
-  if (const auto documents = std::exchange(record.documents, std::nullopt); !documents || db != 0) {
+  const auto documents = std::exchange(record.documents, std::nullopt);
+  const auto saved = [&](size_t index) {
+    return saved_indexes.claim(state.keyspace, index, place.key);
+  };
+  if (db != 0 || (!documents && saved_indexes.empty())) {
     state.keyspace.put(db, place, std::move(value), record.revision, record.deadline_ms, &added);
   } else if (!state.keyspace.put_with_documents(place, std::move(value), record.revision,
-                                                record.deadline_ms, *documents, &added)) {
+                                                record.deadline_ms,
+                                                documents ? &*documents : nullptr, saved, &added)) {
     return tl::unexpected(malformed("a stored value without its documents"));
   }
   added->usage.set(state.now_ms);
@@ -445,6 +454,8 @@ Result<State> SnapshotLoader::finish() {
   const bool has_keys = impl_->keep == Keep::all;
   if ((!impl_->ended || !impl_->waiting.empty()) && (has_keys || !awaited_base()))
     return fail(Fault::corrupt, "snapshot that ends too early");
+  if (!impl_->saved_indexes.hand_over(impl_->state.keyspace))
+    return fail(Fault::corrupt, "snapshot with an index of other keys");
   if (has_keys && (!impl_->merger.is_done() || !impl_->parts.add_up_to(impl_->state.keyspace)))
     return fail(Fault::corrupt, "snapshot whose parts do not add up to its keys");
   if (impl_->state.sessions.last_id().value > impl_->last_session ||

@@ -20,6 +20,7 @@
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/increments.h"
 #include "coterie/server/state/snapshot/saved_blocks.h"
+#include "coterie/server/state/snapshot/saved_indexes.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/snapshot/stored_frames.h"
 #include "coterie/server/state/values/value_content.h"
@@ -33,6 +34,7 @@ struct SnapshotSource::Impl {
   enum class Stage : uint8_t {
     header,
     changes,
+    saved_indexes,
     records,
     sessions,
     waiters,
@@ -51,8 +53,7 @@ struct SnapshotSource::Impl {
   explicit Impl(StateData frozen) : state(std::move(frozen)) {
     COTERIE_ASSERT(!state.keys_dropped);
     state.view_copies = nullptr;
-    if (state.stored_values != nullptr)
-      indexes.assign(state.keyspace.indexes().begin(), state.keyspace.indexes().end());
+    indexes.assign(state.keyspace.indexes().begin(), state.keyspace.indexes().end());
     state.keyspace.release_deadlines();
   }
 
@@ -93,7 +94,9 @@ struct SnapshotSource::Impl {
   }
 
   StateData state;
-  std::vector<std::shared_ptr<search::Index>> indexes;  // for the documents of stored values
+  std::vector<std::shared_ptr<search::Index>>
+      indexes;  // later only for the documents of stored values
+  SavedIndexWriter saved_indexes;
   ImportFrames imports{state};
   Stage stage = Stage::header;
   uint8_t db = 0;
@@ -125,7 +128,6 @@ struct SnapshotSource::Impl {
 SnapshotSource::SnapshotSource(State frozen, uint32_t checkpoint)
     : impl_(std::make_unique<Impl>(frozen.data())) {
   impl_->checkpoint = checkpoint;
-  if (checkpoint == 0) impl_->indexes.clear();
 }
 SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
@@ -149,6 +151,11 @@ uint64_t SnapshotSource::kept_bytes() const {
 void SnapshotSource::keep_to(ChangedKeys changes) {
   if (impl_->blocks) impl_->blocks->keep_to(changes.places());
   impl_->increment.emplace(std::move(changes));
+}
+
+void SnapshotSource::save_indexes(uint64_t words_least) {
+  if (!impl_->increment && impl_->state.has(Feature::compact_indexes))
+    impl_->saved_indexes.choose(impl_->indexes, words_least);
 }
 
 uint64_t SnapshotSource::work_bytes() const { return impl_->work_bytes; }
@@ -218,8 +225,12 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
           put_header(frame);
           break;
         case Stage::changes:
-          if (!increment || !increment->write_next(state.keyspace, frame)) go_on(Stage::records);
+          if (!increment || !increment->write_next(state.keyspace, frame))
+            go_on(Stage::saved_indexes);
           keys_begin = keys_end = bytes_before + out.size();
+          break;
+        case Stage::saved_indexes:
+          if (!saved_indexes.write_next(frame)) go_on(Stage::records);
           break;
         case Stage::records:
           put_records(out, size_bytes);
@@ -313,6 +324,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
     if (frame.put_bytes_or_tail(users.view())) keep_tail(users);
     frame.end(tail.size());
   }
+  if (checkpoint == 0 || state.stored_values == nullptr) indexes.clear();
   go_on(Stage::changes);
 }
 

@@ -33,7 +33,7 @@ void write_documents(snapshot::FrameWriter& frame, uint8_t db, const Record& rec
     const auto* document =
         db == 0 && index->is_about(record) ? index->postings.find(record.key()) : nullptr;
     if (document == nullptr) continue;
-    frame.put_bytes(document->packed.view());
+    frame.put_bytes(index->postings.plain(*index->schema, *document).packed.view());
     frame.put_bytes(document->vectors.view());
   }
 }

@@ -31,8 +31,17 @@ struct VectorSetValue::Shared : FromMalloc {
   uint32_t references = 1;
   HashValue fields;
   CowTree<NameTraits> names;
+  CowTree<OutlinedElementTraits> outlines;
   uint64_t with_attributes = 0;
 
+  // The first element decides. With fewer dimensions, outlines would add too much to the memory.
+  void set_outline(std::string_view name, const VectorParts& parts) {
+    if (parts.dimensions < 2 * outlined_dimensions_least) return outlines.clear();
+    if (outlines.size() < names.size()) return;
+    const OutlineSketch outline = outline_of_sketch(parts.sketch);
+    if (outlines.empty() && !is_telling(outline)) return;
+    *outlines.find_or_insert(name, NameTraits::place(name)).first = {Bytes(name), outline};
+  }
   void uncount(std::string_view name) {
     const auto old = fields.find(name, 0);
     if (old && !VectorParts(old->view()).attributes.empty()) --with_attributes;
@@ -63,18 +72,22 @@ auto VectorSetValue::change() -> Shared& {
 
 const HashValue& VectorSetValue::fields() const { return get().fields; }
 const CowTree<NameTraits>& VectorSetValue::names() const { return get().names; }
+const CowTree<OutlinedElementTraits>& VectorSetValue::outlines() const { return get().outlines; }
 uint64_t VectorSetValue::with_attributes() const { return get().with_attributes; }
 
 bool VectorSetValue::set(std::string_view name, std::string_view bytes) {
   Shared& own = change();
   own.uncount(name);
-  if (!VectorParts(bytes).attributes.empty()) ++own.with_attributes;
+  const VectorParts parts(bytes);
+  if (!parts.attributes.empty()) ++own.with_attributes;
+  own.set_outline(name, parts);
   return own.fields.set(name, bytes) && own.names.insert(Bytes(name)).second;
 }
 
 bool VectorSetValue::erase(std::string_view name) {
   Shared& own = change();
   own.uncount(name);
+  own.outlines.erase(name);
   return own.fields.erase(name) && own.names.erase(name);
 }
 
@@ -88,7 +101,8 @@ bool VectorSetValue::defragment(Mover& mover) {
   mover.offer(shared_);
   const auto of_name = [&](Bytes& name) { name.defragment(mover); };
   return mover.in_turn([&] { return shared_->fields.defragment(mover); },
-                       [&] { return shared_->names.defragment(mover, of_name); });
+                       [&] { return shared_->names.defragment(mover, of_name); },
+                       [&] { return shared_->outlines.defragment(mover); });
 }
 
 }  // namespace coterie::state

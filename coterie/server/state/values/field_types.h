@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coterie/server/state/values/hash.h"
+#include "coterie/server/state/values/vector_outline.h"
 
 namespace coterie::state {
 
@@ -30,8 +31,21 @@ struct NameTraits {
   static uint64_t digest(const Bytes&) { return 0; }  // follows from the fields
 };
 
-// Beside its fields it keeps their names in order, and counts those with attributes. Both follow from the
-// fields, and are in no snapshot, digest or estimate.
+struct OutlinedElement {
+  Bytes name;
+  OutlineSketch outline;
+};
+struct OutlinedElementTraits {
+  using Element = OutlinedElement;
+  static constexpr bool ordered = true;
+  static constexpr unsigned leaf_max = 63;
+  using Probe = std::string_view;
+  static Probe probe(const OutlinedElement& element) { return element.name.view(); }
+  static uint64_t place(Probe name) { return NameTraits::place(name); }
+};
+
+// Beside its fields it keeps their names in order and their outlines, and counts those with attributes. All
+// that follows from the fields, and is in no snapshot, digest or estimate.
 class VectorSetValue {
  public:
   static constexpr std::string_view type_name = "vectorset";
@@ -48,6 +62,8 @@ class VectorSetValue {
 
   const HashValue& fields() const;
   const CowTree<NameTraits>& names() const;
+  // Of all elements, or of none if that would not pay. Replicas can differ in that.
+  const CowTree<OutlinedElementTraits>& outlines() const;
   uint64_t with_attributes() const;
 
   // As those of a hash.

@@ -40,7 +40,7 @@ bool survives_copying(const state::State& state) {
 
 node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& world) {
   if (plan_.tiny_blocks && !plan_.tiering)
-    options.replica.increments = {0, 2 + random_.below(30), 0, 40u << plan_.seed % 3};
+    options.replica.increments = {0, 2 + random_.below(30), 0, 40u << plan_.seed % 3, 0};
   if (!plan_.tiering) return options;
   node::TieringOptions& tiering = options.replica.tiering;
   tiering.on = random_.chance(0.9);
@@ -52,7 +52,8 @@ node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& 
   if (plan_.tiny_blocks) tiering.block_bytes = 200u << plan_.seed % 3;
   options.replica.increments = {.data_bytes_least = 0,
                                 .files_max = 2 + random_.below(30),
-                                .current_percent_least = random_.chance(0.8) ? 0u : 10u};
+                                .current_percent_least = random_.chance(0.8) ? 0u : 10u,
+                                .saved_words_least = 0};
   tiering.on_write = [this](const state::ValueName& name, std::string_view content) {
     written_.try_emplace(name, Payload::copy_of(content));
   };

@@ -1,11 +1,13 @@
 // The FT.* commands that define indexes. In a sharded cluster they go to the control group, whose catalog has the definitions.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/search/search_commands.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/unindexed.h"
@@ -37,8 +39,12 @@ class Definitions {
   }
   Result<void> store() {
     Keyspace& keys = x_.keyspace_for_indexes();
-    keys.set_indexes(std::move(all));
-    if (keys.has_backlog() && x_.context().rehearsal == nullptr) keys.index_some();
+    const BuildRules rules = build_rules(x_.state());
+    keys.set_indexes(std::move(all), rules);
+    // So a small index is ready at once.
+    const BuildRules first_step{.is_compact = rules.is_compact, .may_widen = rules.may_widen};
+    if (keys.has_backlog(first_step) && x_.context().rehearsal == nullptr)
+      keys.index_some(first_step);
     x_.reply().simple("OK");
     return {};
   }
@@ -49,14 +55,23 @@ class Definitions {
   Execution& x_;
 };
 
+Result<SharedSchema> schema_to_create(const StateData& state, Words args) {
+  if (same_word(args[1], second_edition_mark))
+    return refusal("ERR the option " + shown(args[1]) + " is not supported here");
+  std::vector<std::string_view> words(args.begin(), args.end());
+  if (state.has(Feature::compact_indexes)) words.insert(words.begin() + 1, second_edition_mark);
+  return Schema::parse(words);
+}
+
 Result<void> ft_create(Execution& x) {
   COTERIE_CHECK(check_database(x.db()));
   Definitions indexes(x);
   if (indexes.find(x.arg(0)) != nullptr) return refusal("Index already exists");
-  if (indexes.all.size() == limits::indexes)
-    return refusal(
-        fmt::format("ERR there can be at most {} indexes: drop one first", limits::indexes));
-  COTERIE_TRY(schema, Schema::parse(x.args()));
+  const size_t most =
+      x.has(Feature::compact_indexes) ? limits::indexes : limits::indexes_below_level_18;
+  if (indexes.all.size() == most)
+    return refusal(fmt::format("ERR there can be at most {} indexes: drop one first", most));
+  COTERIE_TRY(schema, schema_to_create(x.state(), x.args()));
   indexes.all.push_back({schema});
   return indexes.store();
 }
@@ -77,16 +92,22 @@ Result<void> ft_alter(Execution& x) {
 // A key that the index cannot hold stays.
 void erase_documents(Execution& x, const Index& index) {
   std::vector<std::string> keys;
+  std::set<std::string, std::less<>> failed;  // by a field that is not indexed yet
   const auto add = [&](const Document& document) {
-    if (document.failure().empty()) keys.emplace_back(document.key());
+    if (document.failure().empty() && !failed.contains(document.key()))
+      keys.emplace_back(document.key());
     return true;
   };
-  index.postings.documents().visit(0, add);
   int64_t work = INT64_MAX;
-  Unindexed(x.keyspace(), index, x.now_ms(), x.state().stored_values.get())
-      .advance(work, [&](const Document*, const Document* present) {
-        if (present != nullptr) add(*present);
+  Unindexed(x.keyspace(), index, x.now_ms(), x.state().stored_values.get(), true)
+      .advance(work, [&](const Document* outdated, const Document* present) {
+        if (present == nullptr) return;
+        add(*present);
+        if (outdated != nullptr && outdated->fields() < present->fields() &&
+            !present->failure().empty())
+          failed.emplace(present->key());
       });
+  index.postings.documents().visit(0, add);
   std::ranges::sort(keys);  // feeds and notifications show the order
   for (const std::string& key : keys) x.delete_key(key);
 }
@@ -163,7 +184,8 @@ constexpr CommandDefinition index_definitions[] = {
               .traits = trait_creates,
               .summary = "Creates an index over the hashes or documents with certain prefixes.",
               .arguments = "index [ON HASH | JSON] [PREFIX count prefix ...] [SCORE score] "
-                           "[STOPWORDS count word ...] SCHEMA field [AS name] type ...",
+                           "[LANGUAGE language] [FOLDACCENTS] [STOPWORDS count word ...] SCHEMA "
+                           "field [AS name] type ...",
               .run = handler<ft_create>}),
     defining({.number = 1501,
               .name = "ft.alter",
@@ -242,12 +264,14 @@ bool deletes_documents(Words args) { return args.size() > 1 && same_word(args[1]
 Permission check_index_permission(const StateData& state, uint32_t user,
                                   const CommandDefinition& command, Words args) {
   const acl::Access needed = command.has(flag_write) ? acl::Access::read_write : acl::Access::read;
-  // A command with a fixed number of arguments has nothing but names.
-  for (const std::string_view name : args.first(command.arity > 0 ? args.size() : 1)) {
+  // A change with a fixed number of arguments has nothing but names.
+  const bool has_only_names = command.arity > 0 && command.has(flag_write);
+  for (const std::string_view name : args.first(has_only_names ? args.size() : 1)) {
     const auto index = state.keyspace.find_index(name);
-    const SharedSchema schema = command.has(trait_creates) ? Schema::parse(args).value_or(nullptr)
-                                : index != nullptr         ? index->schema
-                                                           : nullptr;
+    const SharedSchema schema = command.has(trait_creates)
+                                    ? schema_to_create(state, args).value_or(nullptr)
+                                : index != nullptr ? index->schema
+                                                   : nullptr;
     if (schema != nullptr && !may_use_prefixes(state, user, schema->prefixes, needed))
       return {Denial::index_prefixes, name};
   }

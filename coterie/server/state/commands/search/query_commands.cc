@@ -1,4 +1,4 @@
-// FT.SEARCH, FT.AGGREGATE and FT.INFO: on one state, and gathered from the groups of a sharded cluster.
+// The commands that read an index: on one state, and gathered from the groups of a sharded cluster.
 #include <algorithm>
 #include <utility>
 
@@ -21,22 +21,30 @@ struct PartQuestion {
   Statistics statistics = {};
   uint64_t search = 0;     // 0: the answer cannot be put off
   bool is_strict = false;  // so that all groups read the query alike while the level rises
+  uint64_t dialect_above_first = 0, timeout_ms = 0;  // the defaults, likewise
 
   static constexpr size_t wire_fields_min = 5;
 };
 
 namespace {
 
-// The others follow in the order of SearchRequest::Kind.
-constexpr uint16_t first_query_number = 1510;
+// In the order of SearchRequest::Kind.
+constexpr uint16_t query_numbers[] = {1510, 1511, 1512, 1514, 1515};
 constexpr uint64_t script_steps_a_unit = 16;
 
+SearchRequest::Rules query_rules(const StateData& state) {
+  return {state.has(Feature::strict_queries),
+          static_cast<uint64_t>(state.settings.search_default_dialect),
+          static_cast<uint64_t>(state.settings.search_timeout)};
+}
+
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
-                                    uint8_t db, Words args, bool is_strict) {
+                                    uint8_t db, Words args, const SearchRequest::Rules& rules) {
   COTERIE_CHECK(check_database(db));
-  const auto kind = static_cast<SearchRequest::Kind>(command.number - first_query_number);
+  const auto kind = static_cast<SearchRequest::Kind>(
+      std::ranges::find(query_numbers, command.number) - query_numbers);
   if (const auto index = keys.find_index(args[0]))
-    return SearchRequest::parse(kind, index->schema, args.subspan(1), is_strict);
+    return SearchRequest::parse(kind, index->schema, args.subspan(1), rules);
   return refusal(kind == SearchRequest::Kind::info ? "Unknown index name"
                                                    : "ERR no such index " + shown(args[0]));
 }
@@ -58,15 +66,17 @@ class SearchReply final : public LargeReply {
         estimate_(scan_.estimate()) {}
 
   Cost cost() const override { return {estimate_, 0}; }
+  uint64_t timeout_ms() const override { return request_.timeout_ms; }
   bool is_waiting() override { return scan_.is_waiting(); }
   bool write(uint64_t elements, ReplyBuilder& reply) override {
     constexpr uint64_t work_of_failure = 100'000;  // how far it has got may differ between replicas
-    const auto given = static_cast<int64_t>(std::min<uint64_t>(elements, INT64_MAX));
+    const auto given = static_cast<int64_t>(std::min<uint64_t>(elements, INT64_MAX / 2));
     int64_t work = given;
     const Result<bool> is_done = advance(work, reply);
     if (at_once_ != nullptr)
-      at_once_->note_work(script_steps_a_unit *
-                          (is_done ? static_cast<uint64_t>(given - work) : work_of_failure));
+      at_once_->note_work(
+          script_steps_a_unit *
+          (is_done ? static_cast<uint64_t>(given - work + scan_.correction()) : work_of_failure));
     if (!is_done) reply.error(is_done.error().message);
     return is_done.value_or(true);
   }
@@ -94,8 +104,8 @@ class SearchReply final : public LargeReply {
 };
 
 Result<void> ft_query(Execution& x) {
-  COTERIE_TRY(request, parse_request(x.keyspace(), x.command(), x.db(), x.args(),
-                                     x.has(Feature::strict_queries)));
+  COTERIE_TRY(request,
+              parse_request(x.keyspace(), x.command(), x.db(), x.args(), query_rules(x.state())));
   if (request.kind == SearchRequest::Kind::info) {
     const Findings figures = figures_of(x.keyspace(), *x.keyspace().index_with(request.schema));
     write_info(*request.schema, {&figures, 1}, x.reply());
@@ -110,8 +120,9 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
   using Kind = SearchRequest::Kind;
   COTERIE_TRY(schema, Schema::parse_stored(question.definition));
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
-  return SearchRequest::parse(std::min(Kind{question.kind}, Kind::info), schema, args,
-                              question.is_strict);
+  return SearchRequest::parse(
+      std::min(Kind{question.kind}, Kind::hybrid), schema, args,
+      {question.is_strict, question.dialect_above_first + 1, question.timeout_ms});
 }
 
 Result<void> search_part(Execution& x) {
@@ -163,7 +174,7 @@ Result<void> search_copy(Execution& x) {
 constexpr CommandDefinition querying(CommandDefinition command) {
   command.flags |= flag_readonly;
   command.kind = CommandClass::read;
-  command.feature_level = first_level_of(Feature::search);
+  command.feature_level = std::max(command.feature_level, first_level_of(Feature::search));
   command.reach = Reach::everything;
   command.split = Split::findings;
   command.traits |= trait_of_indexes;
@@ -173,16 +184,20 @@ constexpr CommandDefinition querying(CommandDefinition command) {
 }
 
 constexpr CommandDefinition query_definitions[] = {
-    querying({.number = first_query_number,
+    querying({.number = query_numbers[0],
               .name = "ft.search",
               .arity = -3,
               .flags = flag_large_reply,
               .summary = "The keys that match a query, with their content.",
-              .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN count field "
-                           "...] [SORTBY field [ASC | DESC]] [LIMIT offset count] [PARAMS count "
-                           "name value ...] [DIALECT dialect]"}),
+              .arguments =
+                  "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHSORTKEYS] [FILTER "
+                  "field min max] [GEOFILTER field longitude latitude radius unit] [RETURN "
+                  "count field ...] [SUMMARIZE [FIELDS count field ...] [FRAGS count] [LEN "
+                  "words] [SEPARATOR text]] [HIGHLIGHT [FIELDS count field ...] [TAGS open "
+                  "close]] [SCORER scorer] [SORTBY field [ASC | DESC]] [LIMIT offset count] "
+                  "[TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]"}),
     querying(
-        {.number = first_query_number + 1,
+        {.number = query_numbers[1],
          .name = "ft.aggregate",
          .arity = -3,
          .flags = flag_large_reply,
@@ -190,12 +205,32 @@ constexpr CommandDefinition query_definitions[] = {
          .summary = "Groups, computes, filters and sorts the matches of a query.",
          .arguments =
              "index query [LOAD count field ...] [ADDSCORES] [step ...] [WITHCURSOR [COUNT count] "
-             "[MAXIDLE milliseconds]] [PARAMS count name value ...] [DIALECT dialect]"}),
-    querying({.number = first_query_number + 2,
+             "[MAXIDLE milliseconds]] [TIMEOUT milliseconds] [PARAMS count name value ...] "
+             "[DIALECT dialect]"}),
+    querying({.number = query_numbers[2],
               .name = "ft.info",
               .arity = 2,
               .summary = "The definition of an index, its size, and the keys that it cannot hold.",
               .arguments = "index"}),
+    querying({.number = query_numbers[3],
+              .name = "ft.tagvals",
+              .arity = 3,
+              .flags = flag_large_reply,
+              .feature_level = first_level_of(Feature::strict_queries),
+              .summary = "The different tags that a field has.",
+              .arguments = "index field"}),
+    querying({.number = query_numbers[4],
+              .name = "ft.hybrid",
+              .arity = -7,
+              .flags = flag_large_reply,
+              .feature_level = first_level_of(Feature::strict_queries),
+              .traits = trait_reports_time,
+              .summary = "Searches by text and by a vector, and joins the two rankings.",
+              .arguments =
+                  "index SEARCH query [SCORER scorer] [YIELD_SCORE_AS name] VSIM field vector [KNN "
+                  "count K k | RANGE count RADIUS radius] [FILTER query] [YIELD_SCORE_AS name] "
+                  "[COMBINE RRF count option ... | COMBINE LINEAR count option ...] [LOAD count "
+                  "field ...] [step ...] [TIMEOUT milliseconds] [PARAMS count name value ...]"}),
     {.number = search_part_number,
      .name = "search-part",
      .arity = 2,
@@ -230,14 +265,17 @@ struct Gathering::Impl {
 
 Gathering::Gathering(const StateData& control, const CommandDefinition& command, uint8_t db,
                      Words args)
-    : impl_(std::make_unique<Impl>(Impl{
-          parse_request(control.keyspace, command, db, args, control.has(Feature::strict_queries)),
-          working_bytes(control)})) {
+    : impl_(std::make_unique<Impl>(
+          Impl{parse_request(control.keyspace, command, db, args, query_rules(control)),
+               working_bytes(control)})) {
   if (const auto& request = impl_->request)
     impl_->question = {static_cast<uint8_t>(request->kind),
                        request->schema->words,
                        {args.begin() + 1, args.end()}};
-  impl_->question.is_strict = control.has(Feature::strict_queries);
+  const SearchRequest::Rules rules = query_rules(control);
+  impl_->question.is_strict = rules.is_strict;
+  impl_->question.dialect_above_first = rules.dialect - 1;
+  impl_->question.timeout_ms = rules.timeout_ms;
 }
 
 Gathering::~Gathering() = default;

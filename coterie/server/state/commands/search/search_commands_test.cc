@@ -1,66 +1,14 @@
 // The query language, and indexes through rollbacks, expiry and snapshots.
 #include "coterie/server/state/commands/search/search_commands.h"
 
-#include <sstream>
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "coterie/base/random.h"
+#include "coterie/server/state/commands/search/search_test_util.h"
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/long_read.h"
 #include "coterie/server/state/search/vectors.h"
-#include "coterie/server/state/testing/log_driver.h"
-#include "coterie/server/state/testing/reply_value.h"
 
 namespace coterie::state {
 
 namespace {
-
-class Search : public ::testing::Test {
- protected:
-  Search() {
-    log_.acknowledge_all = true;
-    run("hset a t red,Blue n 1 g 10,50", {"w", "The dogs are running"});
-    EXPECT_EQ(run("ft.create i SCHEMA t TAG w TEXT n NUMERIC INDEXMISSING g GEO"), "+OK");
-    run("hset b t green n 2 g 10.1,50", {"w", "a dog runs, and a dog barks"});
-    run("hset c t x|y", {"w", "Über cats"});
-  }
-
-  ReplyValue ask(const std::string& line, const LogDriver::Words& more = {}) {
-    LogDriver::Words words;
-    std::istringstream in(line);
-    for (std::string word; in >> word;) words.push_back(word);
-    words.insert(words.end(), more.begin(), more.end());
-    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
-  }
-  std::string run(const std::string& line, const LogDriver::Words& more = {}) {
-    return ask(line, more).shown();
-  }
-  // The names of the keys, or the error.
-  std::string found(const std::string& query, const std::string& parameter = "") {
-    const ReplyValue reply = ask("ft.search i", {query, "NOCONTENT", "SORTBY", "n", "DIALECT", "2",
-                                                 "PARAMS", "2", "p", parameter});
-    std::string keys = reply.text;
-    for (size_t i = 1; i < reply.elements.size(); ++i) keys += reply.elements[i].text;
-    return keys;
-  }
-  void fill(int keys) {
-    for (int i = 0; i < keys; ++i)
-      run("hset",
-          {"k" + std::to_string(i), "m", std::to_string(i), "rest", std::string(4'000, 'x')});
-  }
-  void reload() {
-    const uint64_t digest = log_.state.digest(), bytes = log_.state.memory_bytes();
-    log_.state = load(snapshot_of(log_.state, random_), random_).value();
-    EXPECT_EQ(std::pair(log_.state.digest(), log_.state.memory_bytes()), std::pair(digest, bytes));
-  }
-
-  Random random_{1};
-  LogDriver log_;
-  SessionId session_ = log_.open(1);
-};
 
 TEST_F(Search, EachFormOfQuery) {
   for (const auto& [query, keys] : std::map<std::string, std::string>{{"*", "abc"},
@@ -230,7 +178,7 @@ TEST_F(Search, ErrorsSayWhatIsWrongAndWhere) {
   EXPECT_THAT(found("@z:{a}"), HasSubstr("no field 'z'"));
   EXPECT_THAT(found(std::string(100'000, '(')), HasSubstr("nested more than 128"));
   EXPECT_THAT(found(std::string(2u << 20, 'a')), HasSubstr("too large"));
-  EXPECT_THAT(run("ft.search i * HIGHLIGHT"), HasSubstr("'HIGHLIGHT' is not supported"));
+  EXPECT_THAT(run("ft.search i * SLOP 1"), HasSubstr("'SLOP' is not supported"));
   EXPECT_THAT(run("ft.search i * LIMIT 0 1000001"), HasSubstr("to 1000000"));
   run("hset b n many");
   EXPECT_EQ(found("*"), "ac");
@@ -318,6 +266,7 @@ TEST_F(Search, OldKeysAreFoundWhileTheyAreStillBeingIndexed) {
   while (log_.state.data().keyspace.has_backlog()) {
     ASSERT_EQ(run("ft.search j @m>=100 LIMIT 0 0 DIALECT 2"), "*[:300 ]");
     reload();
+    for (int i = 0; i < 50; ++i) log_.stamp(log_.now_ms);
   }
   run("ft.dropindex j");
   EXPECT_EQ(log_.state.data().keyspace.memory_bytes(), before);

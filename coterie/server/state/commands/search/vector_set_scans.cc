@@ -1,5 +1,6 @@
-// VSIM, which looks at every element in slices, and VRANGE (vector_sets.h).
+// VSIM, which looks at every element or its outline in slices, and VRANGE (vector_sets.h).
 #include <algorithm>
+#include <array>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -59,8 +60,11 @@ bool passes_filter(const Expression& filter, std::string_view attributes) {
 
 class ElementScan final : public LargeReply {
  public:
-  ElementScan(HashValue set, ElementChoice choice)
-      : set_(std::move(set)), choice_(std::move(choice)) {}
+  ElementScan(const VectorSetValue& set, ElementChoice choice)
+      : set_(set.fields()),
+        outlines_(set.outlines()),
+        choice_(std::move(choice)),
+        outline_(outlines_.size() > 0 ? choice_.probe->for_outlines() : std::nullopt) {}
   ElementScan(const ElementScan&) = delete;
   ElementScan& operator=(const ElementScan&) = delete;
 
@@ -70,16 +74,47 @@ class ElementScan final : public LargeReply {
   }
   Cost cost() const override { return {set_.size() * work_of_each(set_, choice_), 0}; }
   bool write(uint64_t elements, ReplyBuilder& reply) override {
-    const uint64_t count = std::min(std::max<uint64_t>(elements / work_of_each(set_, choice_), 1),
-                                    set_.size() - next_);
-    set_.visit(next_, count,
-               [&](const FieldText& one) { examine(one.field.view(), one.value.view()); });
-    next_ += count;
+    const uint64_t count = std::max<uint64_t>(elements / work_of_each(set_, choice_), 1);
+    outline_ ? examine_by_outlines(count) : examine_all(std::min(count, set_.size() - next_));
+    for (const std::optional<FieldText>& one : std::exchange(waiting_, {})) {
+      if (one) examine(one->field.view(), one->value.view());
+    }
     if (next_ == set_.size()) write_best(reply);
     return next_ == set_.size();
   }
 
  private:
+  // It is examined a little later, so that several are on their way into the processor's cache at once.
+  void queue(const FieldText& one) {
+    constexpr size_t line_bytes = 64;
+    std::optional<FieldText>& place = waiting_[queued_++ % waiting_.size()];
+    if (place) examine(place->field.view(), place->value.view());
+    place = one;
+    const std::string_view sketch =
+        one.value.view().substr(0, sketch_bytes(choice_.probe->dimensions()));
+    for (size_t at = 0; at < sketch.size(); at += line_bytes) __builtin_prefetch(&sketch[at]);
+  }
+
+  void examine_all(uint64_t count) {
+    set_.visit(next_, count, [&](const FieldText& one) { queue(one); });
+    next_ += count;
+  }
+
+  // `count`: of elements, each of which takes as long as many outlines.
+  void examine_by_outlines(uint64_t count) {
+    constexpr int64_t outlines_an_element = 16;
+    int64_t work =
+        static_cast<int64_t>(std::min<uint64_t>(count, UINT32_MAX)) * outlines_an_element;
+    outlines_.visit(next_, [&](const OutlinedElement& one) {
+      if (outline_->possibly_within({one.outline.data(), one.outline.size()},
+                                    choice_.distance_most) != 0) {
+        queue({ElementText(one.name.view()), *set_.find(one.name.view(), 0)});
+        work -= 2 * outlines_an_element;
+      }
+      return ++next_, --work > 0;
+    });
+  }
+
   void examine(std::string_view name, std::string_view bytes) {
     const Probe& probe = *choice_.probe;
     const VectorElement element(bytes);
@@ -116,8 +151,11 @@ class ElementScan final : public LargeReply {
   }
 
   const HashValue set_;
+  const CowTree<OutlinedElementTraits> outlines_;
   ElementChoice choice_;  // its bounds narrow as better elements are found
-  uint64_t next_ = 0;
+  const std::optional<Probe> outline_;
+  std::array<std::optional<FieldText>, 8> waiting_;
+  uint64_t next_ = 0, queued_ = 0;
   std::set<std::pair<float, std::string>> best_;
 };
 
@@ -167,7 +205,8 @@ Result<std::optional<std::string>> name_at_bound(std::string_view bound, char sk
 }  // namespace
 
 Result<void> vsim(Execution& x) {
-  COTERIE_TRY(set, find_vector_set(x));
+  COTERIE_TRY(value, find_vector_value(x));
+  const HashValue* set = &value->fields();
   Arguments in(x.args().subspan(1));
   Vector vector;
   if (!in.option("ELE")) {
@@ -184,7 +223,8 @@ Result<void> vsim(Execution& x) {
   const bool has_signs =
       set->size() > 0 && VectorElement(set->at(0).value.view()).quantization == Quantization::signs;
   choice.probe.emplace(has_signs ? signs_of(vector) : vector, Metric::cosine);
-  if (pay_for_scan(x, *set, choice)) x.reply_large<ElementScan>(*set, std::move(choice));
+  if (pay_for_scan(x, *set, choice))
+    x.reply_large<ElementScan>(value->as<VectorSetValue>(), std::move(choice));
   return {};
 }
 

@@ -111,4 +111,26 @@ std::string folded(std::string_view text) {
   return result;
 }
 
+std::string in_capitals(std::string_view text) {
+  static const std::map<uint32_t, uint32_t> capitals = [] {
+    std::map<uint32_t, uint32_t> all;
+    for (const Folding& one : foldings()) {
+      const auto has_it = [&](const CharacterRange& range) {
+        return range.first <= one.from && one.from <= range.last;
+      };
+      if (std::ranges::any_of(*category("Lu"), has_it)) all.emplace(one.to, one.from);
+    }
+    return all;
+  }();
+  const std::string lower = folded(text);
+  std::string result;
+  for (text = lower; !text.empty();) {
+    const Character character = first_character(text);
+    const auto capital = capitals.find(character.code);
+    append_utf8(result, capital != capitals.end() ? capital->second : character.code);
+    text.remove_prefix(std::max<size_t>(character.bytes, 1));
+  }
+  return result;
+}
+
 }  // namespace coterie::state::json

@@ -24,7 +24,8 @@ const CharacterSet* category(std::string_view name);
 
 // Adds the folded form of each character of the set.
 void add_folded(CharacterSet& set);
-// REQUIRES: `text` is UTF-8
+// REQUIRES for both: `text` is UTF-8
 std::string folded(std::string_view text);
+std::string in_capitals(std::string_view text);  // each is the first that folds like its character
 
 }  // namespace coterie::state::json

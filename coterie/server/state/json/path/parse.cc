@@ -360,6 +360,14 @@ std::optional<std::string_view> Path::last_name() const {
   return last.name;
 }
 
+std::optional<std::string_view> Path::only_member() const {
+  const auto is_filter = [](const Selector& one) { return one.form == Selector::Form::filter; };
+  if (is_root() || query_[0].form != Selector::Form::name ||
+      !json::is_singular({query_.data(), 1}) || std::ranges::any_of(query_, is_filter))
+    return {};
+  return query_[0].name;
+}
+
 Path Path::parent() const {
   Path result = *this;
   while (result.query_.back().segment_size == 0) result.query_.pop_back();

@@ -53,6 +53,8 @@ class Path {
   // Of a path that ends in a single name, such as `$.a[*].b`, but not `$..b`. It lives as long as
   // the path.
   std::optional<std::string_view> last_name() const;
+  // The member of the root outside which it neither selects nor reads anything, as `a` of `$.a[*].b`.
+  std::optional<std::string_view> only_member() const;
   Path parent() const;  // without the last segment. REQUIRES: !is_root()
 
   // The matches in the order of RFC 9535. A node can occur several times (`$[0,0]`), and before or

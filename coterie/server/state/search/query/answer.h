@@ -22,8 +22,13 @@ class Answer {
 
  private:
   bool merge(int64_t& work);
+  Row* next_row(size_t& from);
+  void cut_if_too_large();
+  void begin_steps();
+  void write_head(ReplyBuilder& reply) const;
   void begin_page(uint64_t rows);
   void write_row(const Row& row);
+  void write_hit(const Row& row);
   void end_page();
 
   const SearchRequest& request_;
@@ -31,6 +36,8 @@ class Answer {
   std::vector<size_t> merged_;  // how many rows of each
   const size_t bytes_max_;
   std::deque<Row> rows_;
+  std::optional<std::string> cut_at_;  // as in Findings
+  double best_score_ = 0;
   std::optional<RowPipeline> pipeline_;
   ReplyBuilder resp2_{256, bytes_max_}, resp3_{256, bytes_max_}, pages_{256, bytes_max_};
   uint64_t pages_begun_ = 0, left_in_page_ = 0;

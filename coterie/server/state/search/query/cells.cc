@@ -13,17 +13,8 @@ namespace coterie::state::search {
 
 namespace {
 
-// Of several matches, the first counts.
-Datum datum_at(const Source& source, const Value& value, int64_t now_ms, bool keeps_numbers,
-               json::Budget& budget) {
-  if (value.is(ValueType::hash)) {
-    const auto text = value.hash().find(source.identifier, now_ms);
-    return text ? Datum::of(text->view()) : Datum();
-  }
-  const auto matches = source.path.find(value.json().root(), budget);
-  if (!matches || matches->empty()) return {};
-  const json::Node& node = *matches->front().node;
-  if (source.path.is_root()) return Datum::of(json::print(node));
+Datum datum_of_node(const json::Node& node, bool is_root, bool keeps_numbers) {
+  if (is_root) return Datum::of(json::print(node));
   if (node.is(json::Kind::null)) return {};
   if (node.is(json::Kind::string)) return Datum::of(node.as_string());
   if (node.is(json::Kind::boolean)) return Datum::of(node.as_boolean() ? 1 : 0.0);
@@ -31,8 +22,32 @@ Datum datum_at(const Source& source, const Value& value, int64_t now_ms, bool ke
                                            : Datum::of(json::print(node));
 }
 
-void load_whole(const Value& value, int64_t now_ms, uint64_t bytes_max, Row& row) {
-  if (value.is(ValueType::json)) return row.set("$", Datum::of(json::print(value.json().root())));
+// Of several matches, the first counts.
+Datum datum_at(const Source& source, const Value& value, int64_t now_ms, bool keeps_numbers,
+               uint64_t bytes_max, json::Budget& budget) {
+  if (value.is(ValueType::hash)) {
+    const auto text = value.hash().find(source.identifier, now_ms);
+    return text ? Datum::of(text->view()) : Datum();
+  }
+  const auto matches = source.path.find(value.json().root(), budget);
+  if (!matches || matches->empty()) return {};
+  Datum first = datum_of_node(*matches->front().node, source.path.is_root(), keeps_numbers);
+  if (!source.shows_all) return first;
+  std::string all;
+  for (const auto& match : *matches) {
+    if (all.size() <= bytes_max)
+      all.append(all.empty() ? "[" : ",").append(json::print(*match.node));
+  }
+  first.list = {all + "]"};
+  return first;
+}
+
+void load_whole(const Source& source, const Value& value, int64_t now_ms, uint64_t bytes_max,
+                Row& row) {
+  if (value.is(ValueType::json)) {
+    const std::string text = json::print(value.json().root());
+    return row.set("$", Datum::of(source.shows_all ? "[" + text + "]" : text));
+  }
   const size_t named = row.cells.size();
   uint64_t bytes = 0;
   const HashValue& hash = value.hash();
@@ -59,6 +74,11 @@ Datum indexed_datum(const SearchRequest& request, const Matcher& matcher, const 
   }
   const auto field = static_cast<uint16_t>(source.number);
   if (!document.has(field)) return {};
+  if (source.kind == Source::Kind::tags) {
+    Datum all{Datum::Kind::list};
+    for (Items tags = document.terms(field); !tags.at_end();) all.list.emplace_back(tags.next());
+    return all;
+  }
   if (request.schema->fields[field].type <= FieldType::text)
     return Datum::of(document.sorted_text(field));
   return document.numbers(field).size() > 0 ? Datum::of(document.numbers(field)[0]) : Datum();
@@ -70,14 +90,14 @@ void load_cells(const SearchRequest& request, const Matcher& matcher, const Docu
   json::Budget budget;
   uint64_t bytes = 0;
   for (const Source& source : request.sources) {
-    if (source.kind == Kind::whole_value) return load_whole(*value, now_ms, bytes_max, row);
+    if (source.kind == Kind::whole_value) return load_whole(source, *value, now_ms, bytes_max, row);
     Datum datum = source.kind == Kind::key     ? Datum::of(row.key)
                   : source.kind == Kind::score ? row.score
                   : source.kind == Kind::value
                       ? datum_at(source, *value, now_ms,
-                                 request.kind == SearchRequest::Kind::aggregate, budget)
+                                 request.kind != SearchRequest::Kind::search, bytes_max, budget)
                       : indexed_datum(request, matcher, source, document);
-    if (datum.is_null()) continue;
+    if (datum.is_null() && datum.list.empty()) continue;
     if (source.folds_case) datum.text = lower_case(datum.text);
     bytes += datum.bytes();
     row.cells.push_back({source.name, std::move(datum)});

@@ -8,7 +8,7 @@
 
 namespace coterie::state::search {
 
-// REQUIRES: its kind is `distance` or `indexed`
+// REQUIRES: its kind is `distance`, `indexed` or `tags`
 Datum indexed_datum(const SearchRequest& request, const Matcher& matcher, const Source& source,
                     const Document& document);
 // `value` may be nullptr unless request.reads_values(). It stops early once the cells exceed `bytes_max`.

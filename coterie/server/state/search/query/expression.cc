@@ -76,12 +76,29 @@ struct Expression::Parser {
     if (in.take_keyword("exists"))
       return binary(level_of_powers + 1), steps.push_back({Op::exists});
     if (in.take({&name_sign, 1})) return steps.push_back({Op::cell, Datum::of(name())});
+    if (is_strict_aggregation() && call()) return;
     if (!in.take("[")) return steps.push_back({Op::constant, constant()});
     Datum list{Datum::Kind::list};
     for (bool goes_on = !in.sees("]"); goes_on; goes_on = in.take(","))
       list.list.push_back(of.element_of(constant()));
     in.expect("]");
     steps.push_back({Op::constant, std::move(list)});
+  }
+
+  // False: no function comes next.
+  bool call() {
+    std::string_view after = in.rest;
+    const Function* function = Function::named(take_letters(after));
+    if (function == nullptr) return false;
+    in.rest = after;
+    in.expect("(");
+    size_t operands = 0;
+    for (bool goes_on = !in.sees(")"); goes_on; goes_on = in.take(",")) binary(0), ++operands;
+    in.expect(")");
+    if (operands < function->operands_least || operands > function->operands_most)
+      in.refuse(fmt::format("{}() cannot take {} arguments", function->name, operands));
+    steps.push_back({Op::call, {}, function, operands});
+    return true;
   }
 
   Datum constant() {
@@ -198,8 +215,8 @@ bool Expression::holds_for(const Row& row) const {
 }
 
 bool is_true(const Datum& datum) {
-  return datum.kind == Datum::Kind::number ? datum.number() != 0
-                                           : !datum.text.empty() || !datum.list.empty();
+  if (datum.kind == Datum::Kind::number) return datum.number() != 0;
+  return datum.kind == Datum::Kind::list ? !datum.list.empty() : !datum.text.empty();
 }
 
 Result<Expression> Expression::parse(std::string_view text, Language language, bool is_strict) {
@@ -213,6 +230,8 @@ Result<Expression> Expression::parse(std::string_view text, Language language, b
   if (!parser.in.at_end()) parser.in.refuse("expected an operator");
   COTERIE_CHECK(parser.in.outcome());
   expression.steps_ = std::move(parser.steps);
+  expression.calls_ =
+      static_cast<size_t>(std::ranges::count(expression.steps_, Op::call, &Step::what));
   return expression;
 }
 
@@ -224,24 +243,44 @@ std::vector<std::string> Expression::names() const {
   return all;
 }
 
-// The stack refers to cells, which may be large, instead of copying them.
+Result<Datum> Expression::result_of(const Step& step, Function::Operands operands) const {
+  if (step.what == Op::call) return step.function->call(operands);
+  if (step.what == Op::exists) return truth(!operands[0]->is_null());
+  if (step.what == Op::no) return truth(!counts_as_true(*operands[0]));
+  if (step.what == Op::negative) return apply(Op::minus, Datum::of(0.0), *operands[0]);
+  return apply(step.what, *operands[0], *operands[1]);
+}
+
+// The stack refers to cells, which may be large, instead of copying them. A nullptr on it stands for a failure,
+// which does not count if case() chooses the other operand.
 Result<Datum> Expression::evaluate(const Row& row) const {
   std::vector<const Datum*> stack;
   std::vector<Datum> results;
   results.reserve(steps_.size());
+  std::optional<Error> first_failure;
+  uint64_t bytes = 0;
   for (const Step& step : steps_) {
     if (step.what <= Op::cell) {
       stack.push_back(step.what == Op::cell ? &row[step.datum.text] : &step.datum);
       continue;
     }
-    const Datum& last = *stack.back();
-    if (step.what > Op::no) stack.pop_back();
-    COTERIE_TRY(result, step.what == Op::exists     ? truth(!last.is_null())
-                        : step.what == Op::no       ? truth(!counts_as_true(last))
-                        : step.what == Op::negative ? apply(Op::minus, Datum::of(0.0), last)
-                                                    : apply(step.what, *stack.back(), last));
-    stack.back() = &results.emplace_back(std::move(result));
+    const size_t count = step.what == Op::call ? step.operands : step.what > Op::no ? 2 : 1;
+    const Function::Operands operands = std::span(stack).last(count);
+    const Datum* outcome = nullptr;
+    if (step.what == Op::call && step.function->call == nullptr) {
+      if (operands[0] != nullptr) outcome = operands[is_true(*operands[0]) ? 1 : 2];
+    } else if (std::ranges::count(operands, nullptr) == 0) {
+      Result<Datum> result = result_of(step, operands);
+      if (result) outcome = &results.emplace_back(*std::move(result));
+      if (!result && !first_failure) first_failure = result.error();
+      if (result && (bytes += outcome->bytes()) > limits::expression_result_bytes)
+        return refusal(fmt::format("ERR the functions of an expression can make at most {} bytes",
+                                   limits::expression_result_bytes));
+    }
+    stack.resize(stack.size() - count);
+    stack.push_back(outcome);
   }
+  if (stack.back() == nullptr) return tl::unexpected(*first_failure);
   return *stack.back();
 }
 

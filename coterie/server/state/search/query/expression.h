@@ -1,4 +1,4 @@
-// Arithmetic, comparisons and logic over the cells of a row: for APPLY and FILTER of FT.AGGREGATE, where a name
+// Arithmetic, comparisons, logic and functions over the cells of a row: for APPLY and FILTER of FT.AGGREGATE, where a name
 // begins with `@`, and for FILTER of VSIM, where it begins with `.`.
 #pragma once
 
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/server/state/search/query/row.h"
+#include "coterie/server/state/search/query/functions.h"
 
 namespace coterie::state::search {
 
@@ -35,10 +35,13 @@ class Expression {
     over,
     remainder,
     power,
+    call,
   };
   struct Step {
     Operator what;
     Datum datum = {};  // a constant, or the name of a cell
+    const Function* function = nullptr;
+    size_t operands = 0;  // of the function
   };
 
   enum class Language : uint8_t { aggregation, vector_filter };
@@ -54,6 +57,7 @@ class Expression {
 
   std::vector<std::string> names() const;
   size_t size() const { return steps_.size(); }
+  size_t calls() const { return calls_; }  // of functions
   // Unless it coerces, arithmetic and comparisons with a missing cell give a null, and it is an error if a text
   // is used as a number, and is none.
   Result<Datum> evaluate(const Row& row) const;
@@ -63,9 +67,11 @@ class Expression {
 
   bool counts_as_true(const Datum& datum) const;
   Result<Datum> apply(Operator what, const Datum& left, const Datum& right) const;
+  Result<Datum> result_of(const Step& step, Function::Operands operands) const;
 
   Language language_ = Language::aggregation;
   bool is_strict_ = false;
+  size_t calls_ = 0;
   std::vector<Step> steps_;  // each operator after its operands
 };
 

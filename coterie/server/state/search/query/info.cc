@@ -22,11 +22,11 @@ void write_attribute(const Field& field, bool is_resp3, ReplyBuilder& reply) {
     texts.emplace_back("WEIGHT", Datum::of(field.weight).printed());
   if (field.type == FieldType::tag) texts.emplace_back("SEPARATOR", field.separator);
   if (field.type == FieldType::vector) {
-    texts.emplace_back("algorithm", field.is_hnsw ? "HNSW" : "FLAT");
+    texts.emplace_back("algorithm", field.algorithm);
     texts.emplace_back("data_type", number_type_names[static_cast<size_t>(field.number_type)]);
     texts.emplace_back("distance_metric", metric_names[static_cast<size_t>(field.metric)]);
     numbers.emplace_back("dim", field.dimensions);
-    if (field.is_hnsw)
+    if (field.algorithm == "HNSW")
       numbers.insert(numbers.end(),
                      {{"M", field.links}, {"ef_construction", field.construction_width}});
   }
@@ -52,7 +52,8 @@ void write_attribute(const Field& field, bool is_resp3, ReplyBuilder& reply) {
 
 void write_definition(const Schema& schema, ReplyBuilder& reply) {
   reply.simple("index_name"), reply.bulk(schema.name());
-  reply.simple("index_options"), reply.array(0);
+  reply.simple("index_options"), reply.array(schema.idle_options.size());
+  for (const std::string_view option : schema.idle_options) reply.simple(option);
   reply.simple("index_definition"), reply.map(3);
   reply.simple("key_type"), reply.simple(schema.is_json ? "JSON" : "HASH");
   reply.simple("prefixes"), reply.array(schema.prefixes.size());
@@ -67,27 +68,35 @@ void write_definition(const Schema& schema, ReplyBuilder& reply) {
   }
 }
 
+uint64_t keys_in(const Keyspace& keys, const Backlog& backlog) {
+  uint64_t count = 0;
+  for (uint16_t slot = 0; slot < slots && !backlog.empty(); slot = keys.next_used_slot(0, slot))
+    count += (*backlog.slots)[slot] ? keys.slot_size(0, slot) : 0;
+  return count;
+}
+
 }  // namespace
 
 Findings figures_of(const Keyspace& keys, const Index& index) {
   const Postings::Totals& totals = index.postings.totals();
-  const auto& dictionary = index.postings.dictionary();
+  const auto& dictionary = index.postings.dictionary().terms();
   const auto terms_before = [&](Space space) {
     return dictionary.rank_of(std::string_view(term_of(space, 0, {})));
   };
-  uint64_t waiting = 0;
-  for (uint16_t slot = 0; slot < slots && !index.backlog.empty();
-       slot = keys.next_used_slot(0, slot))
-    waiting += (*index.backlog.slots)[slot] ? keys.slot_size(0, slot) : 0;
+  const uint64_t waiting =
+      std::max(keys_in(keys, index.backlog), keys_in(keys, index.widening.backlog));
   Row row;
-  for (const auto& [name, count] : {std::pair("num_docs", totals.documents),
-                                    {"max_doc_id", totals.documents},
-                                    {"num_terms", dictionary.size() - terms_before(Space::word)},
-                                    {"num_records", totals.words},
-                                    {"hash_indexing_failures", totals.failures},
-                                    {"bytes", totals.bytes},
-                                    {"waiting", waiting},
-                                    {"keys", keys.records(0)}})
+  for (const auto& [name, count] :
+       {std::pair("num_docs", totals.documents),
+        {"max_doc_id", totals.documents},
+        {"num_terms", dictionary.size() - terms_before(Space::word)},
+        {"num_records", totals.words},
+        {"hash_indexing_failures", totals.failures},
+        {"bytes", totals.bytes + index.postings.shared_bytes(*index.schema)},
+        {"passes", uint64_t{index.widening.added > 0 ? 1u : 0u}},
+        {"given up", uint64_t{index.build == Index::Build::failed ? 1u : 0u}},
+        {"waiting", waiting},
+        {"keys", keys.records(0)}})
     row.set(name, Datum::of(static_cast<double>(count)));
   if (totals.failures > 0) {
     row.key = dictionary.at(terms_before(Space::failure))->name.view().substr(space_bytes);
@@ -107,7 +116,7 @@ void write_info(const Schema& schema, std::span<const Findings> figures, ReplyBu
       if (!row["failure"].is_null() && (failed == nullptr || row.key < failed->key)) failed = &row;
     }
   }
-  sums.set("indexing", Datum::of(std::min(sum("waiting"), 1.0)));
+  sums.set("indexing", Datum::of(std::min(sum("waiting") + sum("passes"), 1.0)));
   sums.set("indexing failures", sums["hash_indexing_failures"]);
   const auto write_sums = [&](std::initializer_list<std::string_view> names) {
     for (const std::string_view name : names)
@@ -120,7 +129,9 @@ void write_info(const Schema& schema, std::span<const Findings> figures, ReplyBu
               "doc_table_size_mb", "sortable_values_size_mb", "key_table_size_mb",
               "records_per_doc_avg", "bytes_per_record_avg", "offsets_per_term_avg",
               "offset_bits_per_record_avg", "hash_indexing_failures", "indexing"});
-  reply.simple("percent_indexed"), reply.real(1 - sum("waiting") / std::max(sum("keys"), 1.0));
+  const bool is_given_up = sum("given up") > 0;
+  reply.simple("percent_indexed"),
+      reply.real(is_given_up ? 0 : 1 - sum("waiting") / std::max(sum("keys"), 1.0));
   reply.simple("gc_stats"), reply.map(0);
   reply.simple("cursor_stats"), reply.map(0);
   if (schema.stop_words) {
@@ -128,11 +139,12 @@ void write_info(const Schema& schema, std::span<const Findings> figures, ReplyBu
     for (const std::string& word : *schema.stop_words) reply.bulk(word);
   }
   reply.simple("total_index_memory_sz_mb"), reply.real(sum("bytes") / (1 << 20));
-  reply.simple("Index Errors"), reply.map(3);
+  reply.simple("Index Errors"), reply.map(is_given_up ? 4 : 3);
   write_sums({"indexing failures"});
   reply.simple("last indexing error"),
       reply.bulk(failed != nullptr ? (*failed)["failure"].text : "N/A");
   reply.simple("last indexing error key"), reply.bulk(failed != nullptr ? failed->key : "N/A");
+  if (is_given_up) reply.simple("background indexing status"), reply.bulk("OOM failure");
 }
 
 }  // namespace coterie::state::search

@@ -3,17 +3,13 @@
 
 #include <algorithm>
 #include <cfloat>
+#include <map>
+#include <set>
+#include <string>
 
-#include "coterie/base/portable_math.h"
+#include "coterie/server/state/search/words.h"
 
 namespace coterie::state::search {
-
-void Statistics::add(const Statistics& other) {
-  documents += other.documents;
-  words += other.words;
-  of_patterns.resize(std::max(of_patterns.size(), other.of_patterns.size()));
-  for (size_t i = 0; i < other.of_patterns.size(); ++i) of_patterns[i] += other.of_patterns[i];
-}
 
 std::optional<float> Matcher::distance(const Nearness& to, const Document& document,
                                        double most) const {
@@ -21,12 +17,14 @@ std::optional<float> Matcher::distance(const Nearness& to, const Document& docum
                            static_cast<float>(std::clamp<double>(most, -FLT_MAX, FLT_MAX)));
 }
 
-uint32_t Matcher::occurrences(const Condition& word, Items words, uint32_t most) const {
+uint32_t Matcher::occurrences(const Condition& word, const Document& document, uint16_t field,
+                              uint32_t most) const {
   const Pattern& pattern = query_.patterns[word.number];
+  if (pattern.space == Space::stem && !schema_.fields[field].stems) return 0;
   uint32_t found = 0;
-  while (!words.at_end() && found < most) {
-    const std::string_view plain = words.next(), stem = words.next();
-    if (!plain.empty() && pattern.accepts(pattern.space == Space::stem ? stem : plain)) ++found;
+  for (Items words = document.terms(field); !words.at_end() && found < most; words.next()) {
+    if (const std::string_view one = words.next(); !one.empty() && pattern.accepts_word(one))
+      ++found;
   }
   return found;
 }
@@ -63,7 +61,7 @@ bool Matcher::meets(const Condition& condition, const Document& document) const 
           [&](uint16_t field) { return has_phrase(condition, document.terms(field)); });
     case word:
       return in_any_text(
-          [&](uint16_t field) { return occurrences(condition, document.terms(field), 1) > 0; });
+          [&](uint16_t field) { return occurrences(condition, document, field, 1) > 0; });
     case empty_text:
       return in_any_text([&](uint16_t field) {
         return schema_.fields[field].indexes_empty && document.has(field) &&
@@ -98,46 +96,64 @@ void Matcher::count(const Document& document, int sign, Statistics& statistics) 
   const auto factor = static_cast<uint64_t>(sign);
   statistics.documents += factor;
   statistics.words += factor * document.length();
-  for (const std::string& term : Postings::terms_of(schema_, document)) {
-    for (size_t i = 0; i < query_.patterns.size() && Space{term[0]} != Space::tag; ++i) {
-      const Pattern& pattern = query_.patterns[i];
-      if (pattern.space == Space{term[0]} &&
-          pattern.accepts(std::string_view(term).substr(space_bytes)))
-        statistics.of_patterns[i] += factor;
+  std::set<std::string_view> words;
+  std::set<std::string> stems;
+  for (size_t i = 0; i < document.fields(); ++i) {
+    if (schema_.fields[i].type != FieldType::text) continue;
+    for (Items all = document.terms(static_cast<uint16_t>(i)); !all.at_end(); all.next()) {
+      const std::string_view word = all.next();
+      if (word.empty()) continue;
+      words.insert(word);
+      if (!schema_.fields[i].stems) continue;
+      if (std::string stem = stem_of(std::string(word)); stem != word)
+        stems.insert(std::move(stem));
     }
   }
-}
-
-// Robertson & Zaragoza 2009, "The Probabilistic Relevance Framework: BM25 and Beyond".
-void Matcher::score_by(const Statistics& statistics) {
-  const auto documents = static_cast<double>(statistics.documents);
-  mean_length_ = std::max(static_cast<double>(statistics.words), 1.0) / std::max(documents, 1.0);
-  for (const uint64_t count : statistics.of_patterns) {
-    const double with_it = std::min(static_cast<double>(count), documents);
-    rarity_.push_back(portable::log(1 + (documents - with_it + 0.5) / (with_it + 0.5)));
+  for (size_t i = 0; i < query_.patterns.size(); ++i) {
+    const Pattern& pattern = query_.patterns[i];
+    if (pattern.space == Space::tag) continue;
+    const auto accepts = [&](std::string_view word) { return pattern.accepts(word); };
+    statistics.of_patterns[i] +=
+        factor * (pattern.space == Space::stem ? stems.count(pattern.text)
+                  : pattern.form == Pattern::Form::exact
+                      ? words.count(pattern.text)
+                      : static_cast<size_t>(std::ranges::count_if(words, accepts)));
   }
-  rarity_.resize(query_.patterns.size());
 }
 
-double Matcher::score(const Document& document) const {
-  return schema_.score * (rarity_.empty() ? 1 : score_of(query_.condition, document));
+uint32_t Matcher::frequency_max(const Document& document) const {
+  uint32_t most = 0;
+  for (size_t i = 0; i < document.fields(); ++i) {
+    if (schema_.fields[i].type != FieldType::text) continue;
+    std::map<std::string_view, uint32_t> counts;
+    for (Items all = document.terms(static_cast<uint16_t>(i)); !all.at_end(); all.next()) {
+      if (const std::string_view word = all.next(); !word.empty())
+        most = std::max(most, ++counts[word]);
+    }
+  }
+  return std::min<uint32_t>(most, UINT16_MAX);
 }
 
-double Matcher::score_of(const Condition& condition, const Document& document) const {
+double Matcher::score(const Scorer& scorer, const Document& document) const {
+  if (!scorer.counts_words()) return scorer.total(1, 1, 1);
+  return scorer.total(score_of(scorer, query_.condition, document), document.length(),
+                      scorer.needs_frequency_max() ? frequency_max(document) : 0);
+}
+
+double Matcher::score_of(const Scorer& scorer, const Condition& condition,
+                         const Document& document) const {
   using enum Condition::Kind;
-  constexpr double k1 = 1.2, b = 0.75, score_max = 1e100;
   double sum = 0;
   if (condition.kind == word) {
     for (const uint16_t field : *condition.texts)
-      sum +=
-          schema_.fields[field].weight * occurrences(condition, document.terms(field), UINT32_MAX);
-    sum = rarity_[condition.number] * sum * (k1 + 1) /
-          (sum + k1 * (1 - b + b * document.length() / mean_length_));
+      sum += schema_.fields[field].weight * occurrences(condition, document, field, UINT32_MAX);
+    sum = scorer.of_word(condition.number, sum, document.length());
   } else if (condition.kind == any_of || (condition.kind != negation && !condition.parts.empty() &&
                                           meets(condition, document))) {
-    for (const Condition& part : condition.parts) sum += score_of(part, document);
+    for (const Condition& part : condition.parts)
+      sum = scorer.joined(condition, sum, score_of(scorer, part, document));
   }
-  return std::min(condition.weight * sum, score_max);
+  return Scorer::weighted(condition, sum);
 }
 
 }  // namespace coterie::state::search

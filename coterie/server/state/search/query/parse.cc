@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/query.h"
@@ -30,9 +31,16 @@ class QueryParser {
   Result<Query> parse() && {
     count_part();
     if (!in_.at_end()) query_.condition = whole();
-    if (in_.take("=>")) nearest();
+    if (!options_.similarity && in_.take("=>")) nearest();
     if (!in_.at_end()) in_.refuse("expected the end of the query");
+    if (options_.similarity) similarity(*options_.similarity);
     COTERIE_CHECK(in_.outcome());
+    for (const Query::Filter& one : options_.filters) COTERIE_CHECK(filter(one));
+    if (!required_.empty()) {
+      required_.insert(required_.begin(), std::move(query_.condition));
+      query_.condition = {all_of, std::move(required_)};
+    }
+    query_.is_strict = options_.is_strict;
     return std::move(query_);
   }
 
@@ -194,8 +202,9 @@ class QueryParser {
     return in_.rest.starts_with(letter) && (in_.rest.remove_prefix(1), true);
   }
   std::string letters() {
-    return take_adjacent('$') ? lower_case(parameter(take_letters(in_.rest)))
-                              : lower_case(take_letters(in_.rest));
+    return normal_form(
+        take_adjacent('$') ? parameter(take_letters(in_.rest)) : take_letters(in_.rest),
+        schema_.rules);
   }
   static Form form_of(bool star_before, bool star_after) {
     return star_before ? (star_after ? Form::infix : Form::suffix)
@@ -220,7 +229,13 @@ class QueryParser {
   Condition plain_word() {
     const bool star_before = take_adjacent('*'), is_parameter = in_.rest.starts_with('$');
     std::string text = is_at_sign_of_number() && take_adjacent('-') ? "-" : "";
+    const std::string_view before = in_.rest;
     text += letters();
+    const std::string_view written = before.substr(0, before.size() - in_.rest.size());
+    const bool needs_cutting =
+        schema_.rules.knows_unicode && !is_ascii(is_parameter ? text : written);
+    if (needs_cutting && !is_parameter)
+      return all_words_of(written, star_before, take_adjacent('*'));
     if (text.empty() && !is_parameter) {
       if (!star_before) in_.refuse("expected a word: put a backslash before punctuation");
       if (in_field_ && options_.is_strict)
@@ -232,18 +247,37 @@ class QueryParser {
     if (in_.rest.size() > 1 && !is_separator(in_.rest[1])) take_adjacent('\'');  // an apostrophe
     if (text.empty()) return no_words();
     if (!is_parameter || !options_.is_strict || std::ranges::none_of(text, is_separator))
-      return forms_of(text);
+      return needs_cutting ? all_words_of(text) : forms_of(text);
     // It is one word only in a text that has escaped its punctuation.
     return joined(any_of, {forms_of(text), all_words_of(text)});
   }
 
-  Condition all_words_of(std::string_view text) {
-    std::vector<Condition> words;
-    for (std::string one;
-         query_.parts <= limits::query_parts && !(one = take_word(text)).empty();) {
-      if (!schema_.is_stop_word(one)) words.push_back(forms_of(one));
+  // Ideographs in a row are a phrase, in which a wildcard would change nothing.
+  Condition all_words_of(std::string_view text, bool star_before = false, bool star_after = false) {
+    std::vector<std::vector<std::string>> runs;
+    Tokenizer in(text, schema_.rules);
+    size_t count = 0;
+    for (std::string_view one; count++ <= limits::query_parts && !(one = in.next()).empty();)
+      (in.continues_run() ? runs.back() : runs.emplace_back()).emplace_back(one);
+    if (count > limits::query_parts) query_.parts = limits::query_parts, count_part();
+    std::vector<Condition> parts;
+    for (size_t i = 0; i < runs.size() && in_.outcome(); ++i) {
+      const Form form = form_of(star_before && i == 0, star_after && i + 1 == runs.size());
+      parts.push_back(runs[i].size() > 1    ? phrase_of(runs[i])
+                      : form == Form::exact ? forms_of(runs[i][0])
+                                            : with_pattern({.text = runs[i][0], .form = form}));
     }
-    return joined(all_of, std::move(words));
+    return joined(all_of, std::move(parts));
+  }
+
+  Condition phrase_of(const std::vector<std::string>& texts) {
+    std::vector<Condition> words;
+    for (const std::string& one : texts) {
+      if (!schema_.is_stop_word(one)) words.push_back(with_pattern({.text = one}));
+    }
+    Condition result = joined(phrase, std::move(words));
+    result.texts = texts_;
+    return result;
   }
 
   Condition forms_of(const std::string& text) {
@@ -268,14 +302,16 @@ class QueryParser {
 
   Condition quoted(std::string_view text) {
     if (text.empty()) return no_words();
-    std::vector<Condition> words;
-    for (std::string one;
-         query_.parts <= limits::query_parts && !(one = take_word(text)).empty();) {
-      if (!schema_.is_stop_word(one)) words.push_back(with_pattern({.text = one}));
+    std::vector<Condition> phrases;
+    std::vector<std::string> words;
+    Tokenizer in(text, schema_.rules);
+    for (std::string_view one;
+         query_.parts + words.size() <= limits::query_parts && !(one = in.next()).empty();) {
+      if (in.follows_gap()) phrases.push_back(phrase_of(std::exchange(words, {})));
+      if (!schema_.is_stop_word(one)) words.emplace_back(one);
     }
-    Condition result = joined(phrase, std::move(words));
-    result.texts = texts_;
-    return result;
+    phrases.push_back(phrase_of(words));
+    return joined(all_of, std::move(phrases));
   }
 
   // None: the schema lacks it.
@@ -445,9 +481,11 @@ class QueryParser {
 
   bool add_vector(uint16_t field) {
     if (!require(field, FieldType::vector)) return false;
-    const Field& own = schema_.fields[field];
     if (!in_.sees("$")) in_.refuse("expected a parameter with the vector");
-    const std::string_view bytes = value();
+    return add_vector(field, value());
+  }
+  bool add_vector(uint16_t field, std::string_view bytes) {
+    const Field& own = schema_.fields[field];
     std::optional<Vector> vector = decode_vector(bytes, own.number_type);
     if (!vector || bytes.size() != own.vector_bytes()) {
       in_.refuse(fmt::format("it has {} bytes, and {} needs {} finite numbers in {} bytes",
@@ -472,6 +510,37 @@ class QueryParser {
     while (!in_.at_end() && !in_.sees("]")) attribute(in_.take_up_to("]"), stand_in);
     in_.expect("]");
     attributes(stand_in);
+  }
+
+  std::optional<uint16_t> field_of_option(std::string_view name) {
+    const auto field = schema_.field_named(name.substr(name.starts_with('@') ? 1 : 0));
+    if (!field) in_.refuse("the index has no field " + shown(name), "Unknown field");
+    return field;
+  }
+
+  // Its bounds are read like those within brackets.
+  Result<void> filter(const Query::Filter& filter) {
+    const std::string text = fmt::format("{}]", fmt::join(filter.bounds, " "));
+    in_ = TextReader(text);
+    count_part();
+    const auto field = field_of_option(filter.field);
+    if (field && require(*field, filter.bounds.size() == 2 ? FieldType::numeric : FieldType::geo))
+      required_.push_back(if_indexed(*field, bracket(*field)));
+    if (!in_.at_end()) in_.refuse("expected the end of the filter");
+    return in_.outcome();
+  }
+
+  void similarity(const Query::Similarity& to) {
+    const auto field = field_of_option(to.field);
+    if (!field || !require(*field, FieldType::vector)) return;
+    const bool is_parameter =
+        to.vector.starts_with('$') && (options_.parameters.contains(to.vector.substr(1)) ||
+                                       to.vector.size() != schema_.fields[*field].vector_bytes());
+    if (!add_vector(*field, is_parameter ? parameter(to.vector.substr(1)) : to.vector)) return;
+    query_.nearest = to.count;
+    if (to.radius)
+      required_.push_back(
+          {.kind = near, .field = *field, .number = query_.vectors.size() - 1, .most = *to.radius});
   }
 
   void attributes(Condition& of) {
@@ -504,6 +573,7 @@ class QueryParser {
   const Query::Options& options_;
   std::shared_ptr<const std::vector<uint16_t>> texts_;  // the fields that a word is sought in
   Query query_;
+  std::vector<Condition> required_;  // by options of the command
   size_t bytes_, wildcards_ = 0;
   bool in_field_ = false;
 };

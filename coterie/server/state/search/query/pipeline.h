@@ -1,23 +1,23 @@
-// Passes rows through the steps of an aggregation, some at a time. Sorting is stable, groups come in the order of
-// their values, and sums are added in the order of the rows, so the result depends on nothing but the input.
+// Passes rows through the steps of an aggregation, some at a time. Sorting is stable, and groups come in the order of
+// their values, so the result depends on nothing but the input.
 #pragma once
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
-#include <set>
+#include <optional>
 #include <span>
 #include <vector>
 
-#include "coterie/server/state/search/query/request.h"
+#include "coterie/server/state/search/query/grouping.h"
 
 namespace coterie::state::search {
 
 class RowPipeline {
  public:
-  // `steps` outlive it. `total`: the number of matches, of which `rows` may be only the first.
-  RowPipeline(std::span<const PipelineStep> steps, std::deque<Row> rows, uint64_t total,
+  // `request` outlives it. `rows` have passed its leading steps. `total`: the number of matches, of which they
+  // may be only the first.
+  RowPipeline(const SearchRequest& request, std::deque<Row> rows, uint64_t total,
               uint64_t bytes_max);
 
   Result<bool> advance(int64_t& work);  // as Scan's
@@ -25,28 +25,18 @@ class RowPipeline {
   uint64_t total() const { return total_; }  // as if nothing had been limited
 
  private:
-  struct Tally {
-    uint64_t count = 0;
-    double number = 0;
-    std::set<std::string> distinct;
-  };
-  struct Group {
-    Row row;
-    std::vector<Tally> tallies;
-  };
-  struct ByValues {
-    bool operator()(const std::vector<Datum>& one, const std::vector<Datum>& other) const;
-    const std::vector<bool>* descending = nullptr;
-  };
-  using Ordered = std::multimap<std::vector<Datum>, Group, ByValues>;
+  using Sorted = std::multimap<std::vector<Datum>, Row, ByValues>;
 
-  Result<void> take(const PipelineStep& step, Row row);
-  void add_to_group(const PipelineStep& step, std::vector<Datum> values, const Row& row);
-  static Row row_of(const PipelineStep& step, Ordered::node_type node);
+  Result<void> take(const PipelineStep& step, Row row, int64_t& work);
+  bool add_to_group(const PipelineStep& step, const Row& row, int64_t& work);
+  bool sort_in(const PipelineStep& step, Row row);
 
   std::span<const PipelineStep> steps_;  // that are left
+  const bool is_strict_;
+  bool has_partial_groups_;  // as its input
   std::deque<Row> input_, output_;
-  Ordered ordered_;
+  Sorted sorted_;
+  std::optional<Grouping> grouping_;
   uint64_t total_, taken_ = 0;
   uint64_t bytes_max_, added_bytes_ = 0;
 };

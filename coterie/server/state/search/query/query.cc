@@ -15,6 +15,13 @@ bool Pattern::accepts(std::string_view other) const {
                              : !other.empty() && is_within_edits(other, text, edits);
 }
 
+// A stem has the first letter of its word.
+bool Pattern::accepts_word(std::string_view word) const {
+  if (space != Space::stem) return accepts(word);
+  return word != text && word.substr(0, 1) == text.substr(0, 1) &&
+         stem_of(std::string(word)) == text;
+}
+
 std::string Pattern::first_term() const {
   return term_of(space, field,
                  form == Form::exact || form == Form::prefix ? std::string_view(text) : "");
@@ -23,6 +30,17 @@ std::string Pattern::first_term() const {
 const Nearness* Query::distance_named(std::string_view name) const {
   const auto found = std::ranges::find(vectors, name, &Nearness::name);
   return found == vectors.end() || name.empty() ? nullptr : &*found;
+}
+
+bool Query::uses_field_from(size_t first) const {
+  using enum Condition::Kind;
+  const auto is_late = [&](uint16_t field) { return field >= first; };
+  const auto uses = [&](const auto& self, const Condition& one) -> bool {
+    if (one.kind == word || one.kind == empty_text) return std::ranges::any_of(*one.texts, is_late);
+    return is_late(one.field) ||
+           std::ranges::any_of(one.parts, [&](const Condition& part) { return self(self, part); });
+  };
+  return uses(uses, condition) || std::ranges::any_of(vectors, is_late, &Nearness::field);
 }
 
 bool Query::has_words() const {

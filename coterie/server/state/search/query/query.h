@@ -19,7 +19,8 @@ struct Pattern {
   enum class Form : uint8_t { exact, prefix, suffix, infix, fuzzy };
 
   bool accepts(std::string_view other) const;
-  std::string first_term() const;  // all that it accepts begin with this
+  bool accepts_word(std::string_view word) const;  // or its stem, if this is about stems
+  std::string first_term() const;                  // all that it accepts begin with this
 
   Space space = Space::word;
   uint16_t field = 0;  // of a tag
@@ -63,8 +64,21 @@ struct Condition {
 };
 
 struct Query {
+  // FILTER or GEOFILTER of FT.SEARCH.
+  struct Filter {
+    std::string_view field;
+    Words bounds;
+  };
+  // VSIM of FT.HYBRID.
+  struct Similarity {
+    std::string_view field, vector;
+    uint64_t count = 0;
+    std::optional<double> radius = {};
+  };
   struct Options {
     std::map<std::string_view, std::string_view> parameters;
+    std::vector<Filter> filters;
+    std::optional<Similarity> similarity;
     uint64_t dialect = 1;
     bool is_verbatim = false;
     bool is_strict = true;  // Feature::strict_queries
@@ -74,12 +88,14 @@ struct Query {
 
   const Nearness* distance_named(std::string_view name) const;  // nullptr: there is none
   bool has_words() const;
+  bool uses_field_from(size_t first) const;
 
   Condition condition;
   std::vector<Pattern> patterns;
   std::vector<Nearness> vectors;
   std::optional<uint64_t> nearest;  // KNN, for the last of `vectors`
   size_t parts = 0;
+  bool is_strict = true;
 };
 
 }  // namespace coterie::state::search

@@ -55,8 +55,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (indexed.has_backlog()) indexed.index_some();
   const auto words = split_at('\n', {reinterpret_cast<const char*>(data), size});
   if (const auto other = Schema::parse(words)) keys_for(*other).index_some();
-  for (const auto kind : {SearchRequest::Kind::search, SearchRequest::Kind::aggregate}) {
-    const auto request = SearchRequest::parse(kind, schema, words);
+  for (const auto kind :
+       {SearchRequest::Kind::search, SearchRequest::Kind::aggregate, SearchRequest::Kind::hybrid}) {
+    const auto request = SearchRequest::parse(kind, schema, words, {});
     COTERIE_ASSERT(!request ||
                    answer_on(indexed, *request, 1) == answer_on(unindexed, *request, INT64_MAX));
   }

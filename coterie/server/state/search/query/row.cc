@@ -34,6 +34,7 @@ std::string Datum::printed() const {
 }
 
 void Datum::write(ReplyBuilder& reply) const {
+  if (kind != Kind::list && !list.empty()) return reply.bulk(list[0]);
   if (kind == Kind::text) return reply.bulk(text);
   if (kind != Kind::list) return is_null() ? reply.null() : reply.bulk(printed());
   reply.array(list.size());
@@ -57,6 +58,14 @@ int compare(const Datum& one, const Datum& other, bool descending) {
   return std::isnan(a) || std::isnan(b) ? order(std::isnan(a), std::isnan(b)) : order(a, b);
 }
 
+bool ByValues::operator()(const std::vector<Datum>& one, const std::vector<Datum>& other) const {
+  for (size_t i = 0; i < one.size(); ++i) {
+    const bool descends = descending != nullptr && i < descending->size() && (*descending)[i];
+    if (const int order = compare(one[i], other[i], descends)) return order < 0;
+  }
+  return false;
+}
+
 const Datum& Row::operator[](std::string_view name) const {
   static const Datum null;
   const auto found = std::ranges::find(cells, name, &Cell::name);
@@ -73,6 +82,13 @@ uint64_t Row::bytes() const {
   uint64_t sum = 64 + key.size() + rank.bytes() + sorted.bytes() + score.bytes();
   for (const Cell& cell : cells) sum += 32 + cell.name.size() + cell.value.bytes();
   return sum;
+}
+
+std::string too_many_results_error(uint64_t bytes_max) {
+  return fmt::format(
+      "OOM the results need more than the {} bytes of working memory that the smallest node "
+      "allows: narrow the query, or ask for fewer rows or fields",
+      bytes_max);
 }
 
 }  // namespace coterie::state::search

@@ -27,11 +27,18 @@ struct Datum {
   Kind kind = Kind::null;
   uint64_t bits = 0;
   std::string text = {};
+  // In a datum of another kind, one element is what replies show instead: with DIALECT 3, all matches of a path.
   std::vector<std::string> list = {};
 };
 
 // A total order, with nulls last in both directions. Below 0: `one` comes first.
 int compare(const Datum& one, const Datum& other, bool descending = false);
+
+// Orders the values that a step sorts or groups by.
+struct ByValues {
+  bool operator()(const std::vector<Datum>& one, const std::vector<Datum>& other) const;
+  const std::vector<bool>* descending = nullptr;  // the values beyond it ascend
+};
 
 struct Cell {
   std::string name;
@@ -48,5 +55,7 @@ struct Row {
   Datum sorted = {}, score = {};
   std::vector<Cell> cells = {};
 };
+
+std::string too_many_results_error(uint64_t bytes_max);
 
 }  // namespace coterie::state::search

@@ -1,5 +1,6 @@
-// The keys of which an index does not have the present content: those in its backlog, and those that have
-// expired, wholly or in some fields, and are not removed yet. A query reads them itself.
+// The keys of which an index does not have the present content: those in its backlog, those that have expired,
+// wholly or in some fields, and are not removed yet, and those with fields that FT.ALTER has just added. A query
+// reads them itself.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +18,23 @@ class Unindexed {
   using Visit = std::function<void(const NumberedDocument* outdated, const Document* present)>;
 
   // The references outlive it, and do not change. `values` may be nullptr.
-  Unindexed(const Keyspace& keys, const Index& index, int64_t now_ms, StoredValues* values)
-      : keys_(keys), index_(index), now_ms_(now_ms), values_(values) {}
+  Unindexed(const Keyspace& keys, const Index& index, int64_t now_ms, StoredValues* values,
+            bool with_added_fields)
+      : keys_(keys),
+        index_(index),
+        now_ms_(now_ms),
+        values_(values),
+        widens_(with_added_fields && index.widening.added > 0) {}
 
   uint64_t count_most() const;
   // Visits each key once, and takes what that costs from `work`. True: it is done.
   bool advance(int64_t& work, const Visit& visit);
+  // For a query that does without the added fields: whether one of them leaves this key out.
+  bool fails_by_added_field(const NumberedDocument& document, int64_t& work) const;
 
  private:
+  bool has_added_fields(const Record& record, size_t first, int64_t& work) const;
+  Document document_of(const Record& record, int64_t& work) const;
   void examine(const Record& record, const NumberedDocument* outdated, int64_t& work,
                const Visit& visit);
 
@@ -32,6 +42,7 @@ class Unindexed {
   const Index& index_;
   int64_t now_ms_;
   StoredValues* values_;
+  bool widens_;
   size_t list_ = 0;  // of deadlines
   int64_t next_ms_ = INT64_MIN;
   std::string next_key_;

@@ -1,0 +1,61 @@
+// A state with three small hashes and an index `i` of them.
+#pragma once
+
+#include <sstream>
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/base/random.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/testing/reply_value.h"
+
+namespace coterie::state {
+
+class Search : public ::testing::Test {
+ protected:
+  Search() {
+    log_.acknowledge_all = true;
+    run("hset a t red,Blue n 1 g 10,50", {"w", "The dogs are running"});
+    EXPECT_EQ(run("ft.create i SCHEMA t TAG w TEXT n NUMERIC INDEXMISSING g GEO"), "+OK");
+    run("hset b t green n 2 g 10.1,50", {"w", "a dog runs, and a dog barks"});
+    run("hset c t x|y", {"w", "Über cats"});
+  }
+
+  ReplyValue ask(const std::string& line, const LogDriver::Words& more = {}) {
+    LogDriver::Words words;
+    std::istringstream in(line);
+    for (std::string word; in >> word;) words.push_back(word);
+    words.insert(words.end(), more.begin(), more.end());
+    return ReplyValue::parse(log_.run(session_, words)).as_protocol(2);
+  }
+  std::string run(const std::string& line, const LogDriver::Words& more = {}) {
+    return ask(line, more).shown();
+  }
+  // The names of the keys, or the error.
+  std::string found(const std::string& query, const std::string& parameter = "") {
+    const ReplyValue reply = ask("ft.search i", {query, "NOCONTENT", "SORTBY", "n", "DIALECT", "2",
+                                                 "PARAMS", "2", "p", parameter});
+    std::string keys = reply.text;
+    for (size_t i = 1; i < reply.elements.size(); ++i) keys += reply.elements[i].text;
+    return keys;
+  }
+  void fill(int keys) {
+    for (int i = 0; i < keys; ++i)
+      run("hset",
+          {"k" + std::to_string(i), "m", std::to_string(i), "rest", std::string(4'000, 'x')});
+  }
+  void reload() {
+    const uint64_t digest = log_.state.digest(), bytes = log_.state.memory_bytes();
+    log_.state = load(snapshot_of(log_.state, random_), random_).value();
+    EXPECT_EQ(std::pair(log_.state.digest(), log_.state.memory_bytes()), std::pair(digest, bytes));
+  }
+
+  Random random_{1};
+  LogDriver log_;
+  SessionId session_ = log_.open(1);
+};
+
+}  // namespace coterie::state
