@@ -95,6 +95,21 @@ def shapes(find: Finder) -> list[str]:
             f"Strings of repetitive JSON take {run['compressed_json']} of their disk space with compression."]
 
 
+def real_search(find: Finder) -> list[str]:
+    prose, upkeep, rows, images = (find.newest(f"search-{name}") for name in ("prose", "upkeep", "rows", "images"))
+    return [table(["a query for", "time", "÷ RediSearch 1.2.2"], [[name, f"{one['ms']:.1f} ms", f"{one['over_peer']:.2f}"] for name, one in prose["queries"].items()]),
+            table(["the index of those passages", "measured", "ratio"],
+                  [["its memory ÷ that of RediSearch", f"{prose['index_mib']} MiB", f"{prose['memory_over_peer']:.2f}"],
+                   ["an unrelated `SET` while it is built ÷ the usual", f"the build takes {upkeep['build_s']} s", f"{upkeep['set_over_usual']:.1f}"],
+                   ["the first write after a restart ÷ the same without an index", f"{upkeep['restart_s']:.1f} s", f"{upkeep['restart_over_plain']:.1f}"],
+                   ["`HINCRBY` of a field outside its schema ÷ the same without an index", "", f"{upkeep['other_field_over_plain']:.2f}"]]),
+            table([f"the ten nearest of {images['vectors']:,} images", "time", "÷ the graph", "share of the true ten"],
+                  [["`KNN`", f"{images['knn_ms']:.1f} ms", f"{images['knn_over_graph']:.1f}", "1.00"],
+                   ["`VSIM`, with eight bits", f"{images['vsim_ms']:.1f} ms", f"{images['vsim_over_graph']:.1f}", f"{images['vsim_found']:.2f}"],
+                   ["the graph of Redis 8.8", f"{images['graph_ms']:.1f} ms", "", f"{images['graph_found']:.2f}"]]),
+            f"A node of 1 GiB holds {rows['rows']:,} indexed hashes with one tag, and counts them by that tag in {rows['seconds']} s."]
+
+
 def search(find: Finder) -> list[str]:
     nearest = [find.newest("search-vectors", vectors=size) for size in (1000, 10_000, 100_000)]
     lookups = {"tag": "@t:{$x}", "range": "@n:[$x,$x]"}
@@ -147,4 +162,4 @@ def backup(find: Finder) -> list[str]:
 
 
 FEATURES: dict[str, Callable[[Finder], list[str]]] = {
-    tables.__name__: tables for tables in (memory, tiering, large_collections, shapes, search, security, distance, locks, queues, backup)}
+    tables.__name__: tables for tables in (memory, tiering, large_collections, shapes, real_search, search, security, distance, locks, queues, backup)}
