@@ -288,6 +288,8 @@ Group client_sockets() {
             "the rest waits for the next turn", "heartbeats must not wait"},
            {"time without progress while a half-closed client reads its replies",
             time(sockets.linger), "the connection is closed", "the client has stopped reading"},
+           {"time for which a search goes on when its client has closed its side",
+            time(sockets.search_linger), "the connection is closed", "the client may be gone"},
            {"time for a client to read its last reply when the node disconnects it",
             time(sockets.drain), "the connection is closed",
             "without this wait it might see a reset instead of the error"},

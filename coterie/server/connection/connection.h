@@ -22,6 +22,7 @@ class Connection final : public ByteStream, public Client {
 
   void on_bytes(std::string_view bytes) override;
   void on_end_of_input() override;
+  bool awaits_search() const override { return pipeline_.replies().awaits_search(); }
   bool wants_input() const override;
   size_t input_bytes_wanted() const override;
   bool closed() const override { return Client::closed(); }

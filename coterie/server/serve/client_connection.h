@@ -46,6 +46,7 @@ class ClientConnection final : public StreamHost {
   void set_stream(std::unique_ptr<ByteStream> stream) { stream_ = std::move(stream); }
   // Nothing more will be called of it; the caller calls on_disconnect() and destroys it.
   std::unique_ptr<ByteStream> take_stream() { return std::move(stream_); }
+  bool awaits_search() const { return stream_ != nullptr && stream_->awaits_search(); }
   bool has_stream() const { return stream_ != nullptr; }
 
   // Asks for one readable(), unless the input has ended.

@@ -256,7 +256,8 @@ void ClientListener::Impl::settle_all() {
 void ClientListener::Impl::decide(ClientConnection& connection, ClientConnection::Fate fate) {
   switch (fate) {
     case ClientConnection::Fate::goes_on:
-      if (connection.has_stream() && connection.leaving()) set_timer(connection, limits_.linger);
+      if (connection.has_stream() && connection.leaving())
+        set_timer(connection, connection.awaits_search() ? limits_.search_linger : limits_.linger);
       return;
     case ClientConnection::Fate::lost:
       return remove(connection);
@@ -279,6 +280,8 @@ void ClientListener::Impl::set_timer(ClientConnection& connection, Duration pati
         // Nothing was sent to the client while the node was busy.
         if (connection.has_stream() && world_.long_work() - worked >= patience / 2)
           return set_timer(connection, patience);
+        if (connection.has_stream() && patience != limits_.linger && !connection.awaits_search())
+          return set_timer(connection, limits_.linger);
         if (connection.has_stream() && connection.take_progress()) {
           COTERIE_COVERAGE_MARK("a client that reads slowly has its time to the end");
           return set_timer(connection, patience);

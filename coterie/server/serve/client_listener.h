@@ -36,9 +36,10 @@ struct ClientLimits {
   // For a stream to end, and its last output to leave: so long without a byte that the client
   // takes.
   Duration linger = seconds(15);
-  Duration drain = seconds(1);  // for a client to read our last words and close
-  size_t draining_max = 256;    // beyond: closed at once
-  bool io_uring = true;         // batch the system calls where the kernel allows it
+  Duration search_linger = seconds(1);  // a search works all that time, and its client may be gone
+  Duration drain = seconds(1);          // for a client to read our last words and close
+  size_t draining_max = 256;            // beyond: closed at once
+  bool io_uring = true;                 // batch the system calls where the kernel allows it
 };
 
 struct ClientCounts {

@@ -48,6 +48,7 @@ class EchoStream final : public ByteStream {
     ++record->ends_of_input;
     if (end_with_input) ended = true;
   }
+  bool awaits_search() const override { return searches; }
   bool wants_input() const override { return wants; }
   bool closed() const override { return ended || dropped; }
   bool cut_off() const override { return dropped; }
@@ -58,7 +59,7 @@ class EchoStream final : public ByteStream {
   StreamHost& host;
   std::shared_ptr<Record> record;
   std::vector<Payload> out;
-  bool wants = true;
+  bool wants = true, searches = false;
   bool ended = false;
   bool dropped = false;
   int sent = 0;
@@ -209,6 +210,18 @@ TEST_F(ClientListenerTest, AStreamThatIsCutOffIsClosedAtOnce) {
   until([&] { return client->ended(); });
   EXPECT_LT(client->received().size(), 16u << 20);
   EXPECT_EQ(listener_->counts().cut_off, 1u);
+}
+
+TEST_F(ClientListenerTest, ASearchDoesNotLingerWhenItsClientHasLeft) {
+  limits_.linger = seconds(600);
+  limits_.search_linger = milliseconds(10);
+  listen();
+  auto client = connect();
+  newest_->searches = true;
+  newest_->end_with_input = false;
+  client.reset();
+  until([&] { return records_[0]->destroyed; });
+  EXPECT_EQ(records_[0]->ends_of_input, 1);
 }
 
 // It has said that it sends no more, and reads for longer than a stream may linger.

@@ -63,6 +63,8 @@ class ByteStream {
   // withdrawn. Then the stream is to be closed(), at once if nothing is under way; the host closes
   // it anyway after ClientLimits::linger.
   virtual void on_end_of_input() = 0;
+  // Its next reply is that of a search, for which the host waits only ClientLimits::search_linger.
+  virtual bool awaits_search() const { return false; }
 
   // False: do not read from the client now (too much of it is under way). To read again the stream
   // calls touch(). Never false for long because of unread replies: the client may have to write all it

@@ -116,6 +116,12 @@ class ReplyQueue {
     if (!reply.silent) reply.reply = std::move(answer);
     ready_bytes_ += reply.reply.size();
   }
+  bool awaits_search() const {
+    if (empty()) return false;
+    const PendingReply& first = queue_[front_];
+    return first.route == Route::read && first.timed != nullptr &&
+           first.timed->split == state::Split::findings;
+  }
   // The first one if it can be sent now, else nullptr.
   PendingReply* front_ready() {
     return !empty() && queue_[front_].ready ? &queue_[front_] : nullptr;
