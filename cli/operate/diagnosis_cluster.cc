@@ -48,7 +48,7 @@ class ClusterJudge {
     run("certificates", &ClusterJudge::certificates);
     run("backup", &ClusterJudge::backup);
     run("erasure", &ClusterJudge::erasure);
-    run("indexes", &ClusterJudge::indexes);
+    for (Finding& finding : judge_indexes(cluster_)) findings_.push_back(std::move(finding));
     run("eventual", &ClusterJudge::backlogs);
     run("import", &ClusterJudge::imports);
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
@@ -551,14 +551,6 @@ class ClusterJudge {
              (*late)->nodes_not_erased,
          "Start or remove those that are down. On the others, see erase_waits_for in INFO "
          "persistence");
-    return "";
-  }
-
-  std::string indexes() {
-    for (const std::string& name : cluster_.failed_indexes) {
-      alarm(0, "the index '" + name + "' did not fit into memory, and refuses all queries",
-            "Make room, and then use FT.DROPINDEX and FT.CREATE");
-    }
     return "";
   }
 

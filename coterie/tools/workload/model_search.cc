@@ -4,6 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <sstream>
+#include <utility>
 
 #include "coterie/base/codec.h"
 #include "coterie/tools/workload/model_call.h"
@@ -97,7 +98,7 @@ Reply best_by_score(Call& c, const std::vector<IndexedHash>& all, const std::str
   }
   const auto& reply = c.reply.elements;
   bool is_right = reply.size() == 1 + 2 * std::min<size_t>(scores.size(), 3) &&
-                  reply[0].text == std::to_string(scores.size());
+                  std::cmp_equal(reply[0].integer, scores.size());
   for (size_t i = 1; is_right && i < reply.size(); i += 2) {
     const double best =
         std::ranges::max_element(scores, {}, [](const auto& one) { return one.second; })->second;

@@ -393,7 +393,11 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
     merge(std::move(early), waiting_);
     retry_at_ = now.monotonic + retry_interval;
   }
-  // The long reads take turns, so that a second one does not wait for all of the first.
+  advance_long_reads(now);
+}
+
+// They take turns, so that a second one does not wait for all of the first.
+void Reads::advance_long_reads(Now now) {
   size_t running = std::min(long_reads_.size(), long_reads_at_once);
   const size_t share = long_read_slice / std::max<size_t>(running, 1);
   std::erase_if(long_reads_, [&](auto& read) {

@@ -164,6 +164,7 @@ class Reads {
   Read make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                  std::span<const std::string_view> args, Now now, state::Caller caller);
   void refuse(Read& read, std::string_view error);
+  void advance_long_reads(Now now);
   bool long_reads_wait() const;
   void pop_pipelined();
   OverdueUse overdue_use(const Read& read, const state::State& state, int64_t time_ms);

@@ -200,6 +200,8 @@ enum CommandTrait : uint32_t {
   trait_depends_on_time = 1 << 25,
   trait_compares_deadlines = 1 << 26,  // likewise, but only with GT or LT
   trait_reports_time = 1 << 27,        // the connection ends its reply with the time that it took
+  trait_has_several_paths =
+      1 << 28,  // it writes to documents not only at the path after its first key
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of

@@ -36,7 +36,7 @@ NamedElements elements_named_by(const CommandDefinition& command,
 search::Touched touched_by(const CommandDefinition& command,
                            std::span<const std::string_view> args) {
   if (command.family == Family::json)
-    return {.path = args.size() > 1 && command.name != "json.mset" ? args[1] : ""};
+    return {.path = args.size() > 1 && !command.has(trait_has_several_paths) ? args[1] : ""};
   if (!command.has(trait_names_pairs) && !command.has(trait_names_elements)) return {};
   return {args.subspan(1), command.has(trait_names_pairs) ? 2u : 1u};
 }

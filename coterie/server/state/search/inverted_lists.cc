@@ -2,7 +2,7 @@
 #include "coterie/server/state/search/inverted_lists.h"
 
 #include <algorithm>
-#include <string>
+#include <array>
 #include <utility>
 
 #include "coterie/server/state/containers/defragment.h"
@@ -84,11 +84,13 @@ bool PostingBlock::check_and_decode(std::vector<Occurrences>& all) {
   const std::string_view bytes = postings.view();
   if (bytes.empty() || bytes.size() > UINT16_MAX || !are_varints(bytes)) return false;
   // A last posting that is cut short then ends within the copy.
-  thread_local std::string padded;
-  padded.assign(bytes).append(2, '\0');
+  std::array<char, 256> usual;
+  std::vector<char> large(bytes.size() + 2 > usual.size() ? bytes.size() + 2 : 0);
+  char* padded = large.empty() ? usual.data() : large.data();
+  std::fill_n(std::ranges::copy(bytes, padded).out, 2, '\0');
   all.clear();
   Occurrences posting{.id = first_id};
-  const char *at = padded.data(), *end = at + bytes.size();
+  const char *at = padded, *end = at + bytes.size();
   for (uint64_t least = uint64_t{first_id} << 16; at < end; all.push_back(posting)) {
     take_posting(at, posting);
     const uint64_t order = uint64_t{posting.id} << 16 | posting.field;

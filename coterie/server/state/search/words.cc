@@ -2,7 +2,9 @@
 #include "coterie/server/state/search/words.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -71,9 +73,12 @@ std::string upper_case(std::string_view text) {
 bool is_within_edits(std::string_view one, std::string_view other, size_t edits) {
   if (std::max(one.size(), other.size()) - std::min(one.size(), other.size()) > 4 * edits)
     return false;
-  thread_local std::vector<uint32_t> columns, row;  // a fuzzy query comes here for each word
-  for (columns.clear(); !other.empty();) columns.push_back(take_code(other));
-  row.resize(columns.size() + 1);
+  std::array<uint32_t, 64> usual;  // a fuzzy query comes here for each word
+  std::vector<uint32_t> large(2 * other.size() < usual.size() ? 0 : 2 * other.size() + 1);
+  const std::span<uint32_t> room = large.empty() ? std::span<uint32_t>(usual) : std::span(large);
+  size_t count = 0;
+  while (!other.empty()) room[count++] = take_code(other);
+  const std::span<uint32_t> columns = room.first(count), row = room.subspan(count, count + 1);
   std::iota(row.begin(), row.end(), 0u);
   while (!one.empty()) {
     const uint32_t character = take_code(one);

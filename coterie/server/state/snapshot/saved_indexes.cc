@@ -159,7 +159,7 @@ bool SavedIndexReader::read_block(snapshot::FrameReader& in) {
   if (block.term == 0) return true;
   block.first_id = in.get<uint32_t>();
   block.postings = Bytes(in.get_bytes());
-  thread_local std::vector<search::Occurrences> all;
+  std::vector<search::Occurrences>& all = at.of_block;
   if (block.term >= at.terms.size() || at.terms[block.term].space == Space() ||
       block.place() <= at.last_posting || !block.check_and_decode(all))
     return false;

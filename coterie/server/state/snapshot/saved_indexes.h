@@ -58,6 +58,7 @@ class SavedIndexReader {
     uint64_t last_posting = 0;
     uint64_t balance = 0;  // hashes of the documents' words, less those of the postings
     search::Postings postings = {};
+    std::vector<search::Occurrences> of_block = {};  // kept for its room
   };
   struct Complete {
     search::Postings postings;

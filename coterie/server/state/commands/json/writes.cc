@@ -234,6 +234,7 @@ constexpr CommandDefinition write_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 8,
      .keys = keys_of_triples,
+     .traits = trait_has_several_paths,
      .family = Family::json,
      .summary = "Sets values in several documents: all of them or none.",
      .arguments = "key path value [key path value ...]",

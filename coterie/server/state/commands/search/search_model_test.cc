@@ -218,6 +218,21 @@ TEST_F(SearchModel, ASavedIndexIsLoadedWithTheChangesOfIncrements) {
   }
 }
 
+// The checksum comes only at the end, so each of these is read first.
+TEST_F(Search, ADamagedSavedIndexIsRefused) {
+  SnapshotSource source(log_.state);
+  source.save_indexes(0);
+  const std::string whole = source.next(1u << 20)->text();
+  ASSERT_TRUE(load(whole, random_));
+  const size_t first = whole.find("dogs") - 100,
+               size = whole.size() - snapshot_of(log_.state, random_).size();
+  for (size_t at = first; at < std::min(first + 100 + size, whole.size()); ++at) {
+    std::string damaged = whole;
+    damaged[at] = static_cast<char>(damaged[at] ^ 1 << random_.below(8));
+    EXPECT_FALSE(load(damaged, random_)) << at;
+  }
+}
+
 TEST_F(SearchModel, OldFieldsKeepTheirListsWhileANewOneIsAdded) {
   for (int i = 0; i < 200; ++i) run("hset", {key(), "c", text(5), "rest", std::string(2'000, 'x')});
   const Words old_query{"search", "@t:{wabrk}", "NOCONTENT"};

@@ -117,6 +117,21 @@ TEST_F(Search, FromTheThirdDialectOnAPathGivesAllItsMatches) {
   EXPECT_EQ(run("ft.search k * RETURN 1 p"), "*[:1 $j *[$p $[3,1] ] ]");
 }
 
+TEST_F(Search, EachWriteToADocumentReachesTheIndex) {
+  run("ft.create k ON JSON SCHEMA $.p AS p NUMERIC");
+  run(R"(json.mset j $ {"p":0} l $ {"p":0})");
+  int expected = 0;
+  for (const char* write :
+       {"json.set j $.p 1", "json.numincrby j p 1", "json.mset l $.other 0 j $.p 3",
+        R"(json.merge j $ {"p":4})", "json.set j $..p 5", "json.set j $['p'] 6"}) {
+    run("json.set j $.other 9"), run(write);
+    EXPECT_EQ(
+        run("ft.search k", {"@p==" + std::to_string(++expected), "NOCONTENT", "DIALECT", "2"}),
+        "*[:1 $j ]")
+        << write;
+  }
+}
+
 TEST_F(Search, VectorsOfBytes) {
   run("json.set j $ [-3.4,300]");
   for (const auto& [type, distance] :
