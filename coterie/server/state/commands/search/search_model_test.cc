@@ -200,6 +200,19 @@ TEST_F(SearchModel, TheMemoryOfAnAggregationFollowsWhatItKeeps) {
     EXPECT_EQ(reply(words, bytes_max), reply(words, 1u << 30));
 }
 
+TEST_F(SearchModel, MarksCountForTheWorkingMemory) {
+  std::string many;
+  for (int i = 0; i < 1'000; ++i) many += "x ";
+  run("hset k0 n 1", {"a", many});
+  const auto reply = [&](size_t size) {
+    return outcome(keys(), {"search", "x", "HIGHLIGHT", "TAGS", std::string(size, '<'), ">"}, 100,
+                   100'000)
+        .reply;
+  };
+  EXPECT_THAT(reply(1), ::testing::HasSubstr("<x> <x>"));
+  EXPECT_THAT(reply(200), ::testing::StartsWith("OOM"));
+}
+
 TEST_F(SearchModel, ASavedIndexIsLoadedWithTheChangesOfIncrements) {
   save(true);
   const size_t plain_bytes = snapshot_of(log_.state, random_).size();

@@ -2,10 +2,13 @@
 #include "coterie/server/state/search/query/highlight.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "coterie/server/state/search/words.h"
 
 namespace coterie::state::search {
 
@@ -22,31 +25,62 @@ struct Passage {
   size_t patterns = 0, hits = 0;
 };
 
-void add_sought(const Query& query, const Condition& condition, uint16_t field, bool stems,
-                std::set<const Pattern*>& sought) {
-  if (condition.kind == Condition::Kind::negation) return;
-  if (condition.kind == Condition::Kind::word && std::ranges::count(*condition.texts, field) > 0 &&
-      (stems || query.patterns[condition.number].space != Space::stem))
-    sought.insert(&query.patterns[condition.number]);
-  for (const Condition& part : condition.parts) add_sought(query, part, field, stems, sought);
-}
+// What a query seeks in one field.
+class SoughtWords {
+ public:
+  SoughtWords(const SearchRequest& request, uint16_t field) : request_(request), field_(field) {
+    add(request.query.condition);
+  }
 
+  const Pattern* accepting(std::string_view word) const {
+    if (request_.schema->is_stop_word(word)) return nullptr;
+    if (const auto found = words_.find(word); found != words_.end()) return found->second;
+    if (const auto found = stems_.find(stems_.empty() ? "" : stem_of(std::string(word)));
+        found != stems_.end())
+      return found->second;
+    const auto found =
+        std::ranges::find_if(wildcards_, [&](const Pattern* one) { return one->accepts(word); });
+    return found != wildcards_.end() ? *found : nullptr;
+  }
+  size_t work_of_each() const { return 2 + wildcards_.size(); }
+
+ private:
+  void add(const Condition& condition) {
+    if (condition.kind == Condition::Kind::negation) return;
+    for (const Condition& part : condition.parts) add(part);
+    if (condition.kind != Condition::Kind::word ||
+        std::ranges::count(*condition.texts, field_) == 0)
+      return;
+    const Pattern& pattern = request_.query.patterns[condition.number];
+    if (pattern.form != Pattern::Form::exact) {
+      wildcards_.insert(&pattern);
+    } else if (pattern.space != Space::stem || request_.schema->fields[field_].stems) {
+      (pattern.space == Space::stem ? stems_ : words_).emplace(pattern.text, &pattern);
+    }
+  }
+
+  const SearchRequest& request_;
+  const uint16_t field_;
+  std::map<std::string_view, const Pattern*> words_, stems_;
+  std::set<const Pattern*> wildcards_;
+};
+
+// Takes what they and their marks need from `room`, and stops when that is used up.
 std::vector<PlacedWord> placed_words(const SearchRequest& request, uint16_t field,
-                                     std::string_view text, int64_t& work) {
-  std::set<const Pattern*> sought;
-  add_sought(request.query, request.query.condition, field, request.schema->fields[field].stems,
-             sought);
+                                     std::string_view text, int64_t& room, int64_t& work) {
+  const Highlights& options = *request.highlights;
+  const size_t bytes_of_marks =
+      options.opening.size() + options.closing.size() + options.separator.size();
+  const SoughtWords sought(request, field);
   std::vector<PlacedWord> words;
   Tokenizer in(text, request.schema->rules);
-  for (std::string_view word; !(word = in.next()).empty();) {
-    const auto found =
-        std::ranges::find_if(sought, [&](const Pattern* one) { return one->accepts_word(word); });
+  for (std::string_view word; room >= 0 && !(word = in.next()).empty();) {
     const auto begin = static_cast<size_t>(in.source().data() - text.data());
-    const bool is_hit = found != sought.end() && !request.schema->is_stop_word(word);
     words.push_back(
-        {begin, begin + in.source().size(), is_hit ? *found : nullptr, in.continues_run()});
+        {begin, begin + in.source().size(), sought.accepting(word), in.continues_run()});
+    room -= static_cast<int64_t>(32 + (words.back().pattern != nullptr ? bytes_of_marks : 0));
   }
-  work -= static_cast<int64_t>(request.query.parts + words.size() * (4 + sought.size()) / 4);
+  work -= static_cast<int64_t>(request.query.parts + words.size() * sought.work_of_each());
   return words;
 }
 
@@ -104,7 +138,8 @@ std::optional<uint16_t> text_field_of(const SearchRequest& request, const Cell& 
 
 }  // namespace
 
-void highlight(const SearchRequest& request, Row& row, int64_t& work) {
+bool highlight(const SearchRequest& request, Row& row, uint64_t bytes_max, int64_t& work) {
+  auto room = static_cast<int64_t>(bytes_max);
   const Highlights& options = *request.highlights;
   for (Cell& cell : row.cells) {
     const std::optional<uint16_t> field = text_field_of(request, cell);
@@ -114,7 +149,8 @@ void highlight(const SearchRequest& request, Row& row, int64_t& work) {
     const bool marks = is_among(options.marked), shortens = is_among(options.shortened);
     if (!marks && !shortens) continue;
     const std::string_view text = cell.value.text;
-    const std::vector<PlacedWord> words = placed_words(request, *field, text, work);
+    const std::vector<PlacedWord> words = placed_words(request, *field, text, room, work);
+    if (room < 0) return false;
     std::string out;
     if (!shortens) append_marked(text, 0, text.size(), words, options, out);
     for (const Passage& passage :
@@ -126,6 +162,7 @@ void highlight(const SearchRequest& request, Row& row, int64_t& work) {
     }
     cell.value.text = std::move(out);
   }
+  return true;
 }
 
 }  // namespace coterie::state::search

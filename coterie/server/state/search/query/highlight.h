@@ -7,7 +7,8 @@
 
 namespace coterie::state::search {
 
-// Changes the cells that have text fields, and takes what that costs from `work`. REQUIRES: request.highlights
-void highlight(const SearchRequest& request, Row& row, int64_t& work);
+// Changes the cells that have text fields, and takes what that costs from `work`. False: that would need more than
+// `bytes_max`. REQUIRES: request.highlights
+bool highlight(const SearchRequest& request, Row& row, uint64_t bytes_max, int64_t& work);
 
 }  // namespace coterie::state::search

@@ -131,7 +131,6 @@ std::optional<Row> Scan::take_row(int64_t& work, bool may_wait, bool is_shown) {
   if (setting_.values != nullptr) setting_.values->trim();
   work -= work_of_any_row + static_cast<int64_t>(row.bytes()) / loaded_bytes_a_unit;
   best_.remove_first();
-  if (is_shown && request_.highlights) highlight(request_, row, work);
   return row;
 }
 
@@ -145,6 +144,8 @@ Result<bool> Scan::load(int64_t& work, bool may_wait) {
     if (work <= 0) return false;
     std::optional<Row> row = take_row(work, may_wait, findings_.rows.size() >= skipped);
     if (!row) return false;
+    if (request_.highlights && !highlight(request_, *row, setting_.bytes_max, work))
+      return refusal(too_many_results_error(setting_.bytes_max));
     bytes_ += row->bytes() - (request_.may_be_cut() ? 0 : bytes_of_any_hit);
     findings_.rows.push_back(*std::move(row));
   }
