@@ -12,7 +12,9 @@ import urllib.parse
 from sites import MOVED, ROOT, build, destination, main
 
 sys.path.insert(0, str(ROOT / "tests/picture"))
+sys.path.insert(0, str(ROOT / "tests/e2e"))
 from browser import Browser  # noqa: E402
+from test_usual_terms import GUIDES  # noqa: E402
 
 WIDE, NARROW = (1366, 900), (360, 780)
 RESULTS = "[...document.querySelectorAll('#results a')].map(link => link.getAttribute('href').split('#')[0])"
@@ -86,6 +88,12 @@ class Manual(unittest.TestCase):
         for words in "backup xyzzyx", " ", "<b>( [ \\":
             self.assertEqual(self.search(words), [])
         self.look("no-results")
+
+    def test_the_usual_terms_find_their_guides(self):
+        self.page.visit(self.site / "search.html", *WIDE)
+        for term, guide in GUIDES.items():
+            with self.subTest(term):
+                self.assertIn(guide.replace(".md", ".html"), self.search(term)[:3])
 
     def test_old_addresses_redirect(self):
         self.assertEqual([old for old in MOVED if old.endswith(".md") and not (self.site / old).with_suffix(".html").exists()], [])
