@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include "coterie/base/text/closest_name.h"
@@ -33,6 +34,14 @@ std::string escaped_word(std::string_view value, std::string_view plain, char ma
   return word.empty() ? "_" : word;
 }
 
+// 8 digits for IPv4 and 32 for IPv6, which fit a label of a DNS name. Empty for a host name.
+std::string ip_in_hex(const std::string& host) {
+  uint8_t bytes[16];
+  const bool is_ipv6 = host.find(':') != std::string::npos;
+  if (::inet_pton(is_ipv6 ? AF_INET6 : AF_INET, host.c_str(), bytes) != 1) return "";
+  return fmt::format("{:02x}", fmt::join(bytes, bytes + (is_ipv6 ? 16 : 4), ""));
+}
+
 std::string template_value(std::string_view name, const TemplateData& data,
                            const recipes::Instance* instance) {
   if (name == "service") return std::string(data.service);
@@ -50,7 +59,12 @@ std::string template_value(std::string_view name, const TemplateData& data,
   std::erase_if(address, [](char c) { return c == '[' || c == ']'; });
   if (name == "id") return address;
   const size_t colon = address.rfind(':');
-  return name == "host" ? address.substr(0, colon) : address.substr(colon + 1);
+  if (name == "port") return address.substr(colon + 1);
+  std::string host = address.substr(0, colon);
+  if (name == "host") return host;
+  std::string hex = ip_in_hex(host);
+  if (name == "ip_hex") return hex;
+  return hex.empty() ? "" : host;
 }
 
 }  // namespace
@@ -136,9 +150,9 @@ class ServiceTemplate::Parser {
 
   Result<void> check_name(const std::string& name) const {
     if (name == "service" || name == "count") return {};
-    const std::vector<std::string> names = {"address", "host",  "port",     "id",
-                                            "weight",  "zone",  "local",    "last",
-                                            "service", "count", "instances"};
+    const std::vector<std::string> names = {"address",   "host",  "port",  "id",      "weight",
+                                            "zone",      "local", "last",  "service", "count",
+                                            "instances", "ip",    "ip_hex"};
     if (name == "instances")
       return wrong("'instances' is a section: write {{#instances}} ... {{/instances}}");
     if (std::find(names.begin(), names.end(), name) == names.end() &&

@@ -26,6 +26,12 @@ TEST(ServiceTemplate, HasEveryValue) {
             "web 2 fd00::2:81 [fd00::2]:81 fd00::2 81 1 _ _\n");
 }
 
+TEST(ServiceTemplate, OnlyAnIpAddressIsAnIp) {
+  EXPECT_EQ(for_each_instance("{{ip}} {{ip_hex}}{{^ip}} name{{/ip}}",
+                              {{"10.0.0.255:80"}, {"[FD00::2]:81"}, {"10.0.0.1.example:82"}}),
+            "10.0.0.255 0a0000ff\nFD00::2 fd000000000000000000000000000002\n_ _ name\n");
+}
+
 TEST(ServiceTemplate, SectionsDependOnValuesAndTakeTheirLinesWithThem) {
   EXPECT_EQ(for_each_instance("{{port}}{{#meta.version}} new{{/meta.version}}{{^local}} "
                               "backup{{/local}}{{^last}},{{/last}}"),
