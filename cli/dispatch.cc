@@ -70,6 +70,7 @@ constexpr Subcommand for_coordinating[] = {
     {"quote", quote_command, "print a command with any values as one line, for a job's writes"},
     {"service", manage_service, "register a server, find its instances, or keep a proxy current"},
     {"limit", limit_rate, "wait for a turn at a shared rate limiter"},
+    {"breaker", guard_with_breaker, "run a command through a shared circuit breaker"},
     {"cache", cache_output, "cache a command's output, and let only one caller at a time run it"},
     {"recipes", manage_recipes,
      "load, list or print the functions behind locks, queues and the like"},

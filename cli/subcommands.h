@@ -23,6 +23,7 @@ int demo(Arguments arguments);
 int bench(Arguments arguments);
 int manage_schedules(Arguments arguments);
 int limit_rate(Arguments arguments);
+int guard_with_breaker(Arguments arguments);
 int cache_output(Arguments arguments);
 int manage_queue(Arguments arguments);
 int quote_command(Arguments arguments);

@@ -2,6 +2,7 @@
 
 from .barrier import Barrier, BarrierBroken, BarrierMember, Generation, Inside, Passage
 from .cached_value import CachedValue, CacheState
+from .circuit_breaker import BreakerOpen, BreakerState, CircuitBreaker
 from .client import Client
 from .election import Election, Leader, Term
 from .errors import BadValue, Cancelled, Error, OutcomeUnknown, Overtaken, Refused, ReplyError, Timeout, Unsupported, ViewLost, WatchError
@@ -27,6 +28,7 @@ __all__ += ["Cancelled", "Error", "OutcomeUnknown", "Refused", "ReplyError", "Ti
 __all__ += ["Contender", "Election", "Held", "Leader", "Lock", "LockState", "ReadWriteLock", "Semaphore", "Term"]
 __all__ += ["AddedSchedule", "Schedule", "ScheduledRun", "Schedules", "scheduled_run"]
 __all__ += ["Admission", "LimiterState", "RateLimiter", "CachedValue", "CacheState"]
+__all__ += ["BreakerOpen", "BreakerState", "CircuitBreaker"]
 __all__ += ["CommitUnknown", "PendingTransaction", "Resolution", "Resolver", "Transaction", "TransactionAborted", "TwoPhaseCommit"]
 __all__ += ["Job", "JobFailed", "NewJob", "Queue", "QueueEmpty", "QueueFull", "Reject", "Worker"]
 __all__ += ["BadValue", "Batch", "Change", "Feed", "FeedInfo", "Overtaken", "Record", "View", "ViewLost"]

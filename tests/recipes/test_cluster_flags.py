@@ -47,7 +47,7 @@ class ClusterFlags(RecipeTest):
     def test_all_subcommands_take_the_same_names_and_report_the_same_mistakes(self):
         url = self.node.url()
         for words in (["lock", "--show"], ["elect", "--show"], ["barrier", "--show"], ["limit", "--show"], ["cache", "--show"], ["queue", "show"],
-                      ["cron", "add"], ["service", "list"]):
+                      ["breaker", "--show"], ["cron", "add"], ["service", "list"]):
             with self.subTest(words):
                 more = ["@daily"] if "cron" in words else []
                 dashed = coterie(*words, "--name=-x", *more, "--json", COTERIE_URL=url)

@@ -61,7 +61,7 @@ class Libraries(base.RecipeTest):
             ["lock", "shop-a", "--", "true"], ["lock", "shop-a", "--show"], ["elect", "shop-a", "--", "true"],
             ["queue", "put", "shop-a", "job"], ["cron", "add", "shop-a", "0 0 1 1 *"], ["cron", "list"],
             ["queue", "work", "shop-a", "--max-jobs", "1", "--", "cat"], ["queue", "show", "shop-a"],
-            ["limit", "shop-a", "--rate", "1/s"], ["cache", "shop-a", "--ttl", "1m", "--", "echo"],
+            ["limit", "shop-a", "--rate", "1/s"], ["cache", "shop-a", "--ttl", "1m", "--", "echo"], ["breaker", "shop-a", "--", "true"],
             ["service", "run", "shop-a", "--address", f"127.0.0.1:{node.resp_port}", "--check", "none", "--", "true"], ["service", "list", "shop-a"],
         ):
             dashes = words.index("--") if "--" in words else len(words)

@@ -2,6 +2,7 @@
 
 from ..barrier import AsyncBarrier as Barrier, AsyncInside as Inside
 from ..cached_value import AsyncCachedValue as CachedValue
+from ..circuit_breaker import AsyncCircuitBreaker as CircuitBreaker
 from ..client import AsyncClient as Client
 from ..election import AsyncElection as Election, AsyncTerm as Term
 from ..feed import AsyncFeed as Feed
@@ -17,7 +18,7 @@ from ..worker import AsyncWorker as Worker
 __all__ = ["Client", "Pipeline"]
 __all__ += ["Barrier", "Inside"]
 __all__ += ["Election", "Held", "Lock", "ReadWriteLock", "Semaphore", "Term"]
-__all__ += ["Schedules", "RateLimiter", "CachedValue"]
+__all__ += ["Schedules", "RateLimiter", "CachedValue", "CircuitBreaker"]
 __all__ += ["Job", "Queue", "Worker"]
 __all__ += ["Balancer", "Registration", "Service", "Watcher"]
 __all__ += ["Feed", "View"]
