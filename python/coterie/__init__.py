@@ -8,6 +8,7 @@ from .election import Election, Leader, Term
 from .errors import BadValue, Cancelled, Error, OutcomeUnknown, Overtaken, Refused, ReplyError, Timeout, Unsupported, ViewLost, WatchError
 from .feed import Batch, Feed, FeedInfo
 from .lock import Contender, Held, Lock, LockState, ReadWriteLock, Semaphore
+from .merging import AddWinsSet, VersionedValue, Versions
 from .pipeline import Pipeline
 from .queue import Job, JobFailed, NewJob, Queue, QueueEmpty, QueueFull, Reject
 from .rate_limiter import Admission, LimiterState, RateLimiter
@@ -29,6 +30,7 @@ __all__ += ["Contender", "Election", "Held", "Leader", "Lock", "LockState", "Rea
 __all__ += ["AddedSchedule", "Schedule", "ScheduledRun", "Schedules", "scheduled_run"]
 __all__ += ["Admission", "LimiterState", "RateLimiter", "CachedValue", "CacheState"]
 __all__ += ["BreakerOpen", "BreakerState", "CircuitBreaker"]
+__all__ += ["AddWinsSet", "VersionedValue", "Versions"]
 __all__ += ["CommitUnknown", "PendingTransaction", "Resolution", "Resolver", "Transaction", "TransactionAborted", "TwoPhaseCommit"]
 __all__ += ["Job", "JobFailed", "NewJob", "Queue", "QueueEmpty", "QueueFull", "Reject", "Worker"]
 __all__ += ["BadValue", "Batch", "Change", "Feed", "FeedInfo", "Overtaken", "Record", "View", "ViewLost"]

@@ -15,6 +15,7 @@ from ._exchange import Exchange, RetryBudget
 from ._lanes import Lane, Lanes, Ticket
 from ._resp import Command, pack
 from ._settings import Settings
+from ._site import Site
 from ._slots import likely_slot
 from ._waiting import Waiting
 from ._watch import Watch
@@ -52,6 +53,7 @@ class _Process:
         self.unsealed: dict[Ticket, None] = {}  # of writes that were given up
         self.lanes = Lanes(settings.max_calls)
         self.waiting = Waiting(weakref.proxy(calls), self.cluster, self.closed, settings.silence, encode)  # a dropped client closes its sockets
+        self.site = Site(self.cluster, self.closed, encode)
 
 
 def _sealing(tickets: list[Ticket]) -> list[Command]:
@@ -247,6 +249,12 @@ class Calls:
     @property
     def waiting(self) -> Waiting:
         return self._process().waiting
+
+    @property
+    def site(self) -> Site:
+        if len(set(self._settings.addresses)) > 1:
+            raise ValueError("writes that merge must all go to one node: give this recipe a client with only the URL of its site's node")
+        return self._process().site
 
     def close(self) -> None:
         self.closed.set()

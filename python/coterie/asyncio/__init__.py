@@ -7,6 +7,7 @@ from ..client import AsyncClient as Client
 from ..election import AsyncElection as Election, AsyncTerm as Term
 from ..feed import AsyncFeed as Feed
 from ..lock import AsyncHeld as Held, AsyncLock as Lock, AsyncReadWriteLock as ReadWriteLock, AsyncSemaphore as Semaphore
+from ..merging import AsyncAddWinsSet as AddWinsSet, AsyncVersionedValue as VersionedValue
 from ..pipeline import AsyncPipeline as Pipeline
 from ..queue import AsyncJob as Job, AsyncQueue as Queue
 from ..rate_limiter import AsyncRateLimiter as RateLimiter
@@ -19,6 +20,7 @@ __all__ = ["Client", "Pipeline"]
 __all__ += ["Barrier", "Inside"]
 __all__ += ["Election", "Held", "Lock", "ReadWriteLock", "Semaphore", "Term"]
 __all__ += ["Schedules", "RateLimiter", "CachedValue", "CircuitBreaker"]
+__all__ += ["AddWinsSet", "VersionedValue"]
 __all__ += ["Job", "Queue", "Worker"]
 __all__ += ["Balancer", "Registration", "Service", "Watcher"]
 __all__ += ["Feed", "View"]
