@@ -280,6 +280,8 @@ TEST_F(SearchModel, OutlinesChangeNoResult) {
     search::Vector walk(512);
     for (size_t i = 1; i < walk.size(); ++i)
       walk[i] = walk[i - 1] + static_cast<double>(random_.below(21)) - 10;
+    for (size_t i = 0; i < walk.size(); ++i)
+      walk[i] += i % 2 == 0 ? 500 : 380;  // no sum shows the difference
     return walk;
   };
   const auto bytes = [](const search::Vector& vector) {
