@@ -97,7 +97,8 @@ def shapes(find: Finder) -> list[str]:
 
 def real_search(find: Finder) -> list[str]:
     prose, upkeep, rows, images = (find.newest(f"search-{name}") for name in ("prose", "upkeep", "rows", "images"))
-    return [table(["a query for", "time", "÷ RediSearch 1.2.2"], [[name, f"{one['ms']:.1f} ms", f"{one['over_peer']:.2f}"] for name, one in prose["queries"].items()]),
+    return [table(["a query for", "time", "÷ RediSearch 1.2.2"],
+                  [[name, f"{one['ms']:.1f} ms", f"{one['over_peer']:.2f}"] for name, one in prose["queries"].items()]),
             table(["the index of those passages", "measured", "ratio"],
                   [["its memory ÷ that of RediSearch", f"{prose['index_mib']} MiB", f"{prose['memory_over_peer']:.2f}"],
                    ["an unrelated `SET` while it is built ÷ the usual", f"the build takes {upkeep['build_s']} s", f"{upkeep['set_over_usual']:.1f}"],

@@ -115,7 +115,7 @@ def started(options: argparse.Namespace, tiering: str, compression: str) -> Iter
 def held_mib(options: argparse.Namespace, shape: str, tiering: str) -> int:
     bytes_max = (options.limit << 20) * (TIMES_MAX if tiering == "yes" else 1)
     with started(options, tiering, "no") as node:
-        return min(fill(node, SHAPES[shape](bytes_max), bytes_max), bytes_max) >> 20
+        return int(min(fill(node, SHAPES[shape](bytes_max), bytes_max), bytes_max) >> 20)
 
 
 def bytes_of_json(options: argparse.Namespace, compression: str) -> int:

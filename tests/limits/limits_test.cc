@@ -530,7 +530,7 @@ Group cluster() {
 
 // A field that is added to one of these wants a row above, and a new number here.
 static_assert(boost::pfr::tuple_size_v<server::ConnectionLimits> == 23);
-static_assert(boost::pfr::tuple_size_v<server::ClientLimits> == 9);
+static_assert(boost::pfr::tuple_size_v<server::ClientLimits> == 10);
 static_assert(boost::pfr::tuple_size_v<http::HttpLimits> == 5);
 
 std::string page() {

@@ -60,7 +60,7 @@ Result<void> BlockMerger::take_block(Piece piece, const Sink& sink) {
   while (!newer_.empty() && (newer_.front().count == 0 || newer_.front().first < end)) {
     Piece& next = newer_.front();
     if (next.count == 0) {
-      COTERIE_CHECK(pass_on(std::move(next), sink));
+      COTERIE_CHECK(pass_on(std::exchange(next, {}), sink));
     } else {
       if (next.first < begin) return malformed_blocks();
       const uint64_t count = std::min(next.count, end - next.first);

@@ -135,7 +135,8 @@ bool SavedIndexReader::read_document(snapshot::FrameReader& in, const SnapshotPa
 bool SavedIndexReader::count_words(const search::NumberedDocument& document) {
   const std::vector<Term>& terms = reading_->terms;
   uint64_t sum = 0;
-  for (uint16_t field = 0; field < document.fields(); ++field) {
+  for (size_t i = 0; i < document.fields(); ++i) {
+    const auto field = static_cast<uint16_t>(i);
     const search::Field& own = reading_->schema->fields[field];
     if (own.type != search::FieldType::text) continue;
     const std::string_view ids = document.bytes_of_terms(field);

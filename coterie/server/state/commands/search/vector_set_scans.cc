@@ -64,7 +64,7 @@ class ElementScan final : public LargeReply {
       : set_(set.fields()),
         outlines_(set.outlines()),
         choice_(std::move(choice)),
-        outline_(outlines_.size() > 0 ? choice_.probe->for_outlines() : std::nullopt) {}
+        outline_(outlines_.empty() ? std::nullopt : choice_.probe->for_outlines()) {}
   ElementScan(const ElementScan&) = delete;
   ElementScan& operator=(const ElementScan&) = delete;
 

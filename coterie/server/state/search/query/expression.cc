@@ -271,9 +271,9 @@ Result<Datum> Expression::evaluate(const Row& row) const {
       if (operands[0] != nullptr) outcome = operands[is_true(*operands[0]) ? 1 : 2];
     } else if (std::ranges::count(operands, nullptr) == 0) {
       Result<Datum> result = result_of(step, operands);
-      if (result) outcome = &results.emplace_back(*std::move(result));
       if (!result && !first_failure) first_failure = result.error();
-      if (result && (bytes += outcome->bytes()) > limits::expression_result_bytes)
+      if (result) outcome = &results.emplace_back(*std::move(result));
+      if (outcome != nullptr && (bytes += outcome->bytes()) > limits::expression_result_bytes)
         return refusal(fmt::format("ERR the functions of an expression can make at most {} bytes",
                                    limits::expression_result_bytes));
     }

@@ -66,8 +66,8 @@ bool Grouping::merge(const Row& partial, int64_t& work) {
   const size_t names = step_.names.size();
   work -= static_cast<int64_t>(partial.bytes() / 64);
   if (partial.cells.size() != names + step_.reducers.size()) return true;
-  std::vector<Datum> values;
-  for (size_t i = 0; i < names; ++i) values.push_back(partial.cells[i].value);
+  std::vector<Datum> values(names);
+  for (size_t i = 0; i < names; ++i) values[i] = partial.cells[i].value;
   return change_tallies(values, [&](Tally& tally, size_t i) {
     tally.merge(step_.reducers[i], partial.cells[names + i].value);
   });

@@ -11,16 +11,19 @@ LeadingSteps::LeadingSteps(const SearchRequest& request, uint64_t bytes_max)
   if (last_.kind == PipelineStep::Kind::group) grouping_.emplace(last_, true, bytes_max);
 }
 
+void LeadingSteps::note_failure(const Row& row, const std::string& message) {
+  if (!failure_ || row.key < failure_->key) failure_ = {row.key, message};
+}
+
 bool LeadingSteps::passes(Row& row, int64_t& work) {
   for (const PipelineStep& step : steps_.first(steps_.size() - 1)) {
     work -= step.work_for(row);
     Result<Datum> value = step.expression.evaluate(row);
-    if (value && step.kind == PipelineStep::Kind::filter && !is_true(*value)) return false;
-    if (value && step.kind == PipelineStep::Kind::apply) row.set(step.names[0], *std::move(value));
-    if (value && row.bytes() <= bytes_max_) continue;
-    if (!failure_ || row.key < failure_->key)
-      failure_ = {row.key, value ? too_many_results_error(bytes_max_) : value.error().message};
-    return false;
+    if (!value) return note_failure(row, value.error().message), false;
+    if (step.kind == PipelineStep::Kind::filter && !is_true(*value)) return false;
+    if (step.kind == PipelineStep::Kind::apply) row.set(step.names[0], *std::move(value));
+    if (row.bytes() > bytes_max_)
+      return note_failure(row, too_many_results_error(bytes_max_)), false;
   }
   return true;
 }
@@ -28,6 +31,7 @@ bool LeadingSteps::passes(Row& row, int64_t& work) {
 // Returns the most that the kept rows can take in any order.
 uint64_t LeadingSteps::keep(Row row) {
   std::vector<Datum> values;
+  values.reserve(last_.names.size() + 1);
   for (const std::string& name : last_.names) values.push_back(row[name]);
   values.push_back(Datum::of(row.key));
   uint64_t bytes = row.bytes();

@@ -29,6 +29,7 @@ class LeadingSteps {
     std::string key, message;
   };
 
+  void note_failure(const Row& row, const std::string& message);
   bool passes(Row& row, int64_t& work);
   uint64_t keep(Row row);
 
