@@ -14,6 +14,12 @@
 
 namespace coterie::shard {
 
+struct NamedKey {
+  uint64_t hash;
+  size_t request;  // its position
+  uint16_t slot;
+};
+
 namespace {
 
 // A write that is larger gains little from company.
@@ -28,12 +34,6 @@ size_t bytes_of_plan(const Run::Plan& plan) {
   for (const Payload& request : plan.requests) bytes += request.size();
   return bytes;
 }
-
-struct NamedKey {
-  uint64_t hash;
-  size_t request;  // its position
-  uint16_t slot;
-};
 
 std::vector<NamedKey> keys_named_by(std::span<const Request* const> requests,
                                     const Routing& routing) {
