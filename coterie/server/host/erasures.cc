@@ -27,10 +27,11 @@ void Erasures::ask(Ticket ticket, bool waits) {
   groups_.write(state::control_group, *state::command_by_number(state::ask_erasure_number), {},
                 [this, ticket, waits](Response reply) {
                   const auto request_ms = time_of_erasure(reply.view());
-                  if (request_ms && waits) {
-                    waiting_.emplace_back(ticket, *request_ms);
+                  // One that does not wait is answered in a turn too, when status() knows of it.
+                  if (request_ms) {
+                    waiting_.emplace_back(ticket, waits ? *request_ms : 0);
                   } else {
-                    answers_.emplace_back(ticket, request_ms ? reply_ok() : std::move(reply));
+                    answers_.emplace_back(ticket, std::move(reply));
                   }
                   look_at_ = {0};
                 });

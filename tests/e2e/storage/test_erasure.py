@@ -63,6 +63,13 @@ class Erasure(ClusterTest):
         wait_until(lambda: cluster[1].client().info("persistence")["erase_in_progress"] == 0, "the nodes to hear of each other")
         self.assertEqual(cluster[1].client().info("persistence")["rdb_saves"], 0, "a restart repeats nothing")
 
+    def test_the_status_knows_of_a_request_when_it_is_answered(self):
+        cluster = self.cluster(3)
+        cluster.followers()[0].pause()  # so that it cannot end
+        pipeline = cluster.leader().client().pipeline(transaction=False)
+        _, status = pipeline.execute_command("COTERIE", "ERASE", "ASYNC").info("persistence").execute()
+        self.assertEqual(status.get("erase_in_progress"), 1)
+
     def test_with_shards(self):
         self.expect_erased(self.cluster(3, shards=2))
 
