@@ -20,9 +20,11 @@ void write_cells(const Row& row, ReplyBuilder& reply) {
 Datum sort_key_of(const SearchRequest& request, const Row& row) {
   const Datum& value = request.sorts_again() ? row.sorted : row.rank;
   if (value.is_null() || request.ranks_by_score()) return {};
-  const bool is_from_hash = request.sorted_by && request.sorted_by->reads_field() &&
-                            !request.schema->is_json &&
-                            !request.schema->fields[request.sorted_by->number].is_sortable;
+  // There, the text of a hash replaces the number, if the whole hash is returned.
+  const bool is_from_hash =
+      std::ranges::count(request.sources, Source::Kind::whole_value, &Source::kind) > 0 &&
+      request.sorted_by && request.sorted_by->reads_field() && !request.schema->is_json &&
+      !request.schema->fields[request.sorted_by->number].is_sortable;
   return Datum::of((value.kind == Datum::Kind::number && !is_from_hash ? "#" : "$") +
                    value.printed());
 }
