@@ -207,7 +207,8 @@ uint64_t State::expiring_in(uint8_t db) const {
   return impl_->keyspace.expiring(db, impl_->now_ms);
 }
 uint64_t State::memory_bytes() const {
-  return (impl_->keyspace.footprint() + import_footprint(*impl_)).at(impl_->feature_level);
+  return (impl_->keyspace.footprint() + import_footprint(*impl_)).at(impl_->feature_level) +
+         impl_->keyspace.dictionary_bytes();
 }
 uint64_t State::nominal_bytes() const {
   return (impl_->keyspace.footprint() + import_footprint(*impl_)).nominal;

@@ -34,7 +34,8 @@ bool is_maxmemory_for_disk(const ClusterSettings& settings) {
 // Below level 18 the ceiling then only refuses writes.
 bool are_keys_above_ceiling(const StateData& state) {
   return is_maxmemory_for_disk(state.settings) && !has_two_limits(state) &&
-         state.keyspace.memory_bytes() - tiered_bytes(state) > state.settings.memory_ceiling;
+         state.keyspace.memory_bytes() + state.keyspace.dictionary_bytes() - tiered_bytes(state) >
+             state.settings.memory_ceiling;
 }
 
 // The ceiling as a limit of counted_bytes(). REQUIRES: has_two_limits(state)
@@ -199,8 +200,9 @@ uint64_t tiered_bytes_of_command_max(const StateData& state) {
 
 uint64_t cache_room_bytes(const StateData& state) {
   const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.node.elsewhere;
-  return bytes_above(state.settings.memory_ceiling,
-                     state.keyspace.memory_bytes() - tiered_bytes(state) + elsewhere);
+  return bytes_above(state.settings.memory_ceiling, state.keyspace.memory_bytes() +
+                                                        state.keyspace.dictionary_bytes() -
+                                                        tiered_bytes(state) + elsewhere);
 }
 
 uint64_t counted_bytes(const StateData& state) {

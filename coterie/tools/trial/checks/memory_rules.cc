@@ -21,7 +21,8 @@ constexpr uint64_t mebibyte = 1u << 20;
 uint64_t used_bytes(const state::State& state) {
   const uint64_t on_disk = state.settings().maxmemory == 0 ? state::tiered_bytes(state.data()) : 0;
   // Without the keys of arriving slots, which count in the group that still owns them.
-  const uint64_t keys = state.data().keyspace.footprint().at(state.data().feature_level);
+  const uint64_t keys = state.data().keyspace.footprint().at(state.data().feature_level) +
+                        state.data().keyspace.dictionary_bytes();
   const uint64_t own = 1'024 + keys - std::max(on_disk, state::credit_bytes(state.data()));
   const auto& budget = state.data().budget;
   if (budget == nullptr) return own;

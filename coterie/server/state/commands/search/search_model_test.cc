@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/commands/search/search_test_util.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/search/query/answer.h"
 #include "coterie/server/state/snapshot/saved_blocks.h"
 #include "coterie/server/state/values/field_types.h"
@@ -309,6 +310,12 @@ TEST_F(SearchModel, OutlinesChangeNoResult) {
               "*[:5 " + nearest + "]");
     EXPECT_EQ(run("vsim set FP32", {bytes(to), "COUNT", "5"}), "*[" + nearest + "]");
   }
+}
+
+TEST_F(SearchModel, TheReportedMemoryIsWhatCountsForTheLimit) {
+  ASSERT_GT(keys().dictionary_bytes(), 0u);
+  EXPECT_EQ(log_.state.memory_bytes() + counted_bytes(StateData()),
+            counted_bytes(log_.state.data()));
 }
 
 TEST_F(SearchModel, AWriteToAnotherFieldLeavesTheIndexAlone) {
