@@ -98,7 +98,7 @@ class CircuitBreaker:
         self._client.run(self._logic.report(ticket, None))
 
     def reset(self) -> None:
-        """Closes the breaker. Calls that are under way no longer count."""
+        """Closes the breaker. It ignores the results of calls that are under way."""
         self._client.run(self._logic.reset())
 
     def inspect(self) -> BreakerState:
