@@ -146,6 +146,7 @@ enum class Feature : uint16_t {
   resting_groups = 18,
   shared_journal = 18,
   sharded_witnesses = 18,
+  standbys = 18,
   ordered_vector_sets =
       18,  // a script pays for what VRANGE and VINFO answer, not for the whole set
 };

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/server/connection/testing/followed_cluster.h"
+#include "coterie/server/state/testing/large_values.h"
 #include "coterie/server/state/testing/random_log.h"
 
 namespace coterie::server {
@@ -11,49 +12,8 @@ namespace {
 
 using ::testing::StartsWith;
 
-// For values that are large enough for deltas. Each # is a random number, and what follows ... is repeated.
-constexpr const char* patterns_of_large_values[] = {"RPUSH L ... e#",
-                                                    "LPUSH L ... #",
-                                                    "RPUSH L x",
-                                                    "LPOP L 70",
-                                                    "RPOP L 3",
-                                                    "LSET L # y",
-                                                    "LREM L 1 e#",
-                                                    "LMOVE L L LEFT RIGHT",
-                                                    "HSET H ... f# #",
-                                                    "HSET H f# #",
-                                                    "HDEL H f# f#",
-                                                    "HPEXPIRE H #0 FIELDS 2 f# f1#",
-                                                    "HPERSIST H FIELDS 1 f#",
-                                                    "SADD S ... m#",
-                                                    "SREM S m# m#",
-                                                    "ZADD Z ... #.# m#",
-                                                    "ZPOPMIN Z 9",
-                                                    "ZADD Z -inf m#",
-                                                    "SETRANGE T #0 #",
-                                                    "APPEND T #",
-                                                    "XADD X * ... f #",
-                                                    "XADD X * n #",
-                                                    "XADD X MAXLEN 20 * n #",
-                                                    "XGROUP CREATE X g 0 MKSTREAM",
-                                                    "XREADGROUP GROUP g ann COUNT 2 STREAMS X >",
-                                                    "XAUTOCLAIM X g bob 0 0 COUNT 1",
-                                                    "XGROUP DELCONSUMER X g bob",
-                                                    "VADD V VALUES 3 # # 1 v# SETATTR {\"n\":#}",
-                                                    "VREM V v#",
-                                                    "JSON.SET J $ [#]",
-                                                    "BF.ADD B #"};
-
-std::vector<std::string> words_of_pattern(const std::string& pattern, Random& random) {
-  const size_t dots = pattern.find("...");
-  std::string line = pattern.substr(0, dots), filled;
-  for (uint64_t left = dots != pattern.npos ? 1 + random.below(400) : 0; left > 0; --left)
-    line += pattern.substr(dots + 3);
-  for (const char one : line)
-    filled += one == '#' ? std::to_string(random.below(900)) : std::string(1, one);
-  std::istringstream words(filled);
-  return {std::istream_iterator<std::string>(words), {}};
-}
+using state::patterns_of_large_values;
+using state::words_of_pattern;
 
 struct FollowerTrial : FollowedCluster {
   explicit FollowerTrial(uint64_t seed) : FollowedCluster(seed), log(seed) {}

@@ -10,7 +10,7 @@
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/groups/replica_waits.h"
 #include "coterie/server/shard/sharding.h"
-#include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/standby.h"
 
 namespace coterie::node {
 
@@ -134,8 +134,16 @@ MemoryPressure Node::memory_pressure() const {
 // The members, the role and the places in the log are the control group's. All else covers the node.
 NodeStatus Node::status() const {
   NodeStatus status = control_.status();
-  if (const Catalog* known = catalog(); known != nullptr && known->data().current_import)
-    status.import_silent_ms = status.log_time.ms - known->data().current_import->heard_ms;
+  const Catalog* known = catalog();
+  const state::ImportRecord* imported =
+      known != nullptr ? known->data().current_import.get() : nullptr;
+  if (imported != nullptr && imported->is_standby) {
+    const state::StandbyPosition position = state::position_of_standby(*imported);
+    status.standby = {imported->source, std::nullopt, position.is_consistent};
+    if (position.until_ms > 0) status.standby->until = WallTime{position.until_ms};
+  } else if (imported != nullptr) {
+    status.import_silent_ms = status.log_time.ms - imported->heard_ms;
+  }
   for (const auto& [group, replica] : groups_->replicas().all())
     add_replica(status, group, replica->status());
   const NodeOptions& options = control_.options();

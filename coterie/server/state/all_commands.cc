@@ -13,6 +13,7 @@
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
+#include "coterie/server/state/standby_commands.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -73,6 +74,7 @@ const CommandTable& command_table() {
                                         backup_commands(),
                                         erasure_commands(),
                                         follower_mark_commands(),
+                                        standby_commands(),
                                         probe_commands(),
                                         time_reset_commands(),
                                         after_loss_commands(),

@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -191,7 +192,7 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
     return;
   }
   const EvictionPolicy policy = state.settings.policy();
-  if (policy == EvictionPolicy::noeviction) return;
+  if (policy == EvictionPolicy::noeviction || is_standby(state)) return;
   const uint8_t db = command.db();
   for (uint32_t i = 0; i < command.argc(); ++i) {
     const KeyPlace place(command.arg(i));

@@ -22,8 +22,8 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/containers/reclaim_pace.h"
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
@@ -161,6 +161,9 @@ Execution::Context reading_context(const StateData& state) {
 }
 
 void run_function(Execution& execution) {
+  const Executor* executor = execution.context().executor;
+  if (executor != nullptr && execution.command().has(flag_write) && executor->refuses_writes())
+    return execution.reply().error(standby_error);
   Rehearsal* rehearsal = execution.context().rehearsal;
   rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
 }
@@ -351,7 +354,7 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     case number::configure_at_start:
       return reply_done(state_.settings.set_at_start(args, state_.feature_level), reply);
     case number::change_users:
-      if (change_users(state_, args, reply)) users_changed_ = effects_.users_changed = true;
+      if (change_users(state_, args, reply)) announce_new_users();
       return;
     case apply_eventual_number:
     case deliver_eventual_number:
@@ -400,8 +403,13 @@ void Executor::run_data(const CommandDefinition& command, uint8_t db,
   run_write(execution);
 }
 
+bool Executor::refuses_writes() const {
+  const bool is_committed_step = fixed_chance_.has_value();
+  return is_standby(state_) && !in_import_ && !is_committed_step;
+}
+
 void Executor::run_write(Execution& x) {
-  if (state_.current_import == nullptr || state_.shard == nullptr) [[likely]]
+  if (state_.current_import == nullptr || state_.shard == nullptr || is_standby(state_)) [[likely]]
     return run_guarded_write(x);
   const Revision before = state_.revision;
   run_guarded_write(x);
@@ -413,7 +421,7 @@ void Executor::run_write(Execution& x) {
 
 void Executor::run_guarded_write(Execution& x) {
   const CommandDefinition& command = x.command();
-  if (state_.quotas != nullptr) {
+  if (state_.quotas != nullptr && !is_standby(state_)) {  // its primary has checked them
     const QuotaMargin margin = in_transaction_ ? QuotaMargin::allowance : QuotaMargin::none;
     const std::string error = quota_refusal(state_, command, x.db(), x.args(), margin);
     if (!error.empty()) return x.reply().error(error);

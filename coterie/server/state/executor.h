@@ -74,6 +74,12 @@ class Executor {
   bool has_published_too_much();
   void note_script_left_group() { script_left_group_ = true; }
 
+  // For a standby cluster (data/standby.h). It takes only the steps of its import, and those of transactions
+  // that were committed before it became one.
+  bool refuses_writes() const;
+  StateData& state() { return state_; }
+  void announce_new_users() { users_changed_ = effects_.users_changed = true; }
+
   // For the groups of a sharded cluster (group_executor.h).
   // nullptr: unknown, or of a higher feature level than the state's.
   const CommandDefinition* known(uint16_t number) const;

@@ -7,8 +7,10 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/executor.h"
@@ -37,14 +39,38 @@ void reply_import_status(const StateData& state, ReplyBuilder& reply) {
       state, {keys_of_all_databases(state), counted_bytes(state), data_limit_bytes(state)}, reply);
 }
 
+bool begins_standby(const StateData& state, ImportWords args) {
+  return state.has(Feature::standbys) && args.size() == 4 && same_word(args[0], "begin") &&
+         (same_word(args[3], "standby") || same_word(args[3], "follow"));
+}
+
+// A standby's steps replace the users, so they take a user who could do that anyway.
+bool may_manage_standby(const StateData& state, uint32_t user) {
+  const Account* account = state.users != nullptr ? state.users->find(user) : nullptr;
+  return state.users == nullptr || (account != nullptr && account->unrestricted());
+}
+
+// `args`: owner, source, and STANDBY, which makes the cluster one, or FOLLOW, which only changes the owner.
+void begin_standby(StateData& state, ImportWords args, ReplyBuilder& reply) {
+  const bool stays = is_standby(state) && state.current_import->source == args[1];
+  if (!stays && same_word(args[2], "follow"))
+    return reply.error("IMPORTLOST this cluster is not a standby of that primary");
+  if (!stays || state.current_import->owner != args[0]) {  // otherwise it is sent again
+    ImportRecord record;
+    record.owner = args[0];
+    record.source = args[1];
+    record.is_standby = true;
+    if (stays) record.position = position_of_standby(*state.current_import).text();
+    store_import_record(state, std::move(record));
+  }
+  reply_import_status(state, reply);
+}
+
 // `args`: owner, source, RESUME or RESTART.
 void begin_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
+  if (is_standby(state)) return reply.error(standby_error);
   const bool resumes = same_word(args[2], "resume");
   if (!resumes && !same_word(args[2], "restart")) return reply.error(errors::syntax);
-  if (args[0].empty() || std::max(args[0].size(), args[1].size()) > ImportRecord::name_bytes_max) {
-    return reply.error(fmt::format("ERR the owner and the source of an import have 1 to {} bytes",
-                                   ImportRecord::name_bytes_max));
-  }
   ImportRecord record = import_record_now(state);
   if (record.owner != args[0]) {  // otherwise it is sent again
     if (record.source != args[1]) record.shared = true;
@@ -61,6 +87,8 @@ void begin_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
 
 // `args`: the owner, or nothing for any.
 void end_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
+  if (args.empty() && is_standby(state))
+    return reply.error("ERR this cluster is a standby: end that with `coterie standby promote`");
   if (!args.empty() && state.current_import != nullptr && state.current_import->owner != args[0])
     return reply.error(import_lost_error);
   state.current_import = nullptr;
@@ -104,11 +132,25 @@ bool refuse_import_step(const StateData& state, uint32_t user,
 
 void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& reply) {
   const std::string_view action = args[0];
+  const bool of_standby = begins_standby(state_, args);
+  // The control group's step was checked in the rehearsal.
+  if ((of_standby || is_standby(state_)) && !same_word(action, "status") && !fixed_chance_ &&
+      !may_manage_standby(state_, user_))
+    return reply.error("NOPERM a standby is managed only by a user who has all permissions");
   if (rehearsal_ != nullptr && (same_word(action, "begin") || same_word(action, "end")))
     rehearsal_->note_control_command(*command_by_number(import_record_number), args);
   args = args.subspan(1);
   if (same_word(action, "status") && args.empty()) return reply_import_status(state_, reply);
-  if (same_word(action, "begin") && args.size() == 3) return begin_import(state_, args, reply);
+  if (same_word(action, "begin") && args.size() == 3) {
+    if (args[0].empty() ||
+        std::max(args[0].size(), args[1].size()) > ImportRecord::name_bytes_max) {
+      return reply.error(fmt::format("ERR the owner and the source of an import have 1 to {} bytes",
+                                     ImportRecord::name_bytes_max));
+    }
+    if (!of_standby) return begin_import(state_, args, reply);
+    note_users_changed();  // blocked writers are sent away
+    return begin_standby(state_, args, reply);
+  }
   if (same_word(action, "step") && args.size() >= 3) return run_import_step(args, reply);
   if (same_word(action, "end") && args.size() <= 1) return end_import(state_, args, reply);
   reply.error(errors::syntax);
@@ -136,7 +178,8 @@ void Executor::run_import_record(std::span<const std::string_view> args, ReplyBu
 // others, each step would have to copy all tables that it touches.
 void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuilder& reply) {
   const int64_t number = parse_integer(args[1]).value_or(0);
-  const auto commands = imported_commands(command_table(), args.subspan(3), state_.feature_level);
+  const auto commands =
+      imported_commands(command_table(), args.subspan(3), state_.feature_level, is_standby(state_));
   if (number < 1 || !commands || args[2].size() > ImportRecord::position_bytes_max)
     return reply.error(errors::syntax);
   if (!import_holds_expiry(state_) || state_.current_import->owner != args[0])

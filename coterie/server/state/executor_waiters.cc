@@ -10,6 +10,7 @@
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/cancellation.h"
@@ -176,7 +177,8 @@ void Executor::push_swapped_keys() {
   swap_served_ = state_.creations.last_swap();
 }
 
-// Before any waiter is served, so that one whose user has lost its key takes nothing.
+// Before any waiter is served, so that one whose user has lost its key takes nothing. A cluster that has
+// become a standby sends away those that would write.
 void Executor::refuse_revoked_waiters() {
   std::vector<std::pair<Waiter, Reply>> refused;
   std::vector<std::string_view> args;
@@ -188,9 +190,14 @@ void Executor::refuse_revoked_waiters() {
                             waiter.session == observer->own_session});
     }
     ReplyBuilder reply(0);
-    if (refuse_command(state_, command.caller().user, *command_by_number(command.command()),
-                       waiter.db, args, DeniedRequest::Context::toplevel, reply))
+    const CommandDefinition& waiting = *command_by_number(command.command());
+    if (is_standby(state_) && waiting.kind == CommandClass::blocking && waiting.has(flag_write)) {
+      refused.emplace_back(waiter, reply_error(standby_error));
+    } else if (state_.users != nullptr &&
+               refuse_command(state_, command.caller().user, waiting, waiter.db, args,
+                              DeniedRequest::Context::toplevel, reply)) {
       refused.emplace_back(waiter, reply.take());
+    }
     return true;
   });
   if (state_.observer != nullptr) state_.observer->clear_origin();
@@ -198,7 +205,8 @@ void Executor::refuse_revoked_waiters() {
 }
 
 void Executor::serve_concerned_waiters() {
-  if (std::exchange(users_changed_, false) && state_.users != nullptr) refuse_revoked_waiters();
+  if (std::exchange(users_changed_, false) && (state_.users != nullptr || is_standby(state_)))
+    refuse_revoked_waiters();
   if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
   if (accepted_ != 0) {
     if (state_.observer != nullptr) state_.observer->clear_origin();

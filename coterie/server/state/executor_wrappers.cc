@@ -10,9 +10,9 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/budget_check.h"
-#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -336,7 +336,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     case OnceTable::Fate::fresh:
       break;
   }
-  // Not kept as the reply of this number: it can be sent again when there is room.
+  // Not kept as the reply of this number: it can be sent again to a primary, or when there is room.
+  if (refuses_writes()) return reply.error(standby_error);
   if (is_out_of_memory(state_) &&
       (needs_memory(once, args, state_.feature_level) || is_out_of_memory_for_names(state_)))
     return reply.error(out_of_memory_error(state_));
@@ -382,6 +383,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                : "of similar resources that are no longer kept one by one (see "
                                  "fence-memory): take the lock again"));
   }
+  if (refuses_writes()) return reply.error(standby_error);
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   std::optional<FenceTable> before;
   if (may_be_taken_back() && command->reach == Reach::script) before = state_.fences;

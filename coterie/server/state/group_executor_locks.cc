@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -310,6 +310,9 @@ Reply GroupExecutor::set_map(const SetMap& change) {
   if (!may_follow(state_.shard != nullptr ? *state_.shard->map : unsharded_map(), change.map))
     return reply_integer(0);
   if (state_.shard == nullptr) {
+    if (is_standby(state_))
+      return reply_error(
+          "ERR a standby cannot become sharded: promote it, or shard a new cluster first");
     if (state_.current_import != nullptr)
       return reply_error("ERR an import is under way: shard the cluster when it has ended");
     state_.shard = std::make_shared<ShardState>();

@@ -4,6 +4,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -40,7 +41,9 @@ StageOutcome read_stage(const StateData& state, const Executor& executor, const 
   const ShardState& shard = *state.shard;
   if (shard.catalog_version < stage.catalog) return StageOutcome::behind;
   // The coordinator has checked the permission for a divided command by its own catalog.
-  if (shard.retired || shard.map != nullptr || time_reset_bars_lock(state, stage.catalog) ||
+  // Only a rehearsal refuses all parts of a write to a cluster that is becoming a standby.
+  if (shard.retired || shard.map != nullptr || is_standby(state) ||
+      time_reset_bars_lock(state, stage.catalog) ||
       (stage.indivisible && shard.catalog_version > stage.catalog))
     return StageOutcome::needs_rehearsal;
   LockSet asked;

@@ -4,6 +4,8 @@
 
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/node/messages/catalog.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/format/eventual_write.h"
@@ -24,6 +26,10 @@ Outcome run_eventual(LocalCall& call) {
   // An earlier read of this connection must not see the write.
   pipeline.decide_reads(Route::read);
   if (pipeline.reads_under_way()) return Outcome::held;
+  // The write would be acknowledged now, and fail when it is applied.
+  const node::Catalog* catalog = call.services.view().catalog();
+  if (catalog != nullptr && state::is_standby(catalog->data()))
+    return call.refuse(state::standby_error);
   const Words words = call.words.subspan(1);
   const CommandDefinition& command = *call.services.commands().find(words);
   const ClientInfo& info = call.client.info();

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/hotkeys.h"
@@ -271,6 +272,11 @@ std::string persistence_section(const Facts& facts) {
   if (backups.last) {
     out.add("backup_last_time", backups.last->ms / 1'000);
     out.add("backup_last_verified_time", backups.last_verified.value_or(WallTime{}).ms / 1'000);
+  }
+  if (const auto& standby = facts.status.standby) {
+    out.add("standby_of", readable(standby->primary));
+    out.add("standby_lag_ms", standby->until ? standby->lag_ms(facts.services.now().wall) : -1);
+    out.add("standby_consistent", standby->is_consistent ? 1 : 0);
   }
   if (const node::ErasureStatus& erasure = facts.status.erasure; erasure.asked.ms > 0) {
     out.add("erase_in_progress", erasure.unfinished.empty() ? 0 : 1);

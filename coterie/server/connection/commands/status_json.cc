@@ -165,6 +165,11 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   add_protection(protections, status.node, out);
   if (status.log_time.ms > 0) out["log_time_ms"] = status.log_time.ms;
   if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;
+  if (const auto& standby = status.standby) {
+    out["standby"] = {{"primary", standby->primary},
+                      {"until_ms", standby->until.value_or(WallTime{}).ms},
+                      {"consistent", standby->is_consistent}};
+  }
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
   if (!status.group_digests.empty()) out["group_digests"] = digests_json(status.group_digests);

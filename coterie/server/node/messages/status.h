@@ -118,6 +118,17 @@ struct BackupStatus {
   std::optional<WallTime> last_verified;
 };
 
+// Of a cluster that is a standby (state/data/standby.h).
+struct StandbyStatus {
+  std::string primary;            // its cluster's id
+  std::optional<WallTime> until;  // it has all writes from before. None: no copy has ended
+  bool is_consistent = false;     // its data are those of one moment
+
+  int64_t lag_ms(WallTime now) const {
+    return until && now.ms > until->ms ? now.ms - until->ms : 0;
+  }
+};
+
 // Of the requests to erase deleted data from all disks of the cluster.
 struct ErasureStatus {
   WallTime asked = {};  // the last one; 0: there has been none
@@ -176,7 +187,8 @@ struct NodeStatus {
   std::vector<Database> databases;  // by number; empty: not known
   WallTime log_time = {};           // the latest of this node's replicas; 0: not known
   std::optional<int64_t> import_silent_ms =
-      {};  // since its last step; none: no import is unfinished
+      {};                                     // since its last step; none: no import is unfinished
+  std::optional<StandbyStatus> standby = {};  // none: the cluster takes writes
   std::vector<GroupDigest> group_digests = {};  // only filled in with `state_digest`
 };
 

@@ -30,7 +30,8 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
         !state.has(Feature::time_resets) ? " when feature level 10 is in force" : ""));
   }
   const auto& import = state.data().current_import;
-  const int64_t silent_ms = import == nullptr ? 0 : state.now_ms() - import->heard_ms;
+  const int64_t silent_ms =
+      import == nullptr || import->is_standby ? 0 : state.now_ms() - import->heard_ms;
   if (is_warning_due(silent_ms > import_silence_ms_tolerated, import_at_, now)) {
     lines.push_back(fmt::format(
         "an unfinished import has been silent for {} s. For its first hour of silence, expired "

@@ -131,6 +131,24 @@ bool Users::remove(std::string_view name) {
   return true;
 }
 
+std::optional<Users> Users::replaced_by(const Users& primary) const {
+  Users next;
+  next.resets_ = resets_;
+  next.serial_ = std::max(serial_, primary.serial_);
+  const uint32_t lock = next.serial_ + 1;
+  if (lock == Caller::confirmed) return std::nullopt;
+  for (const Slot& slot : primary.by_id_) {
+    Account account = *slot.account;
+    const Account* own = find(account.id);
+    const bool keeps_logins =
+        own != nullptr && own->name == account.name && !locks_out(own->rules, account.rules);
+    account.locked_at = keeps_logins ? own->locked_at : lock;
+    next.serial_ = std::max(next.serial_, account.locked_at);
+    next.store(std::move(account));
+  }
+  return next;
+}
+
 bool Users::was_reset_by(std::string_view label) const {
   return std::ranges::find(resets_, label) != resets_.end();
 }

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -57,6 +58,10 @@ class Users {
   // Adds the user of this name, or replaces it. Sets `id` and `locked_at`. The error is a reply.
   Result<void> put(Account account);
   bool remove(std::string_view name);  // false: there is none. REQUIRES: it is not the default user
+
+  // For a standby: the accounts of `primary`, with their ids. A login here is void if its id now belongs to
+  // another name, or its user was locked out. None: the serial numbers are used up.
+  std::optional<Users> replaced_by(const Users& primary) const;
 
   // The labels of --reset-default-user that have had their effect.
   bool was_reset_by(std::string_view label) const;

@@ -38,6 +38,7 @@ struct FollowedData {
   Libraries libraries;
   int64_t now_ms = 0;
   std::shared_ptr<StoredValues> stored_values;
+  std::vector<Keyspace> of_other_groups = {};  // no slot has keys in two of them
 };
 using FollowedCopy = std::shared_ptr<const FollowedData>;
 

@@ -34,23 +34,27 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
       {"used-bytes", target.used_bytes},
       {"limit-bytes", target.limit_bytes},
       {"time-ms", static_cast<uint64_t>(state.now_ms)}};
-  reply.map(std::size(texts) + std::size(numbers));
+  reply.map(std::size(texts) + std::size(numbers) + (record.is_standby ? 1 : 0));
+  if (record.is_standby) reply.bulk("standby-owner"), reply.bulk(record.owner);
   for (const auto& [name, text] : texts) reply.bulk(name), reply.bulk(text);
   for (const auto& [name, number] : numbers)
     reply.bulk(name), reply.integer(static_cast<int64_t>(number));
 }
 
-void follow_import(StateData& state, std::string_view owner, std::string_view source) {
+void follow_import(StateData& state, std::string_view owner, std::string_view source,
+                   bool is_standby) {
   const std::shared_ptr<const ImportRecord> old = std::exchange(state.current_import, nullptr);
   if (owner.empty()) return;
   ImportRecord copy;
   copy.owner = owner;
   copy.source = source;
   copy.step = ImportRecord::step_of_copy;
-  copy.shared =
-      keys_of_all_databases(state) > 0 && (old == nullptr || old->shared || old->source != source);
+  copy.is_standby = is_standby;
+  copy.shared = !is_standby && keys_of_all_databases(state) > 0 &&
+                (old == nullptr || old->shared || old->source != source);
   const auto fresh = std::make_shared<const ImportRecord>(std::move(copy));
-  state.current_import = old != nullptr && old->owner == owner ? old : fresh;
+  state.current_import =
+      old != nullptr && old->owner == owner && old->is_standby == is_standby ? old : fresh;
 }
 
 void set_import_shared(StateData& state, bool shared) {
@@ -74,7 +78,7 @@ bool disown_lapsed_import(StateData& state) {
 int64_t next_deadline_during_import(const StateData& state) {
   constexpr int64_t step_ms = 100;
   int64_t first_ms = state.keyspace.next_deadline_ms();
-  if (state.shard != nullptr && state.current_import->step != ImportRecord::step_of_copy)
+  if (state.shard != nullptr && state.current_import->can_lapse())
     first_ms = std::min(first_ms, state.current_import->heard_ms + ImportRecord::silence_ms_max);
   return first_ms > state.now_ms ? first_ms : state.now_ms + step_ms;
 }
@@ -94,6 +98,7 @@ void add_import_to(Digest& digest, const StateData& state) {
   for (const uint64_t number : {record.step, static_cast<uint64_t>(record.heard_ms),
                                 record.revision.value, uint64_t{record.shared}, record.failed})
     digest.add(number);
+  if (record.is_standby) digest.add(uint64_t{1});
 }
 
 void write_import(const StateData& state, snapshot::FrameWriter& frame) {
@@ -103,7 +108,7 @@ void write_import(const StateData& state, snapshot::FrameWriter& frame) {
   frame.put(record.step);
   frame.put(record.heard_ms);
   frame.put(record.revision.value);
-  frame.put(static_cast<uint8_t>(record.shared));
+  frame.put(static_cast<uint8_t>((record.shared ? 1 : 0) | (record.is_standby ? 2 : 0)));
   frame.put(record.failed);
   for (const std::string* text : {&record.owner, &record.source, &record.position, &record.failure})
     frame.put_bytes(*text);
@@ -116,15 +121,16 @@ bool read_import(StateData& state, snapshot::FrameReader& in) {
   record.step = in.get<uint64_t>();
   record.heard_ms = in.get<int64_t>();
   record.revision = Revision(in.get<uint64_t>());
-  const auto shared = in.get<uint8_t>();
-  record.shared = shared == 1;
+  const auto bits = in.get<uint8_t>();
+  record.shared = (bits & 1) != 0;
+  record.is_standby = (bits & 2) != 0;
   record.failed = in.get<uint64_t>();
   for (std::string* text : {&record.owner, &record.source, &record.position, &record.failure})
     *text = in.get_bytes();
   const size_t longest =
       std::max({record.owner.size(), record.source.size(), record.failure.size()});
-  if (!in.ok() || shared > 1 || record.heard_ms < 0 || record.heard_ms > state.now_ms ||
-      longest > ImportRecord::name_bytes_max ||
+  if (!in.ok() || bits > (state.has(Feature::standbys) ? 3 : 1) || record.heard_ms < 0 ||
+      record.heard_ms > state.now_ms || longest > ImportRecord::name_bytes_max ||
       record.position.size() > ImportRecord::position_bytes_max)
     return false;
   state.current_import = std::make_shared<const ImportRecord>(std::move(record));

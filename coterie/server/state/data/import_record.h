@@ -34,18 +34,20 @@ struct ImportRecord {
   static constexpr int64_t silence_ms_max = 3'600'000;
   static constexpr uint64_t step_of_copy = UINT64_MAX;  // a copy does not lapse by itself
 
-  std::string owner;     // the run of the importer whose steps are taken
-  std::string source;    // both in the importer's own words
-  std::string position;  // empty: there is nothing to resume
-  uint64_t step = 0;     // the owner's last one
-  int64_t heard_ms = 0;  // log time of that step
-  Revision revision;     // of the state after it
-  bool shared = false;   // the cluster may hold data that this import has not written
-  uint64_t failed = 0;   // commands that were answered with an error
-  std::string failure;   // the first of them
+  std::string owner;        // the run of the importer whose steps are taken
+  std::string source;       // both in the importer's own words
+  std::string position;     // empty: there is nothing to resume
+  uint64_t step = 0;        // the owner's last one
+  int64_t heard_ms = 0;     // log time of that step
+  Revision revision;        // of the state after it
+  bool shared = false;      // the cluster may hold data that this import has not written
+  uint64_t failed = 0;      // commands that were answered with an error
+  std::string failure;      // the first of them
+  bool is_standby = false;  // from feature level 18 on: see standby.h
 
+  bool can_lapse() const { return step != step_of_copy && !is_standby; }
   bool has_lapsed(int64_t now_ms) const {
-    return step != step_of_copy && now_ms - heard_ms >= silence_ms_max;
+    return can_lapse() && now_ms - heard_ms >= silence_ms_max;
   }
 };
 
@@ -67,7 +69,8 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
 
 // The next three are for sharded clusters, where a revision also rises without a write.
 // Sets a data group's copy. An empty `owner`: no import is under way.
-void follow_import(StateData& state, std::string_view owner, std::string_view source);
+void follow_import(StateData& state, std::string_view owner, std::string_view source,
+                   bool is_standby);
 void set_import_shared(StateData& state, bool shared);  // nothing without a record
 // True once after the import has lapsed. The data groups must then get a new catalog.
 bool disown_lapsed_import(StateData& state);

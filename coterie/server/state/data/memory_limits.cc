@@ -7,6 +7,7 @@
 
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/errors.h"
 
@@ -154,7 +155,7 @@ uint64_t bytes_to_evict(const StateData& state) {
 
 uint64_t evictable_in(const StateData& state, uint8_t db) {
   const EvictionPolicy policy = state.settings.policy();
-  if (policy == EvictionPolicy::noeviction) return 0;
+  if (policy == EvictionPolicy::noeviction || is_standby(state)) return 0;
   return only_volatile(policy) ? state.keyspace.deadlines(db).size() : state.keyspace.records(db);
 }
 
@@ -282,8 +283,9 @@ bool is_out_of_memory(const StateData& state) {
                              ? data_limit_bytes(state)
                              : own_limit_bytes(state);
   if (limit == 0 || counted_bytes(state) <= limit) return false;
-  // While keys can be evicted, the leader's next decision makes room.
-  return !can_evict(state) || bytes_on_node(state) > hard_limit_bytes(state);
+  // While keys can be evicted, the leader's next decision makes room. For a standby, its primary's does.
+  return (!can_evict(state) && !is_standby(state)) ||
+         bytes_on_node(state) > hard_limit_bytes(state);
 }
 
 bool has_outgrown(const StateData& state, uint64_t counted_before) {

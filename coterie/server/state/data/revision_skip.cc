@@ -38,9 +38,14 @@ bool is_revision_skip(const Entry& entry) {
 }
 
 void apply_revision_skip(const CommandView& command, Revision& revision) {
-  const auto floor = command.argc() == 1 ? parse_integer(command.arg(0)) : std::nullopt;
-  if (floor && *floor >= 0 && *floor <= floor_max)
-    revision = std::max(revision, Revision(static_cast<uint64_t>(*floor)));
+  if (command.argc() == 1) raise_revision(command.arg(0), revision);
+}
+
+bool raise_revision(std::string_view floor_text, Revision& revision) {
+  const auto floor = parse_integer(floor_text);
+  if (!floor || *floor < 0 || *floor > floor_max) return false;
+  revision = std::max(revision, Revision(static_cast<uint64_t>(*floor)));
+  return true;
 }
 
 }  // namespace coterie::state

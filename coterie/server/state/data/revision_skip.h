@@ -30,5 +30,7 @@ void encode_revision_skip(Revision floor, PayloadBuilder& body);
 bool is_revision_skip(const Entry& entry);
 // Never lowers `revision`. A malformed command does nothing.
 void apply_revision_skip(const CommandView& command, Revision& revision);
+// The same for its argument. False: that is malformed.
+bool raise_revision(std::string_view floor_text, Revision& revision);
 
 }  // namespace coterie::state

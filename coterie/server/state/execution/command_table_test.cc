@@ -141,7 +141,8 @@ TEST(CommandTable, EveryDataCommandHasAFunctionAndALevelThatIsKnown) {
     const bool data = command->kind == CommandClass::read || command->kind == CommandClass::write ||
                       command->kind == CommandClass::blocking;
     const bool of_search = command->feature_level == first_level_of(Feature::search);
-    const bool step = command->kind == CommandClass::internal && of_search;
+    const bool step = command->kind == CommandClass::internal &&
+                      (of_search || command->name.starts_with("standby-"));
     EXPECT_EQ(command->run != nullptr, (data && !core) || step) << command->name;
     EXPECT_EQ(command_by_number(command->number), command);
     EXPECT_EQ(find_command(command->name),

@@ -11,6 +11,11 @@
 
 namespace coterie::state {
 
+// A step may name these only in a standby cluster (standby_commands.h).
+inline constexpr uint16_t standby_catalog_number = 1294;
+inline constexpr uint16_t standby_names_number = 1295;
+inline constexpr uint16_t standby_revision_number = 1296;
+
 using ImportWords = std::span<const std::string_view>;
 
 struct ImportedCommand {
@@ -24,6 +29,7 @@ struct ImportedCommand {
 // Each is a database, a number of words, and the words. None: they are malformed.
 std::optional<std::vector<ImportedCommand>> imported_commands(const CommandTable& table,
                                                               ImportWords rest,
-                                                              uint16_t feature_level);
+                                                              uint16_t feature_level,
+                                                              bool of_standby);
 
 }  // namespace coterie::state

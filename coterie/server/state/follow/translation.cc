@@ -19,6 +19,32 @@ bool is_only_copied(const Record& old, const Record& now) {
          old.value.digest() == now.value.digest();
 }
 
+bool has_same_content(const Record& old, const Record& now) {
+  return old.deadline_ms() == now.deadline_ms() && old.value.type() == now.value.type() &&
+         old.value.digest() == now.value.digest();
+}
+
+uint64_t records_in(const FollowedData& data, uint8_t db) {
+  uint64_t records = data.keyspace.records(db);
+  for (const Keyspace& other : data.of_other_groups) records += other.records(db);
+  return records;
+}
+
+const Keyspace& holder_of(const FollowedData& data, uint8_t db, uint16_t slot) {
+  for (const Keyspace& other : data.of_other_groups) {
+    if (other.slot_size(db, slot) > 0) return other;
+  }
+  return data.keyspace;
+}
+
+uint16_t next_slot_in(const FollowedData& data, uint8_t db, uint16_t slot) {
+  return data.of_other_groups.empty() ? data.keyspace.next_used_slot(db, slot) : slot + 1;
+}
+
+const Record* find_in(const FollowedData& data, uint8_t db, const KeyPlace& place) {
+  return holder_of(data, db, data.keyspace.slot_of(place)).find(db, place, data.now_ms);
+}
+
 }  // namespace
 
 Translation::Translation(FollowedCopy held, rdb::Target target)
@@ -26,6 +52,9 @@ Translation::Translation(FollowedCopy held, rdb::Target target)
       losses_(target),
       before_(std::make_shared<FollowedData>()),
       after_(std::move(held)) {}
+
+Translation::Translation(FollowedCopy held)
+    : target_(rdb::Target::coterie()), losses_(target_), after_(std::move(held)) {}
 
 void Translation::begin_round(FollowedCopy next) {
   COTERIE_ASSERT(round_ended());
@@ -53,10 +82,10 @@ bool Translation::lacks_values() const {
 }
 
 bool Translation::write_keys(CommandWriter& out) {
-  const Keyspace &before = before_->keyspace, &after = after_->keyspace;
+  const FollowedData &before = *before_, &after = *after_;
   for (; db_ < databases; ++db_, slot_ = 0) {
-    if (after.records(db_) == 0) {
-      if (before.records(db_) == 0) continue;
+    if (records_in(after, db_) == 0) {
+      if (records_in(before, db_) == 0) continue;
       select(out);
       out.command("FLUSHDB", "ASYNC");
       losses_.flush(db_);
@@ -64,8 +93,8 @@ bool Translation::write_keys(CommandWriter& out) {
     }
     for (uint16_t old_slot = 0, new_slot = 0; slot_ < slots; at_ = {}) {
       if (!write_slot(out)) return false;
-      if (old_slot <= slot_) old_slot = before.next_used_slot(db_, slot_);
-      if (new_slot <= slot_) new_slot = after.next_used_slot(db_, slot_);
+      if (old_slot <= slot_) old_slot = next_slot_in(before, db_, slot_);
+      if (new_slot <= slot_) new_slot = next_slot_in(after, db_, slot_);
       slot_ = std::min(old_slot, new_slot);
     }
   }
@@ -73,8 +102,8 @@ bool Translation::write_keys(CommandWriter& out) {
 }
 
 bool Translation::write_slot(CommandWriter& out) {
-  const Keyspace::SlotTable *before = before_->keyspace.slot_table(db_, slot_),
-                            *after = after_->keyspace.slot_table(db_, slot_);
+  const Keyspace::SlotTable *before = holder_of(*before_, db_, slot_).slot_table(db_, slot_),
+                            *after = holder_of(*after_, db_, slot_).slot_table(db_, slot_);
   if (before == after || (before != nullptr && after != nullptr && before->shares_all_with(*after)))
     return true;
   const auto same = [](const SharedRecord& a, const SharedRecord& b) { return a.get() == b.get(); };
@@ -83,7 +112,7 @@ bool Translation::write_slot(CommandWriter& out) {
                  *now = new_one != nullptr ? new_one->get() : nullptr;
     if (!only_surveys_ && !write_key(out, old, now)) return false;
     out.budget().charge(EditWriter::work_of_edit);
-    losses_.replace_key(db_, old, now);
+    if (!target_.is_coterie()) losses_.replace_key(db_, old, now);
     return true;
   };
   const Keyspace::SlotTable none;
@@ -102,14 +131,15 @@ bool Translation::write_key(CommandWriter& out, const Record* old, const Record*
     if (old == nullptr || !is_exported(old->value.type(), target_)) return true;
     // Under other prefix rules, the key may have gone to another slot.
     if (before_->keyspace.prefix_rules() != after_->keyspace.prefix_rules() &&
-        is_held(after_->keyspace.find(db_, KeyPlace(old->key()), after_->now_ms), *after_))
+        is_held(find_in(*after_, db_, KeyPlace(old->key())), *after_))
       return true;
     select(out);
     return out.command("UNLINK", old->key()), true;
   }
   const std::string_view key = now->key();
   if (value_ == nullptr && is_held(old, *before_)) {
-    if (is_only_copied(*old, *now)) return true;
+    if (target_.is_coterie() ? has_same_content(*old, *now) : is_only_copied(*old, *now))
+      return true;
     value_ = value_delta(key, old->value, now->value, target_);
   }
   select(out);

@@ -18,6 +18,8 @@ class Translation {
   // `held`: what the follower has. A round has begun that writes nothing, and finds its losses.
   // REQUIRES: the target has all commands of Redis 7.0
   Translation(FollowedCopy held, rdb::Target target);
+  // For a standby cluster, which loses nothing, and gives its keys revisions of its own. No round has begun.
+  explicit Translation(FollowedCopy held);
 
   void begin_round(FollowedCopy next);  // REQUIRES: round_ended()
   bool round_ended() const { return before_ == nullptr; }

@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -35,9 +36,60 @@ struct Catalog {
   std::string import_owner, import_source;  // empty: no import is under way
   Payload voided_numbers = {};
   Payload indexes = {};
+  bool is_standby = false;
 
   static constexpr size_t wire_fields_min = 5;
 };
+
+struct StandbyCatalog {
+  struct Limit {
+    std::string user;
+    int64_t connections_max = 0, request_rate = 0;
+    std::string from;
+    bool order_per_group = false;
+  };
+
+  std::string users;
+  std::vector<Limit> limits;
+  std::vector<std::string> settings;  // as in a Catalog
+  std::vector<Quota> quotas;
+  Payload indexes;
+};
+
+constexpr int64_t ClusterSettings::*settings_of_each_cluster[] = {nullptr,  // the preferred zone
+                                                                  &ClusterSettings::maxmemory,
+                                                                  &ClusterSettings::memory_credit,
+                                                                  &ClusterSettings::once_memory,
+                                                                  &ClusterSettings::fence_memory,
+                                                                  &ClusterSettings::view_memory};
+
+bool install_limits(StateData& state, const std::vector<StandbyCatalog::Limit>& limits) {
+  UserLimits table;
+  for (const StandbyCatalog::Limit& one : limits) {
+    const std::string connections = std::to_string(one.connections_max),
+                      rate = std::to_string(one.request_rate);
+    const std::string_view options[] = {
+        "CONNECTIONS", connections, "RATE",  rate,
+        "FROM",        one.from,    "ORDER", one.order_per_group ? "GROUP" : "STRICT"};
+    const Result<UserLimit> limit = changed_limit({}, options, state.feature_level);
+    if (!limit || *limit == UserLimit() || one.user.empty() ||
+        one.user.size() > UserLimits::name_bytes_max || limits.size() > UserLimits::count_max)
+      return false;
+    table.by_name.emplace(one.user, *limit);
+  }
+  state.user_limits =
+      limits.empty() ? nullptr : std::make_shared<const UserLimits>(std::move(table));
+  return true;
+}
+
+bool mirror_users(StateData& state, const std::string& encoded) {
+  if (encoded.empty() && state.users == nullptr) return true;
+  const Result<Users> primary = encoded.empty() ? Users::initial() : Users::decode(encoded);
+  const Users& own = state.users != nullptr ? *state.users : Users::initial();
+  std::optional<Users> next = primary ? own.replaced_by(*primary) : std::nullopt;
+  if (next) state.users = std::make_shared<const Users>(*std::move(next));
+  return next.has_value();
+}
 
 bool install_users(StateData& state, const std::string& encoded) {
   if (encoded.empty()) return true;
@@ -101,6 +153,7 @@ Payload encode_catalog(const StateData& control) {
   if (import_holds_expiry(control)) {
     catalog.import_owner = control.current_import->owner;
     catalog.import_source = control.current_import->source;
+    catalog.is_standby = control.current_import->is_standby;
   }
   catalog.voided_numbers = control.shard->voided_numbers;
   catalog.indexes = encode_indexes(control.keyspace);
@@ -116,7 +169,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
     state.settings.time_resets.asked = catalog->time_resets_asked;
     state.settings.time_resets.catalog = catalog->time_resets_catalog;
   }
-  follow_import(state, catalog->import_owner, catalog->import_source);
+  follow_import(state, catalog->import_owner, catalog->import_source, catalog->is_standby);
   ShardState& shard = shard_for_write(state);
   shard.maxmemory_of_cluster = static_cast<uint64_t>(state.settings.maxmemory);
   share_maxmemory(state);
@@ -130,6 +183,34 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (state.has(Feature::true_estimate) && std::ranges::count(words, "memory-credit") == 0)
     grant_memory_credit(state);
   return true;
+}
+
+Payload encode_standby_catalog(const StateData& primary) {
+  StandbyCatalog catalog;
+  if (primary.users != nullptr) catalog.users = primary.users->encode();
+  if (primary.user_limits != nullptr) {
+    for (const auto& [user, limit] : primary.user_limits->by_name) {
+      catalog.limits.push_back({user, limit.connections_max, limit.request_rate, limit.from.text(),
+                                limit.order_per_group});
+    }
+  }
+  for (const ClusterSetting& setting : cluster_setting_table()) {
+    if (std::ranges::count(settings_of_each_cluster, setting.field) > 0) continue;
+    catalog.settings.emplace_back(setting.name);
+    catalog.settings.push_back(setting.print(primary.settings));
+  }
+  if (primary.quotas != nullptr) catalog.quotas = primary.quotas->all;
+  catalog.indexes = encode_indexes(primary.keyspace);
+  return to_wire(catalog);
+}
+
+bool install_standby_catalog(StateData& standby, const Payload& contents) {
+  const Result<StandbyCatalog> catalog = from_wire<StandbyCatalog>(contents);
+  if (!catalog) return false;
+  const std::vector<std::string_view> words(catalog->settings.begin(), catalog->settings.end());
+  return standby.settings.set(words, standby.feature_level) &&
+         mirror_users(standby, catalog->users) && install_limits(standby, catalog->limits) &&
+         adopt_quotas(standby, catalog->quotas) && install_indexes(standby, catalog->indexes);
 }
 
 }  // namespace coterie::state

@@ -206,7 +206,8 @@ void Scope::add_import(const CommandTable& table, std::span<const std::string_vi
   needs_transaction = true;
   names.emplace_back("import");
   if (!same_word(args[0], "step") || args.size() < words_before_commands) return;
-  const auto commands = imported_commands(table, args.subspan(words_before_commands), UINT16_MAX);
+  const auto commands =
+      imported_commands(table, args.subspan(words_before_commands), UINT16_MAX, true);
   for (size_t i = 0; commands && i < commands->size(); ++i) {
     const ImportedCommand& one = (*commands)[i];
     if (one.command != nullptr) add(table, *one.command, one.args(), 1);
