@@ -29,21 +29,40 @@ Result<void> check_entry(NodeReader& reader, GroupId group, const LogPosition& k
 }
 
 // Two entries of one term are of one history. Otherwise the earlier one is read again.
-Result<void> follow_on(NodeReader& reader, GroupId group, const Piece& piece, UnwrittenLog& log) {
-  const Index before = log.last.index;
-  COTERIE_CHECK(each_entry(piece.data, [&](const Entry& entry) -> Result<bool> {
-    if (entry.index != log.last.index.next())
+Result<void> follow_on(NodeReader& reader, GroupId group, const Piece& piece, LogPosition& last) {
+  const Index before = last.index;
+  return each_entry(piece.data, [&](const Entry& entry) -> Result<bool> {
+    if (entry.index != last.index.next())
       return fail(Fault::corrupt, reader.address() + ": its entries are out of order");
-    if (before && log.last.index == before && entry.term != log.last.term)
-      COTERIE_CHECK(check_entry(reader, group, log.last));
-    log.last = LogPosition::of(entry);
+    if (before && last.index == before && entry.term != last.term)
+      COTERIE_CHECK(check_entry(reader, group, last));
+    last = LogPosition::of(entry);
     return true;
-  }));
-  log.add(piece);
-  return {};
+  });
+}
+
+bool is_same_group(const node::GroupPosition& end, ClusterId identity) {
+  return end.group == state::control_group || identity == end.identity;
 }
 
 }  // namespace
+
+Result<void> check_group_history(const node::GroupPosition& end, const node::GroupPosition& goal) {
+  if (!is_same_group(end, goal.identity) ||
+      (goal.position.index <= end.position.index && goal.position.term > end.position.term))
+    return other_history(end.group);
+  return {};
+}
+
+Result<Piece> read_group_piece(NodeReader& reader, const node::GroupPosition& end, Index last,
+                               LogPosition& reached) {
+  COTERIE_TRY(piece, reader.group_log(end.group, reached.index.next(), last));
+  if (!is_same_group(end, piece.about.cluster)) return other_history(end.group);
+  if (piece.data.empty())
+    return fail(Fault::timed_out, fmt::format("group {} has changed its leader", end.group));
+  COTERIE_CHECK(follow_on(reader, end.group, piece, reached));
+  return piece;
+}
 
 void UnwrittenLog::add(const Piece& piece, size_t skipped_bytes) {
   if (piece.data.size() == skipped_bytes) return;
@@ -98,23 +117,15 @@ Result<void> GroupShipper::ship(NodeReader& reader, const node::GroupPosition& g
   const GroupId group = goal.group;
   node::GroupPosition& end =
       ends_.try_emplace(group, node::GroupPosition{group, goal.identity}).first->second;
-  const auto is_same_group = [&](ClusterId identity) {
-    return group == state::control_group || identity == end.identity;
-  };
+  COTERIE_CHECK(check_group_history(end, goal));
   Index last = goal.position.index;
-  if (!is_same_group(goal.identity) ||
-      (last <= end.position.index && goal.position.term > end.position.term))
-    return other_history(group);
   UnwrittenLog log{end.position};
   while (log.last.index < last) {
     if (log.bytes >= segment_bytes_) COTERIE_CHECK(write(log, end, {}));
     is_reading_ = true;
-    COTERIE_TRY(piece, reader.group_log(group, log.last.index.next(), last));
-    if (!is_same_group(piece.about.cluster)) return other_history(group);
-    if (piece.data.empty())
-      return fail(Fault::timed_out, fmt::format("group {} has changed its leader", group));
+    COTERIE_TRY(piece, read_group_piece(reader, end, last, log.last));
     if (last == end_of_any_log) last = piece.about.position.index;
-    COTERIE_CHECK(follow_on(reader, group, piece, log));
+    log.add(piece);
     is_reading_ = false;
   }
   return write(log, end, point);

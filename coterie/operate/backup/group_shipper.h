@@ -25,6 +25,13 @@ struct UnwrittenLog {
                                  const store::Keyring* keys) const;
 };
 
+// Fault::not_found: `goal` is not in the history that leads to `end`.
+Result<void> check_group_history(const node::GroupPosition& end, const node::GroupPosition& goal);
+// Reads some of the entries after `reached`, up to `last`, and moves `reached` behind them. `end` names the
+// group. Fault::not_found: as above, or the group has dropped them.
+Result<Piece> read_group_piece(NodeReader& reader, const node::GroupPosition& end, Index last,
+                               LogPosition& reached);
+
 class GroupShipper {
  public:
   struct Stored {

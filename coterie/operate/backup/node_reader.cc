@@ -98,6 +98,11 @@ Result<void> NodeReader::announce_continuous() {
   return {};
 }
 
+Result<resp::Value> NodeReader::ask(std::span<const std::string_view> words) {
+  COTERIE_CHECK(send({words.begin(), words.end()}));
+  return any_reply(piece_patience);
+}
+
 Result<void> NodeReader::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
 
 Result<Piece> NodeReader::receive() {

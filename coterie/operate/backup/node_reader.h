@@ -67,6 +67,7 @@ class NodeReader {
   Result<void> ask_next();
   Result<Piece> receive();
 
+  Result<resp::Value> ask(std::span<const std::string_view> words);  // an error reply is a value
   // Stores the time in the cluster. Fault::refused also if is_below_feature_level().
   Result<void> record(bool verified, int64_t until_ms);
 

@@ -1,11 +1,16 @@
 // See scratch_values.h.
 #include "coterie/operate/backup/scratch_values.h"
 
+#include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <fcntl.h>
 #include <sysexits.h>
@@ -19,28 +24,43 @@ namespace coterie::backup {
 
 namespace {
 
-// A place has the upper half of the offset, plus one, as its file.
+// At most an eighth more than `bytes`, so that a record often fits where an older one was.
+uint64_t room_for_record(uint32_t bytes) {
+  const uint64_t unit = std::max<uint64_t>(std::bit_floor(bytes) / 8, 1);
+  return (bytes + unit - 1) / unit * unit;
+}
+
+// A place has the upper half of the offset, plus one, as its file. Places are used again, because the follower
+// of a standby keeps its file for months.
 class ScratchFile final : public state::ValueStorage {
  public:
   bool write(state::StoredValue& value, std::string_view content) override {
     if (!file_.is_open()) create();
+    const auto bytes = static_cast<uint32_t>(overhead_bytes_ + content.size());
+    uint64_t offset = take_room(room_for_record(bytes));
     PayloadBuilder record;
     const store::IndexEntry entry =
-        format_.encode(record, static_cast<uint32_t>(size_), {}, content);
-    value.place = {static_cast<uint32_t>(size_ >> 32) + 1, entry.offset, entry.bytes};
+        format_.encode(record, static_cast<uint32_t>(offset), {}, content);
+    value.place = {static_cast<uint32_t>(offset >> 32) + 1, entry.offset, entry.bytes};
     value.is_missing = false;
     for (std::string_view rest = record.view(); !rest.empty();) {
-      const ssize_t written = ::write(file_.fd(), rest.data(), rest.size());
+      const ssize_t written =
+          ::pwrite(file_.fd(), rest.data(), rest.size(), static_cast<off_t>(offset));
       if (written <= 0) give_up(errno);
       rest.remove_prefix(static_cast<size_t>(written));
+      offset += static_cast<size_t>(written);
     }
-    size_ += entry.bytes;
     return true;
+  }
+
+  void forget(const state::StoredValue& value) override {
+    if (value.is_missing || value.place.file == 0) return;
+    free_[room_for_record(value.place.bytes)].push_back(offset_of(value.place));
   }
 
   bool try_load(state::StoredValue& value) override {
     const state::FilePlace& place = value.place;
-    const auto offset = static_cast<off_t>(uint64_t{place.file - 1} << 32 | place.offset);
+    const auto offset = static_cast<off_t>(offset_of(place));
     PayloadBuilder bytes(place.bytes);
     if (::pread(file_.fd(), bytes.extend(place.bytes), place.bytes, offset) != place.bytes)
       return false;
@@ -53,6 +73,18 @@ class ScratchFile final : public state::ValueStorage {
   }
 
  private:
+  static uint64_t offset_of(const state::FilePlace& place) {
+    return uint64_t{place.file - 1} << 32 | place.offset;
+  }
+
+  uint64_t take_room(uint64_t bytes) {
+    std::vector<uint64_t>& unused = free_[bytes];
+    if (unused.empty()) return std::exchange(size_, size_ + bytes);
+    const uint64_t offset = unused.back();
+    unused.pop_back();
+    return offset;
+  }
+
   void create() {
     if (const char* given = std::getenv("TMPDIR"); given != nullptr && *given != 0)
       directory_ = given;
@@ -64,6 +96,8 @@ class ScratchFile final : public state::ValueStorage {
     store::KeyBytes master;
     cryptography.fill_random(master);
     format_.key = store::Keyring(cryptography, master, {}).make_key(path);
+    PayloadBuilder empty;
+    overhead_bytes_ = format_.encode(empty, 0, {}, {}).bytes;
   }
 
   [[noreturn]] void give_up(int error) const {
@@ -78,7 +112,8 @@ class ScratchFile final : public state::ValueStorage {
   std::string directory_ = "/var/tmp";
   os::Descriptor file_;
   store::ValueFormat format_;
-  uint64_t size_ = 0;
+  uint64_t size_ = 0, overhead_bytes_ = 0;          // of the file, and of each record
+  std::map<uint64_t, std::vector<uint64_t>> free_;  // offsets, by room_for_record()
 };
 
 }  // namespace

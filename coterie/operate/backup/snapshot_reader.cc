@@ -65,6 +65,24 @@ Result<void> GroupSnapshots::finish() const {
   return fail(Fault::corrupt, "some of the cluster's groups are missing");
 }
 
+Result<void> SnapshotData::feed(std::string_view data) {
+  if (!loader_ && !groups_ && data.starts_with(node::groups_magic)) groups_.emplace(taker_);
+  if (groups_) return groups_->feed(data);
+  if (!loader_) loader_.emplace(state::SnapshotLoader::Keep::all, scratch_values());
+  return loader_->feed(data);
+}
+
+Result<void> SnapshotData::finish(const LogPosition& position, uint64_t digest) {
+  if (groups_) return groups_->finish();
+  if (!loader_) return fail(Fault::corrupt, "it holds no data");
+  COTERIE_TRY(state, loader_->finish());
+  if (!state.applied() || state.applied() != position.index ||
+      state.applied_term() != position.term)
+    return fail(Fault::corrupt, "it holds the state at another entry than its header says");
+  COTERIE_CHECK(compare_digest(state, digest));
+  return taker_.take(state::control_group, std::move(state));
+}
+
 Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& reading,
                            uint64_t total_bytes, GroupTaker& taker) {
   PartReader part(in);
@@ -73,23 +91,13 @@ Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& readin
     return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
   header.master_key = part.master_key();
   COTERIE_CHECK(taker.begin(header));
-  state::SnapshotLoader loader(state::SnapshotLoader::Keep::all, scratch_values());
-  std::optional<GroupSnapshots> groups;
-  for (bool first = true;; first = false) {
+  SnapshotData data(taker);
+  for (;;) {
     COTERIE_TRY(frame, part.next());
-    if (!frame) break;
-    if (first && frame->bytes.starts_with(node::groups_magic)) groups.emplace(taker);
-    if (frame->kind == FrameKind::data)
-      COTERIE_CHECK(groups ? groups->feed(frame->bytes) : loader.feed(frame->bytes));
+    if (!frame) return data.finish(header.position, part.digest());
+    if (frame->kind == FrameKind::data) COTERIE_CHECK(data.feed(frame->bytes));
     reading.progress(part.stored_bytes(), total_bytes);
   }
-  if (groups) return groups->finish();
-  COTERIE_TRY(state, loader.finish());
-  if (!state.applied() || state.applied() != header.position.index ||
-      state.applied_term() != header.position.term)
-    return fail(Fault::corrupt, "it holds the state at another entry than its header says");
-  COTERIE_CHECK(compare_digest(state, part.digest()));
-  return taker.take(state::control_group, std::move(state));
 }
 
 Result<bool> is_snapshot_of_groups(object_store::ObjectStore& store, const std::string& chain,

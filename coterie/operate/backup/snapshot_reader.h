@@ -37,6 +37,20 @@ class GroupSnapshots {
   std::optional<state::SnapshotLoader> loader_;
 };
 
+// The data of any snapshot, piece by piece.
+class SnapshotData {
+ public:
+  explicit SnapshotData(GroupTaker& taker) : taker_(taker) {}
+  Result<void> feed(std::string_view data);
+  // `position` and `digest`: what the node has said of the snapshot.
+  Result<void> finish(const LogPosition& position, uint64_t digest);
+
+ private:
+  GroupTaker& taker_;
+  std::optional<state::SnapshotLoader> loader_;  // at most one of the two
+  std::optional<GroupSnapshots> groups_;
+};
+
 // Each state has been compared with the digest that its node has recorded.
 Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& reading,
                            uint64_t total_bytes, GroupTaker& taker);
