@@ -40,6 +40,7 @@ int manage_service(Arguments arguments);
 int back_up(Arguments arguments);
 int restore(Arguments arguments);
 int import_data(Arguments arguments);
+int manage_standby(Arguments arguments);
 int export_data(Arguments arguments);
 int pipe_data(Arguments arguments);
 int run_mapreduce(Arguments arguments);

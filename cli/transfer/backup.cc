@@ -12,7 +12,6 @@
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
 #include "coterie/base/text/readable.h"
-#include "coterie/base/text/written_number.h"
 #include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/operate/backup/stream.h"
@@ -22,8 +21,6 @@ namespace coterie::cli {
 namespace {
 
 constexpr std::string_view backup_command = "coterie backup";
-
-backup::Requests backup_requests;
 
 struct BackupWishes {
   std::string to, without_groups, retain, new_chain_after = "7d", interval = "1s", patience = "30s";
@@ -58,14 +55,6 @@ void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
       "S3 takes its settings and credentials from where the tools of AWS take them, such as "
       "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.\n"
       "SIGHUP makes --continuous read its key again.");
-}
-
-Result<Duration> positive_duration(std::string_view flag, const std::string& text) {
-  const Result<Duration> duration = read_duration(text);
-  if (duration && duration->ms() > 0) return duration;
-  return fail(
-      Fault::invalid,
-      fmt::format("{}: {}", flag, duration ? "it must be 1ms or more" : duration.error().message));
 }
 
 Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWishes& wishes) {
@@ -122,14 +111,10 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
   return options;
 }
 
-// A second signal to stop ends the process at once.
 void catch_backup_signals() {
+  catch_stop_signals();
   struct sigaction action {};
-  action.sa_handler = [](int) { backup_requests.stop = true; };
-  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-  ::sigaction(SIGTERM, &action, nullptr);
-  ::sigaction(SIGINT, &action, nullptr);
-  action.sa_handler = [](int) { backup_requests.reload = true; };
+  action.sa_handler = [](int) { stop_requests.reload = true; };
   action.sa_flags = SA_RESTART;
   ::sigaction(SIGHUP, &action, nullptr);
 }
@@ -262,7 +247,7 @@ int back_up(Arguments arguments) {
   const auto keys = key_flags.read();
   if (!keys) return report_failure(backup_command, keys.error(), json_errors);
   options->keys = *keys;
-  backup::ClusterSource source(*urls, &backup_requests);
+  backup::ClusterSource source(*urls, &stop_requests);
   if (wishes.continuous) {
     catch_backup_signals();
     if (key_flags.can_read_again()) options->read_keys = [&key_flags] { return key_flags.read(); };

@@ -2,6 +2,7 @@
 #include "cli/transfer/backup_flags.h"
 
 #include <algorithm>
+#include <csignal>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -9,6 +10,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/server/encryption/key_source.h"
 #include "coterie/server/state/text/numbers.h"
@@ -100,6 +102,24 @@ boost::json::array left_out_json(const backup::PartHeader& header) {
   boost::json::array groups;
   for (const GroupId group : header.left_out) groups.emplace_back(group.value);
   return groups;
+}
+
+Result<Duration> positive_duration(std::string_view flag, const std::string& text) {
+  const Result<Duration> duration = read_duration(text);
+  if (duration && duration->ms() > 0) return duration;
+  return fail(
+      Fault::invalid,
+      fmt::format("{}: {}", flag, duration ? "it must be 1ms or more" : duration.error().message));
+}
+
+backup::Requests stop_requests;
+
+void catch_stop_signals() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { stop_requests.stop = true; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  ::sigaction(SIGTERM, &action, nullptr);
+  ::sigaction(SIGINT, &action, nullptr);
 }
 
 int wrong_backup_flags(std::string_view who, const std::string& mistake, bool json) {

@@ -1,5 +1,5 @@
-// What `coterie backup` and `coterie restore` have in common: the flags that name a backup and its
-// key, and how they show progress.
+// What `coterie backup`, `restore` and `standby` have in common: the flags that name a backup and its
+// key, and how they show progress and stop.
 #pragma once
 
 #include <memory>
@@ -11,6 +11,7 @@
 
 #include "cli/common/flags.h"
 #include "cli/operate/progress.h"
+#include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/replay.h"
 
 namespace coterie::cli {
@@ -45,6 +46,12 @@ Result<backup::Replayed> load_stream(const std::string& from, const backup::Read
 
 // Both outlive the result.
 backup::Reading reading_with(const store::Keyring* keys, Progress& progress);
+
+Result<Duration> positive_duration(std::string_view flag, const std::string& text);
+
+// After catch_stop_signals(), SIGTERM and SIGINT set `stop`. A second one ends the process at once.
+extern backup::Requests stop_requests;
+void catch_stop_signals();
 
 // Prints the mistake, and returns exit_usage.
 int wrong_backup_flags(std::string_view who, const std::string& mistake, bool json);

@@ -43,7 +43,7 @@ cluster_bugs_test(backup_mutants_test SOURCES backup_mutants_test.cc USES coteri
 # Those that a unit test finds. The tests of these modules are linked into one program, which takes its bug from the environment.
 add_executable(shard_tests_with_bugs bug_from_environment.cc)
 coterie_test_helper(shard_tests_with_bugs)
-foreach(module shard state backup node log journal distance blocks)
+foreach(module shard state backup standby node log journal distance blocks)
   target_sources(shard_tests_with_bugs PRIVATE $<TARGET_OBJECTS:${module}_test>)
   target_link_libraries(shard_tests_with_bugs PRIVATE $<TARGET_PROPERTY:${module}_test,LINK_LIBRARIES>)
 endforeach()
@@ -53,6 +53,7 @@ if(COTERIE_MUTANTS)
   include(journal_bugs.cmake)
   include(link_bugs.cmake)
   include(distance_bugs.cmake)
+  include(standby_bugs.cmake)
 endif()
 
 # Those that the model of a following Redis finds.

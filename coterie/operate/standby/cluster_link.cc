@@ -1,0 +1,139 @@
+// See cluster_link.h.
+#include "coterie/operate/standby/cluster_link.h"
+
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/text/readable.h"
+#include "coterie/operate/import/connection.h"
+#include "coterie/operate/import/values.h"
+
+namespace coterie::standby {
+
+namespace {
+
+constexpr Duration retry_pause = milliseconds(100);
+constexpr Duration members_interval = seconds(60);
+
+Role role_in(const resp::Value& reply) {
+  std::map<std::string, resp::Value> fields;
+  for (size_t i = 0; i + 1 < reply.elements.size(); i += 2)
+    fields[reply.elements[i].text] = reply.elements[i + 1];
+  Role role;
+  role.is_empty =
+      fields["keys"].integer + fields["libraries"].integer == 0 && fields["source"].text.empty();
+  role.time_ms = fields["time-ms"].integer;
+  if (!fields.contains("standby-owner")) return role;
+  role.primary = fields["source"].text;
+  role.owner = fields["standby-owner"].text;
+  role.position = state::StandbyPosition::parse(fields["position"].text);
+  if (fields["failed"].integer > 0) role.position.is_consistent = false;
+  return role;
+}
+
+}  // namespace
+
+tl::unexpected<Error> ClusterLink::named(const Error& error) const {
+  return fail(error.fault, fmt::format("{}: {}", name_, error.message));
+}
+
+Result<backup::NodeReader*> ClusterLink::connect() {
+  if (node_ && source_.now() >= learn_at_) nodes_.learn_members(node_->route, node_->reader);
+  if (!node_) {
+    Result<backup::ReachedNode> reached = nodes_.connect();
+    if (!reached && reached.error().fault == Fault::invalid)
+      return named({Fault::refused, "another cluster answers at all of its addresses"});
+    if (!reached) {
+      const bool is_refused = reached.error().fault == Fault::refused;
+      return named({is_refused ? Fault::refused : Fault::timed_out, reached.error().message});
+    }
+    node_ = *std::move(reached);
+  }
+  if (source_.now() >= learn_at_) learn_at_ = source_.now() + members_interval;
+  return &node_->reader;
+}
+
+void ClusterLink::disconnect() {
+  if (node_) nodes_.leave(node_->route);
+  node_.reset();
+}
+
+Result<resp::Value> ClusterLink::ask_once(std::span<const std::string_view> words) {
+  COTERIE_TRY(reader, connect());
+  Result<resp::Value> reply = reader->ask(words);
+  if (reply && !reply->is_error()) return reply;
+  Error error = reply ? Error{Fault::refused, readable(reply->text, 400)} : reply.error();
+  // A copy of the primary's users can end this connection's login.
+  if (importer::is_temporary(error.message) || error.message.starts_with("NOAUTH"))
+    error.fault = Fault::timed_out;
+  if (error.message.starts_with("IMPORTLOST")) error.fault = Fault::not_found;
+  if (error.message.starts_with("OOM")) error.fault = Fault::no_space;
+  if (error.message.starts_with("ERR syntax error"))
+    error.message = "it needs feature level 18: upgrade all nodes, and do not hold the level back";
+  if (error.fault == Fault::timed_out || reader->failed()) disconnect();
+  return named(error);
+}
+
+Result<resp::Value> ClusterLink::ask(std::span<const std::string_view> words) {
+  for (const Instant deadline = source_.now() + patience_;; source_.wait(retry_pause)) {
+    Result<resp::Value> reply = ask_once(words);
+    if (reply || reply.error().fault != Fault::timed_out || source_.now() >= deadline ||
+        source_.stopping())
+      return reply;
+  }
+}
+
+Result<Role> ClusterLink::role() {
+  const std::string_view words[] = {"COTERIE", "IMPORT", "STATUS"};
+  COTERIE_TRY(reply, ask(words));
+  return role_in(reply);
+}
+
+Result<Role> ClusterLink::begin(const std::string& primary, std::string_view owner_prefix,
+                                std::string_view how) {
+  owner_ = fmt::format("{}{:08x}{:08x}", owner_prefix, source_.random(), source_.random());
+  step_ = 0;
+  added_.clear();
+  added_bytes_ = 0;
+  const std::string_view words[] = {"COTERIE", "IMPORT", "BEGIN", owner_, primary, how};
+  COTERIE_TRY(reply, ask(words));
+  return role_in(reply);
+}
+
+Result<Role> ClusterLink::become_standby_of(const std::string& primary,
+                                            std::string_view owner_prefix) {
+  return begin(primary, owner_prefix, "STANDBY");
+}
+
+Result<Role> ClusterLink::take_over(const std::string& primary, std::string_view owner_prefix) {
+  return begin(primary, owner_prefix, "FOLLOW");
+}
+
+void ClusterLink::add(uint8_t db, std::span<const std::string_view> words) {
+  added_.push_back(std::to_string(db));
+  added_.push_back(std::to_string(words.size()));
+  added_.insert(added_.end(), words.begin(), words.end());
+  added_bytes_ += importer::request_bytes(words);
+}
+
+Result<void> ClusterLink::commit(const state::StandbyPosition& position) {
+  const std::vector<std::string> commands = std::exchange(added_, {});
+  added_bytes_ = 0;
+  const std::string number = std::to_string(++step_), text = position.text();
+  std::vector<std::string_view> words{"COTERIE", "IMPORT", "STEP", owner_, number, text};
+  words.insert(words.end(), commands.begin(), commands.end());
+  COTERIE_TRY(reply, ask(words));
+  if (reply.elements.size() != 2) return named({Fault::corrupt, "its reply is not that of a step"});
+  if (reply.elements[0].integer == 0) return {};
+  return named({Fault::corrupt, "a command has failed: " + readable(reply.elements[1].text, 512)});
+}
+
+Result<void> ClusterLink::end() {
+  const std::string_view words[] = {"COTERIE", "IMPORT", "END", owner_};
+  COTERIE_CHECK(ask(words));
+  return {};
+}
+
+}  // namespace coterie::standby

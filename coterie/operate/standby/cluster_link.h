@@ -1,0 +1,79 @@
+// The connection to a primary or a standby, and this program's side of COTERIE IMPORT there
+// (docs/formats/import.md#a-standby). All of its requests may be repeated, so it sends them again through
+// another node until its patience ends. It never turns to another cluster.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/operate/backup/node_finder.h"
+#include "coterie/server/state/data/standby.h"
+
+namespace coterie::standby {
+
+struct Role {
+  std::string primary;  // the id of the cluster whose standby it is. Empty: it takes writes
+  std::string owner;
+  state::StandbyPosition position;
+  bool is_empty = false;  // it has no keys, no functions and no unfinished import
+  int64_t time_ms = 0;    // its log time
+
+  bool is_standby() const { return !primary.empty(); }
+};
+
+// An owner whose name begins with this has stopped a primary's writers for a planned switch.
+inline constexpr std::string_view switch_owner_prefix = "switch-";
+
+// Errors begin with the name. Fault::timed_out: it may work later. Fault::refused: the login or a permission
+// is wrong. Fault::not_found: another owner has taken over, or the cluster is not that standby any more.
+class ClusterLink {
+ public:
+  // `name`: "the primary" or "the standby". `source` outlives the link.
+  ClusterLink(std::string name, backup::Source& source, Duration patience)
+      : name_(std::move(name)), source_(source), nodes_(source), patience_(patience) {}
+
+  // Tries each node once, unless it is connected. The reader is valid until disconnect() or a request.
+  Result<backup::NodeReader*> connect();
+  void disconnect();
+  bool is_connected() const { return node_.has_value(); }
+  std::string cluster() const { return nodes_.cluster().text(); }  // REQUIRES: it was connected
+  backup::Source& source() const { return source_; }
+  Duration patience() const { return patience_; }
+  tl::unexpected<Error> named(const Error& error) const;
+
+  Result<Role> role();
+  // Both make this link the owner, under a new name. The second fails unless the cluster is that standby.
+  Result<Role> become_standby_of(const std::string& primary, std::string_view owner_prefix);
+  Result<Role> take_over(const std::string& primary, std::string_view owner_prefix);
+  const std::string& owner() const { return owner_; }
+
+  // The rest REQUIRES: it is the owner
+  void add(uint8_t db, std::span<const std::string_view> words);  // to the next step
+  size_t added_bytes() const { return added_bytes_; }
+  // Executes what was added, all at once. Fault::corrupt: a command has failed.
+  Result<void> commit(const state::StandbyPosition& position);
+  Result<void> end();  // the cluster takes writes again
+
+ private:
+  Result<Role> begin(const std::string& primary, std::string_view owner_prefix,
+                     std::string_view how);
+  Result<resp::Value> ask(std::span<const std::string_view> words);
+  Result<resp::Value> ask_once(std::span<const std::string_view> words);
+
+  std::string name_;
+  backup::Source& source_;
+  backup::NodeFinder nodes_;
+  Duration patience_;
+  std::optional<backup::ReachedNode> node_;
+  Instant learn_at_;
+  std::string owner_;
+  uint64_t step_ = 0;
+  std::vector<std::string> added_;
+  size_t added_bytes_ = 0;
+};
+
+}  // namespace coterie::standby

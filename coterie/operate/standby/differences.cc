@@ -1,0 +1,149 @@
+// See differences.h.
+#include "coterie/operate/standby/differences.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/text/readable.h"
+#include "coterie/operate/import/values.h"
+#include "coterie/server/resp/value.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/catalog.h"
+#include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::standby {
+
+namespace {
+
+using Words = std::vector<std::string_view>;
+
+constexpr size_t work_at_a_time = 256u << 10;
+
+std::vector<state::Feed> feeds_of(const Groups& groups) {
+  const auto& feeds = groups.at(state::control_group).data().feeds;
+  return feeds != nullptr ? feeds->all : std::vector<state::Feed>();
+}
+
+// Without the streams of feeds, which each cluster writes for itself. Its time is 0, so a key stays until the
+// primary removes it.
+state::FollowedCopy frozen_copy_of(const Groups& groups) {
+  state::FollowedData data;
+  const std::vector<state::Feed> feeds = feeds_of(groups);
+  for (const auto& [group, state] : groups) {
+    const state::StateData& own = state.data();
+    state::Keyspace keys = own.keyspace;
+    for (const state::Feed& feed : feeds)
+      keys.erase(feed.db, state::KeyPlace(feed.name), own.now_ms);
+    keys.release_deadlines();
+    if (group == state::control_group) {
+      data.keyspace = std::move(keys);
+      data.libraries = own.libraries;
+    } else {
+      data.of_other_groups.push_back(std::move(keys));
+    }
+  }
+  return std::make_shared<const state::FollowedData>(std::move(data));
+}
+
+const state::Feed* with_same_rule(const std::vector<state::Feed>& feeds, const state::Feed& feed) {
+  const auto found = std::ranges::find_if(feeds, [&](const state::Feed& one) {
+    return one.db == feed.db && one.name == feed.name && one.prefixes == feed.prefixes;
+  });
+  return found == feeds.end() ? nullptr : &*found;
+}
+
+Result<void> create_feed(const state::Feed& feed, const CommandSink& sink) {
+  const std::string max_bytes = std::to_string(feed.max_bytes),
+                    whole_bytes = std::to_string(feed.whole_bytes);
+  Words words{"FEED", "CREATE", feed.name, "MAXBYTES", max_bytes, "WHOLE", whole_bytes};
+  for (const std::string& prefix : feed.prefixes) words.insert(words.end(), {"PREFIX", prefix});
+  return sink(feed.db, words);
+}
+
+// An import divides a value that is too large for one command.
+Result<void> restore_value(uint8_t db, std::string_view key, std::string_view dump,
+                           const CommandSink& sink) {
+  constexpr size_t trailer_bytes = sizeof(uint16_t) + sizeof(uint64_t);  // a version and a checksum
+  importer::RdbItem item;
+  item.name = key;
+  item.value = {load_le<uint16_t>(&dump[dump.size() - trailer_bytes]),
+                static_cast<uint8_t>(dump[0]), dump.substr(1, dump.size() - trailer_bytes - 1)};
+  return importer::write_key(item, [&](importer::Words words) -> Result<void> {
+    if (importer::fits_a_step(words)) return sink(db, words);
+    return fail(Fault::invalid, fmt::format("the key {} is too large to be copied", readable(key)));
+  });
+}
+
+}  // namespace
+
+Differences::Differences(const Groups& held)
+    : keys_(frozen_copy_of(held)), feeds_(feeds_of(held)) {}
+
+Result<void> Differences::write(const Groups& next, const CommandSink& sink) {
+  keys_.begin_round(frozen_copy_of(next));
+  std::erase_if(names_, [&](const auto& one) { return !next.contains(one.first); });
+  for (const auto& [group, state] : next) names_[group].begin_round(state.data());
+  const std::vector<state::Feed> old_feeds = std::exchange(feeds_, feeds_of(next));
+  const state::StateData& control = next.at(state::control_group).data();
+  if (!catalog_ || !catalog_->describes(control)) {
+    catalog_.emplace(control);
+    const Payload old = std::exchange(encoded_catalog_, state::encode_standby_catalog(control));
+    if (old != encoded_catalog_) COTERIE_CHECK(write_catalog(sink));
+  }
+
+  // A feed and an ordinary key cannot have the same name.
+  for (const state::Feed& old : old_feeds) {
+    if (with_same_rule(feeds_, old) == nullptr)
+      COTERIE_CHECK(sink(old.db, Words{"FEED", "DROP", old.name}));
+  }
+  COTERIE_CHECK(write_keys(sink));
+  for (const state::Feed& feed : feeds_) {
+    const state::Feed* old = with_same_rule(old_feeds, feed);
+    if (old == nullptr || old->max_bytes != feed.max_bytes || old->whole_bytes != feed.whole_bytes)
+      COTERIE_CHECK(create_feed(feed, sink));
+  }
+  return write_names(sink);
+}
+
+Result<void> Differences::write_keys(const CommandSink& sink) {
+  resp::ReplyParser parser({.reply_bytes_max = SIZE_MAX});
+  Words words;
+  while (!keys_.round_ended()) {
+    parser.feed(keys_.next(work_at_a_time).view());
+    for (;;) {
+      COTERIE_TRY(command, parser.next());
+      if (!command) break;
+      words.clear();
+      for (const resp::Value& word : command->elements) words.push_back(word.text);
+      if (words[0] == "SELECT") {
+        db_ = static_cast<uint8_t>(*state::parse_integer(words[1]));
+        continue;
+      }
+      COTERIE_CHECK(words[0] == "RESTORE" ? restore_value(db_, words[1], words[3], sink)
+                                          : sink(db_, words));
+      // It drops the indexes, which the primary still has if its keys were deleted one by one.
+      if (words[0] == "FLUSHDB" && db_ == 0) COTERIE_CHECK(write_catalog(sink));
+    }
+  }
+  return {};
+}
+
+Result<void> Differences::write_catalog(const CommandSink& sink) const {
+  return sink(0, Words{"standby-catalog", encoded_catalog_.view()});
+}
+
+Result<void> Differences::write_names(const CommandSink& sink) {
+  for (auto& [group, sender] : names_) {
+    while (!sender.round_ended()) {
+      const Payload piece = sender.next(work_at_a_time);
+      if (!piece.empty()) COTERIE_CHECK(sink(0, Words{"standby-names", piece.view()}));
+    }
+  }
+  return {};
+}
+
+}  // namespace coterie::standby

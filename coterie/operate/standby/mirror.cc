@@ -1,0 +1,149 @@
+// See mirror.h.
+#include "coterie/operate/standby/mirror.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "coterie/operate/backup/group_shipper.h"
+#include "coterie/operate/backup/points.h"
+#include "coterie/operate/backup/scratch_values.h"
+#include "coterie/operate/backup/snapshot_reader.h"
+#include "coterie/server/node/messages/durability.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::standby {
+
+namespace {
+
+using backup::NodeReader;
+using backup::Piece;
+
+constexpr int snapshot_pieces_under_way = 8;  // the link between two regions is long
+
+struct KeptGroups final : backup::GroupTaker {
+  Result<void> take(GroupId group, state::State state) override {
+    groups.insert_or_assign(group, std::move(state));
+    return {};
+  }
+  Groups groups;
+};
+
+}  // namespace
+
+Result<Mirror> Mirror::load(NodeReader& reader,
+                            const std::function<Result<void>(uint64_t)>& meanwhile) {
+  COTERIE_TRY(piece, reader.snapshot());
+  const node::BackupPiece first = piece.about;
+  if (first.sharded && first.point.empty()) {
+    return fail(Fault::refused,
+                reader.address() + ": a sharded cluster needs feature level 13: upgrade all nodes");
+  }
+  KeptGroups kept;
+  backup::SnapshotData data(kept);
+  int asked = 0;
+  for (uint64_t bytes = 0; !piece.about.last || !piece.data.empty(); --asked) {
+    for (; asked < snapshot_pieces_under_way; ++asked) COTERIE_CHECK(reader.ask_next());
+    if (!piece.data.empty()) COTERIE_CHECK(data.feed(piece.data));
+    COTERIE_CHECK(meanwhile(bytes += piece.data.size()));
+    COTERIE_TRY(next, reader.receive());
+    piece = std::move(next);
+  }
+  for (; asked > 0; --asked) COTERIE_CHECK(reader.receive());
+  COTERIE_CHECK(data.finish(first.position, piece.about.digest));
+
+  Mirror mirror;
+  mirror.groups_ = std::move(kept.groups);
+  mirror.until_ms_ = first.until_ms;
+  mirror.ends_[state::control_group] = {state::control_group, {}, first.position};
+  for (const node::GroupPosition& place : first.point) mirror.ends_[place.group] = place;
+  return mirror;
+}
+
+Result<void> Mirror::advance(NodeReader& reader, Instant now) {
+  const auto is_sharded = [this] {
+    return groups_.at(state::control_group).data().shard != nullptr;
+  };
+  if (!is_sharded()) {
+    Result<void> followed = follow_log(reader, now);
+    if (followed ? !is_sharded()
+                 : !followed.error().message.ends_with(node::sharded_cluster_has_no_log))
+      return followed;
+  }
+  return follow_groups(reader);
+}
+
+// On a new connection the last entry is read again, to see that the node has the same one.
+Result<void> Mirror::follow_log(NodeReader& reader, Instant now) {
+  node::LogPosition& last = ends_.at(state::control_group).position;
+  const auto other_history = [&] {
+    return fail(Fault::not_found, reader.address() + ": the cluster has lost the end of its log");
+  };
+  const auto take = [&](const Entry& entry) -> Result<bool> {
+    if (!is_linked_) {
+      is_linked_ = last.is_same_entry(node::LogPosition::of(entry));
+      if (!is_linked_) return other_history();
+      return true;
+    }
+    if (entry.index != last.index.next())
+      return fail(Fault::corrupt, reader.address() + ": its entries are out of order");
+    apply(state::control_group, entry);
+    last = node::LogPosition::of(entry);
+    return true;
+  };
+  const bool has_place = now < std::exchange(place_kept_until_, Instant{INT64_MIN}) && is_linked_;
+  Result<Piece> piece =
+      has_place ? reader.next() : reader.log(is_linked_ ? last.index.next() : last.index);
+  for (; piece; piece = reader.next()) {
+    COTERIE_CHECK(backup::each_entry(piece->data, take));
+    if (!piece->about.last) continue;
+    if (!is_linked_) return other_history();
+    until_ms_ = piece->about.until_ms;
+    place_kept_until_ = now + node::backup_idle_limit / 2;
+    return {};
+  }
+  return tl::unexpected(piece.error());
+}
+
+Result<void> Mirror::follow_groups(NodeReader& reader) {
+  COTERIE_TRY(piece, reader.point(false));
+  const node::Point& point = piece.about.point;
+  if (backup::place_of(point, state::control_group) == nullptr)
+    return fail(Fault::corrupt, reader.address() + ": its point lacks the control group");
+  for (const node::GroupPosition& goal : point) COTERIE_CHECK(follow_group(reader, goal));
+  const auto has_left = [&](const auto& one) {
+    return backup::place_of(point, one.first) == nullptr;
+  };
+  std::erase_if(groups_, has_left);
+  std::erase_if(ends_, has_left);
+  until_ms_ = piece.about.until_ms;
+  return {};
+}
+
+// The log of a new group begins with its first entry.
+Result<void> Mirror::follow_group(NodeReader& reader, const node::GroupPosition& goal) {
+  node::GroupPosition& end =
+      ends_.try_emplace(goal.group, node::GroupPosition{goal.group, goal.identity}).first->second;
+  COTERIE_CHECK(backup::check_group_history(end, goal));
+  if (goal.position.index < end.position.index)
+    return fail(Fault::not_found, "a group has lost the end of its log");
+  while (end.position.index < goal.position.index) {
+    node::LogPosition reached = end.position;
+    COTERIE_TRY(piece, backup::read_group_piece(reader, end, goal.position.index, reached));
+    COTERIE_CHECK(backup::each_entry(
+        piece.data, [&](const Entry& entry) { return apply(goal.group, entry), true; }));
+    end.position = reached;
+  }
+  return {};
+}
+
+void Mirror::apply(GroupId group, const Entry& entry) {
+  state::State& state = groups_[group];
+  if (state.settings().tiering && state.data().stored_values == nullptr)
+    state.store_values_in(backup::scratch_values());
+  state::ApplyEffects effects;
+  state.apply(entry, effects);
+}
+
+}  // namespace coterie::standby

@@ -1,0 +1,46 @@
+// A copy of a whole cluster in this program's memory. It is loaded from a snapshot and then applies the logs,
+// as a restore would, so it costs the cluster no more than a continuous backup does.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "coterie/operate/backup/node_reader.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::standby {
+
+// The control group and all groups that have slots. An unsharded cluster has only the former.
+using Groups = std::map<GroupId, state::State>;
+
+// Errors are those of a NodeReader. Fault::corrupt: a node has sent something that cannot be.
+class Mirror {
+ public:
+  // `meanwhile` gets the bytes that have arrived, after each piece. Its error ends the load.
+  static Result<Mirror> load(backup::NodeReader& reader,
+                             const std::function<Result<void>(uint64_t)>& meanwhile);
+
+  // Goes on to the present. Fault::not_found: the log is gone or has another history, so load a new mirror.
+  Result<void> advance(backup::NodeReader& reader, Instant now);
+  void forget_connection() { is_linked_ = false; }  // the next advance() has another reader
+
+  // Both REQUIRE: the last advance() has succeeded. The groups are one moment of the cluster, and have all
+  // writes that were acknowledged before that time.
+  const Groups& groups() const { return groups_; }
+  int64_t until_ms() const { return until_ms_; }
+
+ private:
+  Result<void> follow_log(backup::NodeReader& reader, Instant now);
+  Result<void> follow_groups(backup::NodeReader& reader);
+  Result<void> follow_group(backup::NodeReader& reader, const node::GroupPosition& goal);
+  void apply(GroupId group, const Entry& entry);
+
+  Groups groups_;
+  std::map<GroupId, node::GroupPosition> ends_;
+  int64_t until_ms_ = 0;
+  bool is_linked_ = true;  // the reader's node is known to have the mirror's last entry
+  Instant place_kept_until_{INT64_MIN};  // by that node, for NEXT
+};
+
+}  // namespace coterie::standby

@@ -1,0 +1,149 @@
+// See roles.h.
+#include "coterie/operate/standby/roles.h"
+
+#include <algorithm>
+#include <functional>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/data/revision_skip.h"
+
+namespace coterie::standby {
+
+namespace {
+
+using state::StandbyPosition;
+using Condition = std::function<bool(const StandbyPosition&)>;
+
+constexpr Duration look_interval = milliseconds(10);
+
+Result<void> connect_both(ClusterLink& primary, ClusterLink& standby) {
+  COTERIE_CHECK(primary.connect());
+  COTERIE_CHECK(standby.connect());
+  if (primary.cluster() != standby.cluster()) return {};
+  return fail(Fault::refused, "--from and --url name the same cluster");
+}
+
+Result<StandbyPosition> await_follower(ClusterLink& standby, const Condition& has_arrived) {
+  backup::Source& clock = standby.source();
+  for (const Instant deadline = clock.now() + standby.patience();; clock.wait(look_interval)) {
+    COTERIE_TRY(role, standby.role());
+    if (role.position.is_consistent && has_arrived(role.position)) return role.position;
+    if (clock.stopping()) return fail(Fault::timed_out, "the switch was interrupted");
+    if (clock.now() >= deadline) {
+      return fail(Fault::timed_out,
+                  "the standby has not caught up: is `coterie standby follow` running?");
+    }
+  }
+}
+
+// Taking over keeps the follower from changing what `may_promote` has seen.
+Result<StandbyPosition> promote_if(ClusterLink& standby, const std::string& primary,
+                                   const Condition& may_promote) {
+  COTERIE_TRY(role, standby.take_over(primary, "promote-"));
+  if (!may_promote(role.position))
+    return fail(Fault::timed_out, "the follower has begun a new copy: restart it");
+  const std::optional<Revision> floor = revision_after_switch(role.position, role.time_ms);
+  if (!floor) {
+    return standby.named({Fault::refused,
+                          "its clock is not within the years 2020 to 2088. New "
+                          "fencing tokens are derived from it: set it first"});
+  }
+  const std::string text = std::to_string(floor->value);
+  const std::string_view raise[] = {"standby-revision", text};
+  standby.add(0, raise);
+  COTERIE_CHECK(standby.commit(role.position));
+  COTERIE_CHECK(standby.end());
+  return role.position;
+}
+
+Result<StandbyPosition> hand_over(ClusterLink& primary, ClusterLink& standby) {
+  COTERIE_CHECK(primary.become_standby_of(standby.cluster(), switch_owner_prefix));
+  COTERIE_TRY(last, await_follower(standby, [&](const StandbyPosition& position) {
+                return position.handed_over_by == primary.owner();
+              }));
+  COTERIE_CHECK(primary.commit({last.until_ms, last.revision, true}));
+  return last;
+}
+
+tl::unexpected<Error> with_outcome(const Error& error, std::string_view outcome) {
+  return fail(error.fault, fmt::format("{}. {}", error.message, outcome));
+}
+
+}  // namespace
+
+// The clock bounds what a primary can have counted, as after a restore. The primary's own revision is ahead of
+// that bound if its clock is, and then goes on from there at no higher rate.
+std::optional<Revision> revision_after_switch(const StandbyPosition& position, int64_t now_ms) {
+  const int64_t unseen_ms =
+      position.until_ms > 0 ? std::max<int64_t>(now_ms - position.until_ms, 0) : 0;
+  return state::revision_floor_at(
+      1 + std::max({now_ms, position.until_ms,
+                    position.revision ? state::time_of_revision_floor(position.revision) + unseen_ms
+                                      : 0}));
+}
+
+Result<bool> create_standby(ClusterLink& primary, ClusterLink& standby, bool replaces) {
+  COTERIE_CHECK(connect_both(primary, standby));
+  COTERIE_TRY(of_primary, primary.role());
+  COTERIE_TRY(role, standby.role());
+  if (role.primary == primary.cluster()) return false;
+  if (of_primary.is_standby())
+    return fail(Fault::refused,
+                "--from names a standby: it must name the cluster that takes writes");
+  if (!role.is_empty && !replaces) {
+    return fail(
+        Fault::refused,
+        fmt::format("cluster {} is not empty. --replace lets the primary's data replace all of it",
+                    standby.cluster()));
+  }
+  COTERIE_CHECK(standby.become_standby_of(primary.cluster(), "create-"));
+  return true;
+}
+
+Result<Switched> switch_roles(ClusterLink& primary, ClusterLink& standby) {
+  constexpr std::string_view both_closed = "Neither cluster may take writes: run the switch again";
+  COTERIE_CHECK(connect_both(primary, standby));
+  COTERIE_TRY(of_primary, primary.role());
+  COTERIE_TRY(role, standby.role());
+  const bool was_stopped = of_primary.primary == standby.cluster();
+  if (was_stopped && !role.is_standby()) return Switched{.was_done = true};
+  if (role.primary != primary.cluster() || (of_primary.is_standby() && !was_stopped)) {
+    return fail(Fault::refused,
+                "--url must name a standby of the cluster in --from, which takes "
+                "the writes until the switch");
+  }
+  // Both are standbys after an interrupted switch, and only the one that it has stopped has the newer data.
+  if (was_stopped && !of_primary.owner.starts_with(switch_owner_prefix))
+    return fail(Fault::refused,
+                "a switch in the other direction was interrupted: run that one again");
+  if (!was_stopped) {
+    const auto is_alive = await_follower(standby, [&](const StandbyPosition& position) {
+      return position.until_ms != role.position.until_ms;
+    });
+    if (!is_alive) return with_outcome(is_alive.error(), "Nothing was changed");
+  }
+
+  const Instant began = primary.source().now();
+  const Result<StandbyPosition> last = hand_over(primary, standby);
+  // A run that has found the writers stopped cannot know that no other run is promoting the standby.
+  if (!last) {
+    return with_outcome(last.error(), !was_stopped && primary.end()
+                                          ? "The primary takes writes again"
+                                          : both_closed);
+  }
+  const auto promoted =
+      promote_if(standby, primary.cluster(), [&](const StandbyPosition& position) {
+        return position.is_consistent && position.handed_over_by == last->handed_over_by;
+      });
+  if (!promoted) return with_outcome(promoted.error(), both_closed);
+  return Switched{.pause = primary.source().now() - began};
+}
+
+Result<StandbyPosition> promote_standby(ClusterLink& standby) {
+  COTERIE_TRY(role, standby.role());
+  if (!role.is_standby()) return standby.named({Fault::not_found, "it takes writes already"});
+  return promote_if(standby, role.primary, [](const StandbyPosition&) { return true; });
+}
+
+}  // namespace coterie::standby

@@ -1,0 +1,12 @@
+# The planted bugs of a standby cluster, as in tiering_bugs.cmake.
+storage_bug(standby-follows-a-standby */Standby.AnInterruptedSwitch*/From2To0)
+storage_bug(standby-full-at-maxmemory */Standby.LeavesExpiry*/From2To0)
+storage_bug(standby-half-round-looks-whole */Standby.HoldsOneMoment*/From2To0)
+storage_bug(standby-keeps-blocked-writers */Standby.APlannedSwitch*/From2To0)
+storage_bug(standby-keeps-lost-replies */Standby.AForcedPromotion*/From2To0)
+storage_bug(standby-keeps-refusal-of-once */Standby.RefusesEvery*/From2To0)
+storage_bug(standby-lacks-once-and-fence */Standby.APlannedSwitch*/From2To0)
+storage_bug(standby-misses-a-group */Standby.GetsOnly*/From2To0)
+storage_bug(standby-switches-early */Standby.APlannedSwitch*/From2To0)
+storage_bug(standby-takes-writes */Standby.RefusesEvery*/From2To0)
+storage_bug(standby-tokens-fall */Standby.AForcedPromotion*/From2To0)
