@@ -1,4 +1,5 @@
-coterie_test(limits_test HEADERS node SOURCES limits_test.cc USES coterie_serve coterie_cli)
+coterie_test(limits_test HEADERS node SOURCES limits_test.cc request_limits.cc data_limits.cc cluster_limits.cc
+             USES coterie_serve coterie_cli)
 
 add_library(synopsis STATIC synopsis.cc)
 target_link_libraries(synopsis PUBLIC coterie_state)
