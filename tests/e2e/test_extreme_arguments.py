@@ -1,6 +1,7 @@
 """Every command, with extreme arguments, alone, repeated in MULTI and in a script, against nodes with little memory. No node may die.
 
-The commands and their syntax come from docs/reference/commands.md, which a test keeps equal to the command table. COTERIE_SEED chooses other draws.
+The commands and their syntax come from tests/golden/command_syntax.txt, which a test keeps equal to the command table.
+COTERIE_SEED chooses other draws.
 """
 
 import collections
@@ -16,7 +17,7 @@ import redis
 
 from harness import PATIENCE_S, ClusterTest
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/commands.md"
+SYNTAX = pathlib.Path(__file__).resolve().parents[1] / "golden/command_syntax.txt"
 MIB = 1 << 20
 LONG = "m" * (MIB // 2)
 # It is their purpose to end a node, or to make it stop serving.
@@ -42,16 +43,11 @@ end"""
 
 def documented_commands():
     """(section, syntax) of every command."""
-    section = ""
-    for line in PAGE.read_text().splitlines():
-        if line.startswith("## "):
-            section = line[3:]
-        elif found := re.match(r"\| `([^`]+)`", line):
-            yield section, found[1].replace("\\|", "|")
+    return [line.split("\t") for line in SYNTAX.read_text().splitlines()]
 
 
 def all_commands(node):
-    """The page names only some subcommands. HELP has them all, each on a line without indentation."""
+    """The list names only some subcommands. HELP has them all, each on a line without indentation."""
     connection = redis.Connection(port=node.resp_port, host="127.0.0.1", decode_responses=True)
     connection.send_command("COMMAND", "LIST")
     holders = {name.split("|")[0].upper() for name in connection.read_response() if name.endswith("|help")}

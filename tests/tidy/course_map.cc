@@ -78,8 +78,11 @@ Targets targets_in(const std::vector<SourceFile>& tree) {
       if (file.is_cpp()) read_lab_rows(file, lab.rows);
     }
     for (const std::string& line : file.lines) {
-      if (file.path == "docs/reference/commands.md" && line.starts_with("| `"))
-        targets.commands.insert(line.substr(3, line.find_first_of(" `", 3) - 3));
+      if (file.path == "docs/reference/commands.md") {
+        const std::vector<std::string> parts = split(line, '`');  // every second one is code
+        for (size_t i = 1; i < parts.size(); i += 2)
+          targets.commands.insert(parts[i].substr(0, parts[i].find(' ')));
+      }
       if (file.path == "cli/dispatch.cc" && line.starts_with("    {\""))
         targets.subcommands.insert(line.substr(6, line.find('"', 6) - 6));
     }

@@ -361,7 +361,7 @@ TEST(Links, ThatLeadNowhereAreFound) {
 Tree small_course(const std::string& first, const std::string& second, const std::string& third) {
   return {make_file(std::string(course_data),
                     "row\ttext\tsubject\n# Clocks\n" + first + "\n" + second + "\n" + third + "\n"),
-          make_file("docs/reference/commands.md", "| `SET key value` | Sets it. | write |\n"),
+          make_file("docs/reference/commands.md", "- Write: `DEL`, `SET key value`\n"),
           make_file("cli/dispatch.cc", "    {\"sim\", sim, \"simulates\"},\n"),
           make_file("coterie/course/labs/09-clocks/clocks.cc",
                     "  lab.rows = {\"R1\",\n              \"R9\"};\n")};

@@ -1,9 +1,11 @@
-// docs/reference/commands.md is written from the definitions of the commands. The test fails when
-// the page is stale; with COTERIE_REWRITE=1 it writes it anew.
+// docs/reference/commands.md is written from the definitions of the commands, and so is the list of
+// their syntax from which test_extreme_arguments.py draws. COTERIE_REWRITE=1 writes both anew.
+#include <algorithm>
 #include <string>
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_golden.h"
@@ -19,6 +21,7 @@ using state::CommandDefinition;
 
 struct Group {
   std::string_view name, title;
+  bool shows_syntax = false;  // because its commands lack options that Redis has
 };
 constexpr Group groups[] = {
     {"string", "Strings"},
@@ -30,8 +33,8 @@ constexpr Group groups[] = {
     {"sorted-set", "Sorted sets"},
     {"stream", "Streams"},
     {"json", "JSON documents"},
-    {"search", "Search"},
-    {"vector-set", "Vector sets"},
+    {"search", "Search", true},
+    {"vector-set", "Vector sets", true},
     {"bloom", "Bloom filters"},
     {"hyperloglog", "HyperLogLog"},
     {"geo", "Geospatial indexes"},
@@ -43,29 +46,24 @@ constexpr Group groups[] = {
     {"server", "Server and cluster"},
 };
 
-std::string class_name(CommandClass kind) {
-  switch (kind) {
-    case CommandClass::connection:
-      return "connection";
+// A command with subcommands has no class, because each of those has its own.
+std::string_view class_of(const CommandDefinition& command) {
+  if (!command.subcommands.empty()) return "With subcommands";
+  switch (command.kind) {
     case CommandClass::read:
-      return "read";
+      return "Read";
     case CommandClass::write:
-      return "write";
+      return "Write";
     case CommandClass::blocking:
-      return "write, may wait";
+      return "Write, and may wait";
+    case CommandClass::connection:
+      return "Connection";
     case CommandClass::cluster:
-      return "cluster";
+      return "Cluster";
     case CommandClass::internal:
-      return "internal";
+      return "Internal";
   }
   return {};
-}
-
-// A | within a cell would end it.
-std::string cell(std::string_view text) {
-  std::string escaped;
-  for (char c : text) escaped += c == '|' ? std::string("\\|") : std::string(1, c);
-  return escaped;
 }
 
 std::string upper_of(std::string_view name) {
@@ -74,43 +72,71 @@ std::string upper_of(std::string_view name) {
   return upper;
 }
 
+std::string syntax_of(const CommandDefinition& command) {
+  return fmt::format("{}{}{}", upper_of(command.name), command.arguments.empty() ? "" : " ",
+                     command.arguments);
+}
+
+bool is_listed(const CommandDefinition& command) {
+  return command.kind != CommandClass::internal && !command.summary.starts_with("Refused");
+}
+
+// The list item for one class of a group, or nothing.
+std::string item(const Group& group, std::string_view title) {
+  std::vector<std::string> names;
+  for (const CommandDefinition* command : command_table().all()) {
+    if (is_listed(*command) && class_of(*command) == title &&
+        name_of(command->family) == group.name)
+      names.push_back(group.shows_syntax ? syntax_of(*command) : upper_of(command->name));
+  }
+  if (names.empty()) return {};
+  std::ranges::sort(names);
+  return group.shows_syntax ? fmt::format("- {}:\n  - `{}`\n", title, fmt::join(names, "`\n  - `"))
+                            : fmt::format("- {}: `{}`\n", title, fmt::join(names, "`, `"));
+}
+
 std::string page() {
   std::string text =
       "# Commands\n\n"
-      "Replies and errors are those of Redis 7; what differs is listed in "
-      "[differences from Redis](differences-from-redis.md).\n\n"
-      "The class says where a command is executed. *read*: on the node that you are connected to, "
-      "linearizable unless\n"
-      "the client has sent `READONLY`. *write*: through the log; the reply means that a majority "
-      "has it "
-      "on disk.\n"
-      "*connection*: by the connection alone. *cluster*: by the node, about itself or the "
-      "cluster.\n\n"
-      "A test generates this page from the definitions of the commands "
-      "([HACKING](../internals/HACKING.md)):\n"
-      "`COTERIE_REWRITE=1 build/release/connection_test --gtest_filter='CommandsReference.*'`.\n";
+      "These are all commands, by family. They take the same arguments and give the same replies "
+      "as in Redis, except for the\n[differences](differences-from-redis.md). Each of "
+      "[Coterie's own commands](commands/README.md) has a page. `COMMAND DOCS name` shows the\n"
+      "arguments of any command, and `HELP`, as in `CLIENT HELP`, lists subcommands. This page is "
+      "[generated](README.md#generated-pages).\n\n"
+      "| class | where the command is executed |\n|---|---|\n"
+      "| read | on the client's node. It is linearizable unless the client has sent `READONLY` |\n"
+      "| write | through the log. The reply means that a majority has it on disk |\n"
+      "| connection | by the connection alone |\n"
+      "| cluster | by the node, about itself or the cluster |\n";
   for (const Group& group : groups) {
-    text +=
-        fmt::format("\n## {}\n\n| command | what it does | class |\n|---|---|---|\n", group.title);
-    for (const CommandDefinition* command : command_table().all()) {
-      if (command->kind == CommandClass::internal || name_of(command->family) != group.name)
-        continue;
-      const std::string arguments =
-          command->arguments.empty() ? "" : " " + cell(command->arguments);
-      text += fmt::format("| `{}{}` | {} | {} |\n", upper_of(command->name), arguments,
-                          cell(command->summary), class_name(command->kind));
-    }
+    text += fmt::format("\n## {}\n\n", group.title);
+    if (group.shows_syntax) text += "These have only some of Redis' options.\n\n";
+    for (const char* title :
+         {"Read", "Write", "Write, and may wait", "Connection", "Cluster", "With subcommands"})
+      text += item(group, title);
   }
   return text;
 }
 
 TEST(CommandsReference, IsUpToDate) { expect_golden("docs/reference/commands.md", page()); }
 
+TEST(CommandsReference, TheListOfSyntaxIsUpToDate) {
+  std::string text;
+  for (const Group& group : groups) {
+    for (const CommandDefinition* command : command_table().all()) {
+      if (command->kind != CommandClass::internal && name_of(command->family) == group.name)
+        text += fmt::format("{}\t{}\n", group.title, syntax_of(*command));
+    }
+  }
+  expect_golden("tests/golden/command_syntax.txt", text);
+}
+
 TEST(CommandsReference, HasEveryPublicCommand) {
   const std::string text = page();
   for (const CommandDefinition* command : command_table().all()) {
-    if (command->kind == CommandClass::internal) continue;
-    EXPECT_NE(text.find("| `" + upper_of(command->name)), std::string::npos)
+    if (!is_listed(*command)) continue;
+    EXPECT_TRUE(text.find("`" + upper_of(command->name) + "`") != std::string::npos ||
+                text.find("`" + syntax_of(*command) + "`") != std::string::npos)
         << command->name << " is in no group of the page";
   }
 }
