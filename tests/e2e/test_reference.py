@@ -2,6 +2,7 @@
 rewrites the page if COTERIE_REWRITE=1. In the tables of settings and metrics, the explanations are edited in the page; a new row gets the program's text."""
 
 import difflib
+import functools
 import os
 import pathlib
 import re
@@ -14,8 +15,10 @@ from metrics_page import every_metric
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HELP_COLUMN = 34  # where --help begins the description of a flag
-# Most subcommands have these flags. The page describes them once, in the words of `coterie lock`.
-CONNECTION_FLAGS = ("--url", "--user", "--password-file", "--cacert", "--cert", "--key", "--zone", "--no-discovery")
+SHARED_FROM = 6  # a flag that so many subcommands describe in the same words is listed once
+TOOLS_PAGE = "../internals/tools.md"
+TOOLS = ("sim", "torture", "check", "lab", "exercise", "algorithm")  # on that page; all other subcommands are in subcommands.md
+PLACEHOLDERS = ("ACTION", "FIRST", "SECOND", "THIRD")  # operands that a list of actions explains
 
 
 def read_page(name):
@@ -82,37 +85,93 @@ def with_table(page, head, rows):
     return page[:old.start()] + table(head, rows) + page[old.end():]
 
 
-def flag_table(flags):
-    return table(("argument", "default", "meaning"), [(code(syntax), default, prose(description)) for syntax, default, description in flags]).rstrip()
+def flag_list(flags):
+    items = (f"- {code(syntax)}{f' ({default})' if default else ''}: {prose(description)}" for syntax, default, description in flags)
+    return "\n".join(items)
 
 
-def describe(words, text, connection):
-    """The paragraphs for one subcommand or verb."""
-    flags = [*entries(text, "Positionals"), *entries(text, "Options")]
-    if words == ["serve"]:  # the settings, which follow below their own headings, have another page
+def flags_of(text):
+    """The arguments and flags of a help text. `--name` is left out where it only repeats the argument NAME."""
+    arguments = list(entries(text, "Positionals"))
+    repeated = [("--name", "", description) for syntax, _, description in arguments if syntax == "NAME"]
+    return [*(argument for argument in arguments if "\nActions:" not in text or argument[0].upper() not in PLACEHOLDERS),
+            *(flag for flag in entries(text, "Options") if flag not in repeated)]
+
+
+@functools.cache
+def helps_of(name):
+    """The help texts of a subcommand and of its verbs, by their words. There are none if this build lacks the subcommand."""
+    if (text := help_of(name)) is None:
+        return {}
+    verbs = {f"{name} {verb}": help_of(name, verb) for verb in re.findall(rf"^(?:Usage:|Also:)? +coterie {name} ([a-z]+) .*\[", text, re.M)}
+    if name == "serve":  # the settings, which follow below their own headings, have another page
         text = text[:text.index("\n\n", text.index("Options:")) + 1]
-    yield f"{'#' * (len(words) + 1)} {' '.join(words)}"
+    return {name: text, **{words: below for words, below in verbs.items() if below != text}}
+
+
+def takers_of(flag, name):
+    """The subcommand if it takes this flag with all its verbs, and otherwise the verbs that do."""
+    with_flags = [words for words, text in helps_of(name).items() if "\nOptions:" in text]
+    takers = [words for words in with_flags if flag in flags_of(helps_of(name)[words])]
+    return [name] if takers and takers == with_flags else takers
+
+
+def shared_flags(names):
+    """The flags that many of these subcommands have, by the subcommands that take them."""
+    shared = {}
+    for flag in dict.fromkeys(flag for name in names for text in helps_of(name).values() for flag in flags_of(text)):
+        if len(takers := [found for name in names if (found := takers_of(flag, name))]) >= SHARED_FROM:
+            shared.setdefault(tuple(sum(takers, [])), []).append(flag)
+    return shared
+
+
+def describe(words, text, listed_above):
+    """The paragraphs for one subcommand or verb, without the flags that are listed above it. Exit codes have a page of their own."""
+    yield f"{'#' * (len(words.split()) + 1)} {words}"
     for block in re.findall(r"^\S.*\n(?: .*\n)*", text, re.M):
         if block.startswith("Options:"):
-            if own := [flag for flag in flags if flag not in connection]:
-                yield flag_table(own)
-            if shared := [code(flag[0].split()[0]) for flag in flags if flag in connection]:
-                yield f"[Connection flags](#connection-flags): {', '.join(shared)}."
-        elif not block.startswith("Positionals:"):
-            yield f"```text\n{block}```" if block.startswith("Usage:") or block.count("\n") > 1 else wrapped(prose(block.strip()))
-    if words == ["serve"]:
+            yield flag_list(flag for flag in flags_of(text) if flag not in listed_above)
+        elif block.startswith("Usage:") and block.count("\n") == 1:
+            syntax = block.removeprefix("Usage:").replace(" [OPTIONS]", "").strip()
+            is_shown_elsewhere = " " in words or "\nActions:" in text or f": {syntax} " in text.split("\n")[0]
+            if syntax != f"coterie {words}" and not is_shown_elsewhere:
+                yield f"Usage: `{syntax}`"
+        elif block.startswith("Usage:") or block.count("\n") > 1 and not block.startswith("Positionals:"):
+            yield f"```text\n{block}```"
+        elif not re.match(r"Positionals:|\d+: |coterie .* --help ", block):
+            yield wrapped(prose(re.sub(r"Exit codes?(:| \d).*", "", block).strip()))
+    if words == "serve":
         yield "Every [setting](configuration.md#settings) is a flag too."
 
 
-def subcommand_section(name, connection):
-    text = help_of(name)
-    if text is None:
-        return None
-    paragraphs = list(describe([name], text, connection))
-    for verb in dict.fromkeys(re.findall(rf"^(?:Usage:|Also:)? +coterie {name} ([a-z]+) .*\[", text, re.M)):
-        if (below := help_of(name, verb)) != text:
-            paragraphs += describe([name, verb], below, connection)
-    return "\n\n".join(paragraphs) + "\n"
+def subcommand_section(name, shared):
+    (_, text), *verbs = helps_of(name).items()
+    paragraphs = list(describe(name, text, shared))
+    of_all_verbs = []
+    if len(verbs) > 1 and "\nOptions:" not in text:
+        of_all_verbs = [flag for flag in flags_of(verbs[0][1]) if takers_of(flag, name) == [name] and flag not in shared]
+        paragraphs += ["Each verb below takes:", flag_list(of_all_verbs)] if of_all_verbs else []
+    for words, below in verbs:
+        paragraphs += describe(words, below, shared + of_all_verbs)
+    return "\n\n".join(filter(None, paragraphs)) + "\n"
+
+
+def subcommand_page(name, opening_end, names, shared):
+    """Keeps the page's first paragraph, and the section of each subcommand that this build lacks."""
+    opening, *sections = re.split(r"\n(?=## )", read_page(name))
+    old = {section.split()[1]: section for section in sections}
+    parts = ["\n\n".join(opening.strip().split("\n\n")[:2]) + "\n", *opening_end]
+    for one in names:
+        parts.append(subcommand_section(one, shared) if helps_of(one) else old.get(one, f"## {one}\n\nSee `coterie {one} --help`.\n"))
+    return "\n".join(parts)
+
+
+def index_of_subcommands():
+    def link(name):
+        return f"[`{name}`]({TOOLS_PAGE if name in TOOLS else ''}#{name})"
+
+    groups = re.findall(r"^(\w.*):\n((?:  .*\n)+)", help_of(), re.M)
+    return "".join(f"- {title}: {', '.join(link(line.split()[0]) for line in lines.splitlines())}\n" for title, lines in groups)
 
 
 class Reference(ClusterTest):
@@ -123,28 +182,30 @@ class Reference(ClusterTest):
             self.fail(f"{name} is stale: run this test with COTERIE_REWRITE=1\n{difference}")
 
     def test_subcommands(self):
-        opening, *sections = re.split(r"\n(?=## )", read_page("subcommands.md"))
-        old = {section.split()[1]: section for section in sections}
-        connection = [flag for flag in entries(help_of("lock"), "Options") if flag[0].split()[0] in CONNECTION_FLAGS]
-        parts = [with_table(opening, ("subcommand", "purpose"), [(f"[`{name}`](#{name})", prose(purpose)) for name, purpose in subcommands().items()]),
-                 f"## Connection flags\n\nEach subcommand below names the ones that it accepts.\n\n{flag_table(connection)}\n"]
-        for name in subcommands():
-            parts.append(subcommand_section(name, connection) or old.get(name, f"## {name}\n\nSee `coterie {name} --help`.\n"))
-        self.expect_page("subcommands.md", "\n".join(parts))
+        names = [name for name in subcommands() if name not in TOOLS]
+        shared = shared_flags(names)
+        lists = (wrapped(f"For {', '.join(map(code, takers))}:") + f"\n\n{flag_list(flags)}\n" for takers, flags in shared.items())
+        opening_end = [index_of_subcommands(), "## Shared flags\n", *lists]
+        self.expect_page("subcommands.md", subcommand_page("subcommands.md", opening_end, names, sum(shared.values(), [])))
+        self.expect_page(TOOLS_PAGE, subcommand_page(TOOLS_PAGE, [], TOOLS, []))
 
     def test_settings(self):
         page = read_page("configuration.md")
         meanings = dict(re.findall(r"^\| `([\w-]+)` \| .*? \| (.*) \|$", page, re.M))
         running = self.cluster(1)[1].client(decode_responses=True).config_get("*")
-        rows = []
+        of_cluster, of_node = (re.findall(r"`([\w-]+)`", " ".join(re.findall(r"^\| (`.*?`) \|", section, re.M)))
+                               for section in read_page("parameters.md").split("\n## ")[1:3])
+        rows, node_flags = [], []
         for syntax, default, description in entries(help_of("serve"), r"\w.*"):
             name = syntax.split()[0].removeprefix("--")
-            if name in ("config", "check-config"):
+            if name in of_node:
+                node_flags.append(code(name))
+            if name in ("config", "check-config", *of_cluster, *of_node):
                 continue
             if not default and running.get(name):
                 default = f"`{running[name]}`"
-            meaning = "a [cluster parameter](parameters.md#cluster-parameters)" if "as with CONFIG SET" in description else prose(description)
-            rows.append((f"`{name}`", default or ("none" if " " in syntax else "`false`"), meanings.get(name, meaning)))
+            rows.append((f"`{name}`", default or ("none" if " " in syntax else "`false`"), meanings.get(name, prose(description))))
+        page = re.sub(r"(?<=#node-parameters\):\n)(?:.+\n)+", wrapped(", ".join(node_flags) + ".") + "\n", page)
         self.expect_page("configuration.md", with_table(page, ("setting", "default", "meaning"), rows))
 
     def test_exit_codes(self):
@@ -155,13 +216,14 @@ class Reference(ClusterTest):
         self.expect_page("exit-codes.md", with_table(page, ("code", "name", "meaning"), rows))
 
     def test_every_exit_code_in_a_help_text_is_explained(self):
-        sections = dict(re.findall(r"^#+ (.*)\n((?:(?!#).*\n)*)", read_page("exit-codes.md").lower(), re.M))
+        """The first table will do, except for code 1, whose meaning depends on the subcommand."""
+        page = read_page("exit-codes.md")
+        general = set(re.findall(r"^\| (\d+) \| `", page, re.M)) - {"1"}
+        sections = dict(re.findall(r"^#+ (.*)\n((?:(?!#).*\n)*)", page.lower(), re.M))
         for name in subcommands():
-            section = sections.get(name, "")
-            if "(#recipes)" in section:
-                section += sections["recipes"]
+            section = sections.get(name) or " ".join(re.findall(rf"^\| .*`{name}`.* \|.*\|$", page, re.M))
             named = re.findall(r"\b(\d+)\b(?! MiB)", " ".join(re.findall(r"Exit(?: code|s with).*", help_of(name) or "")))
-            self.assertEqual(set(named) - {"0"} - set(re.findall(r"\d+", section)), set(), f"exit-codes.md#{name}")
+            self.assertEqual(set(named) - general - set(re.findall(r"\d+", section)), set(), f"exit-codes.md#{name}")
 
     def test_metrics(self):
         cluster = self.cluster(1, start=False)  # with TLS and shards, so that the node has every metric
