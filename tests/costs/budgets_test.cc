@@ -1,5 +1,5 @@
 // Counts what operations cost in a simulated cluster, and compares that with budgets.tsv, from which the
-// tables of docs/reference/costs.md are written. COTERIE_REWRITE=1 records new operations and counts that
+// tables of docs/internals/costs.md are written. COTERIE_REWRITE=1 records new operations and counts that
 // have fallen. It records a rise only together with COTERIE_REASON="why it is needed".
 #include <algorithm>
 #include <cstdlib>
@@ -14,7 +14,7 @@ namespace coterie::costs {
 namespace {
 
 constexpr const char *table_path = "tests/costs/budgets.tsv",
-                     *page_path = "docs/reference/costs.md";
+                     *page_path = "docs/internals/costs.md";
 
 void bring_up_to_date(Budget& budget, const Counts& counts) {
   const char* reason = std::getenv("COTERIE_REASON");
