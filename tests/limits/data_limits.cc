@@ -92,7 +92,7 @@ Section streams() {
   return {"Streams",
           "",
           {{"fields and values of an entry", bytes(state::StreamEntries::entry_bytes_max),
-            "they are one allocation", "StreamEntries.AnEntryAndABlockHaveALimit"},
+            "they are one allocation", "Values.test_an_entry_of_a_stream"},
            {"a block of entries",
             fmt::format("{}, whatever `stream-node-max-bytes` says",
                         bytes(state::StreamBlockSize::bytes_max)),
@@ -216,47 +216,48 @@ Section feeds_and_views() {
 }
 
 Section recipes() {
-  return {
-      "Recipes",
-      "",
-      {{"the ttl of a lock, election or barrier; of a service", "100 ms to a day; to an hour", "",
-        "Recipes.test_leases"},
-       {"a [lock](../recipes/lock.md) or election",
-        "10,000 permits, 20,000 holders and waiters, an owner of 256 bytes, a value of 4 KiB", "",
-        "Recipes.test_a_lock Recipes.test_the_line_of_a_lock"},
-       {"a lock's name for `fenced()`", "235 bytes", "a brace or percent sign counts as three",
-        "Recipes.test_the_name_of_a_fenced_lock"},
-       {"a [barrier](../recipes/barrier.md)", "10,000 members, an owner of 512 bytes", "",
-        "Recipes.test_a_barrier"},
-       {"a [job](../recipes/queue.md)",
-        "a payload or result of 16 MiB, an id of 2 KiB, progress of 4 KiB", "",
-        "Recipes.test_a_job"},
-       {"jobs in one call", "1,000, with 1,000 parents each and 10,000 in all", "",
-        "Recipes.test_jobs_of_one_call "
-        "Parents.test_unknown_parents_cycles_and_too_many_are_refused"},
-       {"[schedules](../recipes/schedule.md) of a queue",
-        "10,000, each with a name of 1 KiB, an expression of 1,000 bytes and a payload of 64 KiB",
-        "", "Definitions.test_the_number_of_schedules_is_limited Recipes.test_a_schedule"},
-       {"instances of a [service](../recipes/registry.md)",
-        "1,000, each with a weight of 256, a zone of 255 bytes, and 64 names and 4 KiB of metadata",
-        "", "Rules.test_a_service_has_a_limit Recipes.test_an_instance"},
-       {"a [rate limiter](../recipes/rate-limiter.md)",
-        "a period of 366 days, a count and a burst of 10^12",
-        "the burst times the period in milliseconds, divided by the greatest common divisor of "
-        "count and period, is at most 2^50",
-        "Recipes.test_a_rate_limiter"},
-       {"the times of a [circuit breaker](../recipes/circuit-breaker.md)", "a day", "",
-        "Recipes.test_a_circuit_breaker"},
-       {"a [cached value](../recipes/cached-value.md)",
-        "a time to live and a stale time of 10 years, a lease of a day, 16 MiB in the shell",
-        "it must also fit into a script's heap",
-        "Recipes.test_a_cached_value Recipes.test_the_output_that_the_shell_caches"},
-       {"[two-phase commit](../recipes/two-phase-commit.md)",
-        "64 servers, 10,000 unfinished transactions", "further transactions abort",
-        "Recipes.test_the_servers_of_a_commit "
-        "Rules.test_the_functions_check_their_arguments_and_limit_the_records"},
-       {"versions of a [value that merges](../recipes/merging.md)", "100",
-        "the write fails when it is applied", "OneNode.test_too_many_versions_are_reported"}}};
+  return {"Recipes",
+          "",
+          {{"the ttl of a lock, election or barrier; of a service",
+            "100 ms to a day; 100 ms to an hour", "", "Recipes.test_leases"},
+           {"a [lock](../recipes/lock.md) or election",
+            "10,000 permits, 20,000 holders and waiters, an owner of 256 bytes, a value of 4 KiB",
+            "", "Recipes.test_a_lock Recipes.test_the_line_of_a_lock"},
+           {"a lock's name for `fenced()`", "235 bytes", "a brace or percent sign counts as three",
+            "Recipes.test_the_name_of_a_fenced_lock"},
+           {"a [barrier](../recipes/barrier.md)", "10,000 members, an owner of 512 bytes", "",
+            "Recipes.test_a_barrier"},
+           {"a [job](../recipes/queue.md)",
+            "a payload or result of 16 MiB, an id of 2 KiB, progress of 4 KiB", "",
+            "Recipes.test_a_job"},
+           {"jobs in one call", "1,000, with 1,000 parents each and 10,000 in all", "",
+            "Recipes.test_jobs_of_one_call "
+            "Parents.test_unknown_parents_cycles_and_too_many_are_refused"},
+           {"[schedules](../recipes/schedule.md) of a queue",
+            "10,000, each with a name of up to 1 KiB, an expression of 1,000 bytes and a payload "
+            "of 64 KiB",
+            "", "Definitions.test_the_number_of_schedules_is_limited Recipes.test_a_schedule"},
+           {"instances of a [service](../recipes/registry.md)",
+            "1,000, each with a weight of up to 256, a zone of 255 bytes, and 64 names and 4 KiB "
+            "of metadata",
+            "", "Rules.test_a_service_has_a_limit Recipes.test_an_instance"},
+           {"a [rate limiter](../recipes/rate-limiter.md)",
+            "a period of 366 days, a count and a burst of 10^12",
+            "the burst times the period in milliseconds, divided by the greatest common divisor of "
+            "count and period, is at most 2^50",
+            "Recipes.test_a_rate_limiter"},
+           {"the times of a [circuit breaker](../recipes/circuit-breaker.md)", "a day", "",
+            "Recipes.test_a_circuit_breaker"},
+           {"a [cached value](../recipes/cached-value.md)",
+            "a time to live and a stale time of 10 years, a lease of a day, 16 MiB in the shell",
+            "it must also fit into a script's heap",
+            "Recipes.test_a_cached_value Recipes.test_the_output_that_the_shell_caches"},
+           {"[two-phase commit](../recipes/two-phase-commit.md)",
+            "64 servers, 10,000 unfinished transactions", "further transactions abort",
+            "Recipes.test_the_servers_of_a_commit "
+            "Rules.test_the_functions_check_their_arguments_and_limit_the_records"},
+           {"versions of a [value that merges](../recipes/merging.md)", "100",
+            "the write fails when it is applied", "OneNode.test_too_many_versions_are_reported"}}};
 }
 
 Section pipes() {
@@ -286,7 +287,7 @@ Section pipes() {
         "Contract.test_counters_and_other_messages"},
        {"a line of a job", "16 MiB", "the job fails. Set by `--max-line`, up to 1 GiB",
         "Files.test_a_line_of_1_gb_is_refused_by_name Pipes.test_reducers_and_workers"},
-       {"compressed input other than gzip, workbooks", "not possible", "",
+       {"workbooks, or any compression but gzip", "not possible", "",
         "Files.test_what_cannot_be_read_is_named "
         "CsvFile.WhatIsAmbiguousOrBrokenIsRefusedWithItsCause"}}};
 }

@@ -299,11 +299,11 @@ Section scripts() {
         "the least recently used one is evicted. The cache is replicated", refuses_nothing},
        {"all libraries", bytes(state::Libraries::bytes_max), "their dump must fit into a request",
         "Scripts.LibrariesAreBounded"},
-       {"`CLIENT`, `CLUSTER`, `COMMAND`, `CONFIG`, `LASTSAVE`, `MEMORY STATS`, `SLOWLOG`, `WAIT`, "
-        "`WAITAOF`, `OBJECT IDLETIME` and `FREQ`, `INFO` about the node",
+       {"calling `CLIENT`, `CLUSTER`, `COMMAND`, `CONFIG`, `LASTSAVE`, `MEMORY STATS`, `SLOWLOG`, "
+        "`WAIT`, `WAITAOF`, `OBJECT IDLETIME` and `FREQ`, `INFO` about the node",
         "not possible", "their results differ between nodes",
         "Scripts.test_what_a_script_cannot_call"},
-       {"`EVENTUAL`, `VIEW`, `FEED CREATE` and `DROP`, `COTERIE`", "not possible", "",
+       {"calling `EVENTUAL`, `VIEW`, `FEED CREATE` and `DROP`, `COTERIE`", "not possible", "",
         "Scripts.test_what_a_script_cannot_call"},
        {"files, modules, `debug`, environments, finalizers, compiled code", "not possible", "",
         "Scripts.test_what_a_script_lacks"}}};

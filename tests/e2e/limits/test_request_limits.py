@@ -138,6 +138,12 @@ class Values(RefusalTest):
         self.at_most(10_000, "XCFGSET s IDMP-MAXSIZE {}".format, "10000")
         self.at_most(86_400, "XCFGSET s IDMP-DURATION {}".format, "86400")
 
+    @long_test
+    def test_an_entry_of_a_stream(self):
+        """Only a script can send so much."""
+        script = "local words, text = {}, ('x'):rep(2^20) for i = 1, 258 do words[i] = text end return redis.call('XADD', 's', '*', unpack(words))"
+        self.refused(("EVAL", script, 0), "Elements are too large to be stored")
+
     def test_the_deadline_of_a_field(self):
         self.ask("HSET h f v")
         self.at_most(2**46 - 1, "HPEXPIREAT h {} FIELDS 1 f".format, "invalid expire time")

@@ -18,6 +18,7 @@ struct Limits {
   static constexpr int64_t session_silence_ms_max = 30'000;
   static constexpr uint64_t session_window = 4'096;  // numbers a session may have unacknowledged
   static constexpr uint64_t session_window_bytes = 64u << 20;
+  // Later entries remove the rest: an entry must apply quickly, and expired data are already invisible.
   static constexpr uint64_t expired_removed_per_entry_max = 64;
   static constexpr uint64_t expired_fields_removed_per_entry_max = 256;
   static constexpr uint64_t sessions_max = 1'024;  // open at once; a further one is not opened
