@@ -14,6 +14,7 @@ class Users(RefusalTest):
         self.ask(f"ACL SETUSER slow on nopass +@all ~*{'a' * 500}b", "AUTH slow any")
         self.refused(("GET", "a" * 200_000), "could take too long")
 
+    @long_test
     def test_users_with_limits(self):
         self.has_room_for(4096, "COTERIE SETLIMITS user{} RATE 1".format, "4096")
 
