@@ -96,7 +96,7 @@ class Manual(unittest.TestCase):
                 self.assertIn(guide.replace(".md", ".html"), self.search(term)[:3])
 
     def test_old_addresses_redirect(self):
-        self.assertEqual([old for old in MOVED if old.endswith(".md") and not (self.site / old).with_suffix(".html").exists()], [])
+        self.assertEqual([old for old in MOVED if old.endswith(".md") and not (self.site / old.replace("README", "index")).with_suffix(".html").exists()], [])
         self.page.visit(self.site / "recovery.html", *WIDE, "#full-disk")
         self.arrive("operate/recovery.html#full-disk")
 
