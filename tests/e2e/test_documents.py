@@ -11,8 +11,8 @@ from beside_redis import Wire
 from harness import PATIENCE_S, in_threads
 from importing import ImportTest, Importer
 
-PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("develop/json.md", "reference/develop/json.md", "reference/json-paths.md",
-                                                                                  "develop/search.md", "develop/vector-sets.md", "develop/bloom-filters.md")]
+PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name
+         for name in ("develop/json.md", "reference/json-paths.md", "develop/search.md", "develop/vector-sets.md", "develop/bloom-filters.md")]
 LARGE = {"rows": [{"id": i, "half": i / 2, "name": f"näme {i}"} for i in range(6000)], "text": "é\n" * 150_000, "none": None}
 
 

@@ -1,4 +1,4 @@
-"""Clients and queues over TLS, as restricted users. The rules for Celery and BullMQ are read from docs/reference/develop/frameworks.md.
+"""Clients and queues over TLS, as restricted users. The rules for Celery and BullMQ are read from docs/develop/frameworks.md.
 
 With the argument `worker` this file is Celery's worker.
 """
@@ -22,7 +22,7 @@ APP_RULES = ["on", ">secret", "~app:*", "&app:*", "+@all", "-@dangerous", "+info
 
 
 def command_on_page(name):
-    page = (HERE.parent.parent / "docs/reference/develop/frameworks.md").read_text()
+    page = (HERE.parent.parent / "docs/develop/frameworks.md").read_text()
     command = re.search(rf"^    (ACL SETUSER {name} (?:.*\\\n)*.*)", page, re.MULTILINE)[1]
     return shlex.split(command.replace("\\\n", " ").replace("PASSWORD", "secret"))
 
