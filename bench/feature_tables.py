@@ -11,7 +11,7 @@ SHAPES = {"strings-64": "strings of 64 bytes", "strings-1000": "strings of 1 kB"
 SECURED_LOADS = {"set": "SET", "set-pipelined": "SET, pipelines of 16", "get": "GET", "get-pipelined": "GET, pipelines of 16"}
 SECURED_SERVERS = {"tls": "TLS", "redis-tls": "TLS, one redis-server without files", "encrypted": "encryption at rest", "user": "a user with key patterns"}
 QUEUE_CASES = {"bulk-100": ["1,000 at a time", "100"], "bulk-10": ["1,000 at a time", "10"], "bulk-1": ["1,000 at a time", "1"],
-               "bulk-1-prefetch": ["1,000 at a time", "1, with [`prefetch=3`](reference/recipes/queue.md#very-short-jobs) in Coterie only"],
+               "bulk-1-prefetch": ["1,000 at a time", "1, with [`prefetch=3`](recipes/queue.md#very-short-jobs) in Coterie only"],
                "single-100": ["singly", "100"], "single-10": ["singly", "10"]}
 # They choose a part of a benchmark, or say where its programs are. The page's text depends on all other options.
 NEUTRAL_OPTIONS = {"only", "shapes", "limited-by", "program", "npm-folder", "postgres", "redis", "graph-size-max"}

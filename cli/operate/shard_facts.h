@@ -1,5 +1,5 @@
 // What a node of a sharded cluster says about the groups in COTERIE STATUS, and what `coterie doctor` and
-// `coterie status` conclude from it. docs/operate/monitoring-shards.md describes the fields.
+// `coterie status` conclude from it. docs/operate/monitoring.md describes the fields.
 #pragma once
 
 #include <cstdint>

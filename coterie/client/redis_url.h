@@ -1,6 +1,6 @@
 // The URL of a node, parsed: redis://[[user]:password@]host[:port][/database][?options], or rediss://...
 // for TLS. A bare host:port is taken too, and unix://[[user]:password@]/path[?options]. See
-// docs/reference/develop/urls.md.
+// docs/develop/urls.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-"""Applies the patches of a feed to the values of records.py. docs/reference/data/feeds.md defines their fields."""
+"""Applies the patches of a feed to the values of records.py. docs/reference/commands/feed.md defines their fields."""
 
 from __future__ import annotations
 

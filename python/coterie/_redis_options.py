@@ -47,7 +47,7 @@ def merged(own: dict[str, Any], defaults: dict[str, Any], redis_options: dict[st
         elif name in _WITHOUT_EFFECT:
             warn(f"the argument {name} has no effect, because this client manages its connections and retries itself: leave it out")
         elif name not in _FIXED:
-            raise TypeError(f"coterie.Client has no option {name!r}: see docs/reference/develop/python-client.md")
+            raise TypeError(f"coterie.Client has no option {name!r}: see docs/develop/python-client.md")
         elif value not in _FIXED[name]:
             raise ValueError(f"coterie.Client works only with {name}={_FIXED[name][0]!r}")
     return options

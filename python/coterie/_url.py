@@ -1,4 +1,4 @@
-"""What a URL means: docs/reference/develop/urls.md. coterie/client/redis_url.cc follows the same rules, and tests/recipes/scenarios holds both to them."""
+"""What a URL means: docs/develop/urls.md. coterie/client/redis_url.cc follows the same rules, and tests/recipes/scenarios holds both to them."""
 
 from __future__ import annotations
 

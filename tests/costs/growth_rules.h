@@ -11,7 +11,7 @@ namespace coterie::costs {
 // By the time complexities in the documentation of Redis' commands, https://redis.io/docs/latest/commands/.
 bool grows_in_redis(std::string_view family, const std::string& request);
 
-// It grows in Coterie alone, and docs/reference/costs.md says so.
+// It grows in Coterie alone, and docs/internals/costs.md says so.
 struct Shortfall {
   std::string_view setting;         // those of "plain" hold in all settings
   const char *families, *requests;  // regular expressions

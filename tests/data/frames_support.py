@@ -15,7 +15,7 @@ from certificates import Authority
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PASSWORD = "s3cret, w@rd/%41"
-# What docs/reference/data/data-frames.md asks for, and what the tests themselves send.
+# What docs/data/data-frames.md asks for, and what the tests themselves send.
 COMMANDS = "once multi exec onerror view set pexpire rename del hset hdel json.set json.merge" + " select hmget flushdb"
 # One core, little memory and only the quick compiler.
 SPARK_ENVIRONMENT = {

@@ -1,4 +1,4 @@
-"""A cell arrives as it was written, or `coterie pipe` says what it has changed (docs/reference/data/pipe-files.md)."""
+"""A cell arrives as it was written, or `coterie pipe` says what it has changed (docs/data/pipe-files.md)."""
 
 import csv
 import gzip

@@ -1,5 +1,5 @@
 // Compares the settings on which an application may depend, and copies those that are safe to copy
-// (docs/reference/operate/migration.md). No setting that holds a secret is asked for.
+// (docs/operate/migration.md). No setting that holds a secret is asked for.
 #pragma once
 
 #include <vector>

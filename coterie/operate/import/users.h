@@ -1,4 +1,4 @@
-// Compares the users of both sides, and creates the missing ones (docs/reference/operate/migration.md).
+// Compares the users of both sides, and creates the missing ones (docs/operate/migration.md).
 // No user of the target is ever changed, so nobody is locked out. No text holds a password or its hash.
 #pragma once
 

@@ -119,7 +119,7 @@ std::string describe(const CrashRecord::Death& death) {
     return fmt::format(
         "this node has died {} times while it applied {}. Give it more memory. If no replica of "
         "the group gets past the entry, stop their nodes and run `coterie recover --group {} "
-        "--skip-entry {}` on one (docs/operate/recovery-shards.md)",
+        "--skip-entry {}` on one (docs/operate/recovery.md)",
         death.times, what, group, index);
   }
   return fmt::format(

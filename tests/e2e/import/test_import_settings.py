@@ -1,4 +1,4 @@
-"""`coterie import` names the settings and users that differ, and copies some if it is asked to: docs/reference/operate/migration.md."""
+"""`coterie import` names the settings and users that differ, and copies some if it is asked to: docs/operate/migration.md."""
 
 import hashlib
 import unittest

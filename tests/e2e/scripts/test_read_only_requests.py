@@ -1,4 +1,4 @@
-"""Transactions and scripts that only read write nothing: docs/reference/develop/scripts.md."""
+"""Transactions and scripts that only read write nothing: docs/develop/scripts.md."""
 
 import unittest
 

@@ -1,4 +1,4 @@
-"""Standbys, a control group without a majority, and the recovery of single groups (docs/operate/recovery-shards.md)."""
+"""Standbys, a control group without a majority, and the recovery of single groups (docs/operate/recovery.md)."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Long work causes no election and no error in a sharded cluster either (docs/reference/develop/across-groups.md)."""
+"""Long work causes no election and no error in a sharded cluster either (docs/develop/across-groups.md)."""
 
 import contextlib
 import unittest

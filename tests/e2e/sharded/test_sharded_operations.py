@@ -1,4 +1,4 @@
-"""An operator backs up, restores and watches a sharded cluster of real processes (docs/operate/backup.md, docs/operate/monitoring-shards.md)."""
+"""An operator backs up, restores and watches a sharded cluster of real processes (docs/operate/backup.md, docs/operate/monitoring.md)."""
 
 import json
 import random

@@ -1,4 +1,4 @@
-"""Reads, tracking and the order of pipelines in a sharded cluster (docs/develop/sharded-reads.md). {b} is in group 2, and {a} in group 3."""
+"""Reads, tracking and the order of pipelines in a sharded cluster (docs/develop/across-groups.md). {b} is in group 2, and {a} in group 3."""
 
 import socket
 import unittest

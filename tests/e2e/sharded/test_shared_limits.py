@@ -1,4 +1,4 @@
-"""The groups of a sharded cluster share maxmemory, the ceiling and quotas (docs/reference/operate/shared-limits.md)."""
+"""The groups of a sharded cluster share maxmemory, the ceiling and quotas (docs/operate/memory.md)."""
 
 import unittest
 

@@ -1,5 +1,5 @@
 // The condition of a sharded cluster as one node sees it. INFO, the status, the metrics and the console
-// are all made from it (docs/operate/monitoring-shards.md). What it says of data groups may be a second old.
+// are all made from it (docs/operate/monitoring.md). What it says of data groups may be a second old.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A key with its value as a flat list of names and values: the form of a feed's entries and of a
-// view's records (docs/reference/data/feeds.md#entries). It keeps any bytes, and needs no parser at the reader.
+// view's records (docs/reference/commands/feed.md#entries). It keeps any bytes, and needs no parser at the reader.
 // Feeds hold these fields in the state, so they are format.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The delta between two versions of a large value, as the fields of a `patch` entry
-// (docs/reference/data/feeds.md#patches). It costs about as much as the change itself, because the versions share
+// (docs/reference/commands/feed.md#patches). It costs about as much as the change itself, because the versions share
 // the rest. The result depends only on their contents, so it is the same on every replica.
 #pragma once
 

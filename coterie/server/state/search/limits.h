@@ -1,4 +1,4 @@
-// The limits of search (docs/reference/develop/search.md). They are format: a change needs a new feature level.
+// The limits of search (docs/develop/search.md). They are format: a change needs a new feature level.
 #pragma once
 
 #include <cstddef>

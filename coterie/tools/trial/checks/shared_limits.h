@@ -1,5 +1,5 @@
 // What a trial asks of the limits that the groups of a sharded cluster share
-// (docs/reference/operate/shared-limits.md). Each function says which rule is broken, if any.
+// (docs/operate/memory.md). Each function says which rule is broken, if any.
 #pragma once
 
 #include <optional>

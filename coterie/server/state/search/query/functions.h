@@ -1,4 +1,4 @@
-// The functions of APPLY and FILTER (docs/reference/develop/search.md). They have the same results on every machine.
+// The functions of APPLY and FILTER (docs/develop/search.md). They have the same results on every machine.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The query language of FT.SEARCH and FT.AGGREGATE (docs/reference/develop/search.md), parsed for one schema.
+// The query language of FT.SEARCH and FT.AGGREGATE (docs/develop/search.md), parsed for one schema.
 #pragma once
 
 #include <cstdint>

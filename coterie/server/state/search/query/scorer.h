@@ -1,4 +1,4 @@
-// The formulas of scores (docs/reference/develop/search.md). The matchers only count the words.
+// The formulas of scores (docs/develop/search.md). The matchers only count the words.
 #pragma once
 
 #include <algorithm>
