@@ -268,7 +268,9 @@ Ticket Group::change_members(const MemberChange& change) {
 
 bool Group::transfer_leadership(NodeId to) {
   if (!replica_ || replica_->raft().role() != raft::Role::leader) return false;
-  if (to && (is_drained(to) || to == replica_->raft().membership().witness())) return false;
+  const raft::Membership& members = replica_->raft().membership();
+  if (to && (is_drained(to) || to == members.witness() || members.find(to) == nullptr))
+    return false;
   replica_->transfer_leadership(to ? to : successor());
   return true;
 }
