@@ -9,7 +9,7 @@ import unittest
 
 from sites import MOVED, ROOT, destination, main
 
-RELEASES = "f364169", "18bf11b", "1be5b37b"
+RELEASES = "f364169", "18bf11b", "1be5b37b", "fc6ad2ed"
 
 
 class OldPaths(unittest.TestCase):
