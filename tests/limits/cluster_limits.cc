@@ -130,30 +130,35 @@ Section witnesses() {
 }
 
 Section transfers() {
-  return {"Backups, imports and followers",
-          "",
-          {{"backups that read from one node",
-            fmt::format("{}, each silent for up to {}", node::backup_readers_max,
-                        time(node::backup_idle_limit)),
-            "a further backup gets `TRYAGAIN`, and a silent one loses its snapshot, which keeps "
-            "old values in memory",
-            "BackupReaders.AreBoundedAndLoseTheirPlaceWhenIdle"},
-           {"[importing](../operate/migration.md) databases above 15, or types that Coterie lacks",
-            "not possible", "`--force` leaves them out",
-            "Files.test_what_does_not_fit_is_named_first_and_a_full_target_is_resumed "
-            "EngineRedis8.test_arrays_are_named_and_left_out"},
-           {"[exporting](../operate/export.md) Bloom filters to Redis", "not possible",
-            "the hash functions differ. `--force` leaves them out, as a follower does",
-            "Exports.test_losses_need_force_and_an_old_file_needs_replace "
-            "AnyServer.test_what_it_cannot_hold_is_named_until_it_is_deleted"},
-           {"`rename-command`, `replicaof` and [some other directives](../operate/stand-in.md) in "
-            "a `redis.conf`",
-            "not possible", "the stand-in does not start",
-            "RedisDirectives.AreRefusedWithTheirPlaceAndWithoutTheirValue"},
-           {"Redis servers that [follow](../operate/followers.md) one node",
-            count(server::Followers::followers_max), "", "Settings.test_followers"},
-           {"following a cluster with several data groups", "not possible",
-            "one Redis follows one group", "Redis7.test_sharding_ends_it_with_a_reason"}}};
+  return {
+      "Backups, imports and followers",
+      "",
+      {{"backups that read from one node",
+        fmt::format("{}, each silent for up to {}", node::backup_readers_max,
+                    time(node::backup_idle_limit)),
+        "a further backup gets `TRYAGAIN`, and a silent one loses its snapshot, which keeps "
+        "old values in memory",
+        "BackupReaders.AreBoundedAndLoseTheirPlaceWhenIdle"},
+       {"[importing](../operate/migration.md) databases above 15, or types that Coterie lacks",
+        "not possible", "`--force` leaves them out",
+        "Files.test_what_does_not_fit_is_named_first_and_a_full_target_is_resumed "
+        "EngineRedis8.test_arrays_are_named_and_left_out"},
+       {"[exporting](../operate/export.md) Bloom filters to Redis", "not possible",
+        "the hash functions differ. `--force` leaves them out, as a follower does",
+        "Exports.test_losses_need_force_and_an_old_file_needs_replace "
+        "AnyServer.test_what_it_cannot_hold_is_named_until_it_is_deleted"},
+       {"`rename-command`, `replicaof` and [some other directives](../operate/stand-in.md) in "
+        "a `redis.conf`",
+        "not possible", "the stand-in does not start",
+        "RedisDirectives.AreRefusedWithTheirPlaceAndWithoutTheirValue"},
+       {"sharding a [standby cluster](../operate/standby.md) for the first time", "not possible",
+        "shard it before `coterie standby create`", "Following.test_mistakes_change_nothing"},
+       {"a standby of a standby", "not possible", "a primary can have several standbys",
+        "Following.test_mistakes_change_nothing"},
+       {"Redis servers that [follow](../operate/followers.md) one node",
+        count(server::Followers::followers_max), "", "Settings.test_followers"},
+       {"following a cluster with several data groups", "not possible",
+        "one Redis follows one group", "Redis7.test_sharding_ends_it_with_a_reason"}}};
 }
 
 }  // namespace

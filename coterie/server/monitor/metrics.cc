@@ -233,6 +233,13 @@ void add_storage(Families& out, const MetricSources& sources) {
   out.gauge("last_verified_backup_timestamp_seconds",
             "The time up to which a backup has been verified, or 0.",
             timestamp_of(status.backups.last_verified.value_or(WallTime{})));
+  const node::StandbyStatus standby =
+      status.standby.value_or(node::StandbyStatus{.is_consistent = true});
+  out.gauge("standby_lag_seconds", "How far a standby cluster is behind its primary. Otherwise 0.",
+            static_cast<double>(standby.lag_ms(sources.reading.now.wall)) / 1'000);
+  out.gauge("standby_consistent",
+            "0 while a standby cluster is within its first copy or a large round.",
+            standby.is_consistent);
   out.gauge("last_erasure_timestamp_seconds",
             "Data that were deleted before this time are on no node's disk. 0: not known.",
             timestamp_of(status.erasure.done));

@@ -120,9 +120,9 @@ struct BackupStatus {
 
 // Of a cluster that is a standby (state/data/standby.h).
 struct StandbyStatus {
-  std::string primary;            // its cluster's id
-  std::optional<WallTime> until;  // it has all writes from before. None: no copy has ended
-  bool is_consistent = false;     // its data are those of one moment
+  std::string primary = {};            // its cluster's id
+  std::optional<WallTime> until = {};  // it has all writes from before. None: no copy has ended
+  bool is_consistent = false;          // its data are those of one moment
 
   int64_t lag_ms(WallTime now) const {
     return until && now.ms > until->ms ? now.ms - until->ms : 0;
