@@ -11,7 +11,7 @@ import unittest
 import redis
 
 from harness import BINARY, PATIENCE_S, Background, ClusterTest, free_ports, long_test, wait_until
-from importing import contents, fill
+from importing import contents, fill, raw
 from metrics_page import metrics
 from secured import use_tls
 
@@ -52,7 +52,7 @@ class StandbyTest(ClusterTest):
         wait_until(lambda: standby.get("mark") == mark, "the standby has the newest write")
 
     def assert_same_data(self):
-        self.assertEqual(*(contents(cluster[1].client(decode_responses=False)) for cluster in (self.west, self.east)))
+        self.assertEqual(*(contents(raw(cluster[1].client(decode_responses=False))) for cluster in (self.west, self.east)))
 
 
 class Guide(StandbyTest):
@@ -81,12 +81,12 @@ class Guide(StandbyTest):
 class Following(StandbyTest):
     def test_it_has_all_that_the_guide_promises(self):
         east, west = self.pair()
-        fill(self.east[1].client(decode_responses=False))
+        fill(raw(self.east[1].client(decode_responses=False)))
         for command in ("BF.ADD seen alice", "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT", "HSET book:1 title Dune", "FEED CREATE changes PREFIX book:",
                         "CONFIG SET notify-keyspace-events Kh", "CONFIG SET maxmemory 1gb", "COTERIE SETQUOTA small 1000000 PREFIX q:",
                         "ACL SETUSER app on >secret ~* +@all", "COTERIE SETLIMITS app RATE 500 FROM 127.0.0.0/8"):
             east.execute_command(*command.split())
-        position = east.execute_command("FEED", "POSITION", "changes")
+        position = "1:" + east.xinfo_stream("changes")["last-generated-id"]
         self.standby("create")
         self.follow()
         self.assertEqual(west.execute_command("BF.EXISTS", "seen", "alice"), 1)
@@ -100,7 +100,7 @@ class Following(StandbyTest):
         self.catch_up(east, west)
         self.assert_same_data()
 
-        east.delete(*east.keys())  # an empty database is flushed, which must not drop the index
+        east.delete(*self.east[1].client(decode_responses=False).keys())  # an empty database is flushed, which must not drop the index
         wait_until(lambda: west.dbsize() == 0, "the keys are gone")
         self.assertEqual(west.execute_command("FT._LIST"), ["books"])
 
@@ -115,10 +115,10 @@ class Following(StandbyTest):
         follower = self.follow()
         self.assertTrue(json.loads(self.standby("status", "--json"))["consistent"])
         self.assertEqual(west.info("persistence")["standby_of"], self.east[1].status()["cluster"])
-        self.assertEqual(metrics(self.west[1])["coterie_standby_consistent"], 1)
+        self.assertEqual(metrics(self.west[1])["standby_consistent"], 1)
         follower.terminate()
         self.assertEqual(follower.wait(PATIENCE_S), 0)
-        wait_until(lambda: metrics(self.west[1])["coterie_standby_lag_seconds"] > 0.2, "the lag grows")
+        wait_until(lambda: metrics(self.west[1])["standby_lag_seconds"] > 0.2, "the lag grows")
         self.standby("status", "--max-lag", "100ms", code=1)
 
         self.west[1].client().save()
@@ -146,7 +146,8 @@ class Following(StandbyTest):
         self.assertIn("already", self.standby("create"))
         self.assertIn("--from names a standby", self.standby("create", "--replace", code=1, backwards=True))
         self.assertIn("is `coterie standby follow` running?", self.standby("switch", "--patience", "200ms", code=75))
-        self.assertIn("a standby cannot become sharded", (done := self.west.shard("add", "--count", "2")).stderr + done.stdout)
+        with self.assertRaisesRegex(redis.ResponseError, "a standby cannot become sharded"):
+            west.execute_command("COTERIE SHARD ADD")
         self.assertEqual((east.set("k", "v"), west.get("precious")), (True, "data!"))
 
     def test_users_keep_their_retries_and_nobody_keeps_a_login_under_another_name(self):
@@ -206,11 +207,11 @@ class UnderLoad(StandbyTest):
             wait_until(lambda: len(acknowledged) > 50, "the writer works")
             self.assertIn("no write was lost", self.standby("switch", backwards=backwards))
         self.assertEqual(standby[3].client().mget("{a}", "{b}"), [str(acknowledged[-1][0])] * 2)
-        return standby[3].client().execute_command("SET", "lock", "me", "TOKEN")
+        return standby[3].client().execute_command("SET", "lock", "me", "TOKEN", get=True)
 
     def test_a_switch_between_layouts_and_back_with_killed_nodes(self):
         east, _ = self.pair(3, primary_shards=2)
-        token = east.execute_command("SET", "lock", "me", "TOKEN")
+        token = east.execute_command("SET", "lock", "me", "TOKEN", get=True)
         self.standby("create")
         self.follow()
         for cluster in (self.east, self.west):  # the nodes that the follower was given

@@ -217,7 +217,8 @@ void Logins::follow(Client& client) {
   ClientInfo& info = client.info();
   if (!info.authenticated) return;
   SharedAccount account = users().share(info.caller.user);
-  if (account == nullptr) return revoke(client);
+  // In a standby, the id can pass to a user of the primary.
+  if (account == nullptr || account->name != info.user) return revoke(client);
   if (!known_users_.is_confirmed(info) && info.caller.login < account->locked_at)
     return listens(client) ? revoke(client) : log_out(client);
   if (account == info.account) return;
