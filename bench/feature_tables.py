@@ -162,5 +162,11 @@ def backup(find: Finder) -> list[str]:
                     f"{one['p99_ms']:.1f} ms", f"{one['quiet_p99_ms']:.1f} ms"] for name, one in find.newest("backup")["servers"].items()])]
 
 
+def standby(find: Finder) -> list[str]:
+    return [table(["both clusters", "first copy", "restart of the follower", "lag", "longest lag", "follower's memory ÷ a node's", "pause of a switch"],
+                  [[name, f"{one['first_copy_s']:.1f} s", f"{one['start_s']:.1f} s", f"{one['lag_ms']:,.0f} ms", f"{one['lag_max_ms']:,.0f} ms",
+                    f"{one['memory']:.2f}", f"{one['pause_ms']:,.0f} ms"] for name, one in find.newest("standby")["layouts"].items()])]
+
+
 FEATURES: dict[str, Callable[[Finder], list[str]]] = {
-    tables.__name__: tables for tables in (memory, tiering, large_collections, shapes, real_search, search, security, distance, locks, queues, backup)}
+    tables.__name__: tables for tables in (memory, tiering, large_collections, shapes, real_search, search, security, distance, locks, queues, backup, standby)}

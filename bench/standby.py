@@ -1,0 +1,81 @@
+"""A standby cluster: its first copy, its lag under a steady rate of writes, the follower's memory, and the pause of a planned switch."""
+
+import argparse
+import contextlib
+import json
+import pathlib
+import statistics
+import subprocess
+import sys
+import time
+from typing import Any
+
+from harness import BINARY, Cluster, wait_until
+from loads import output_of
+from record import append, command_line
+from tables import print_table
+
+GROUPS = {"not sharded": 0, "two groups": 2}
+
+
+def resident_bytes(pid: int) -> int:
+    return 4096 * int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
+
+
+def lags_under_load(primary: Cluster, standby: Cluster, arguments: argparse.Namespace) -> list[int]:
+    words = [BINARY, "bench", "--url", primary.leader().url(), "--command", "SET key:{key} {value}", "--keys", arguments.keys, "--value-bytes", 1_000,
+             "--rate", arguments.rate, "--duration", f"{arguments.seconds}s"]
+    client, lags = standby[1].client(), []
+    with subprocess.Popen([str(word) for word in words], stdout=subprocess.DEVNULL) as load:
+        while load.poll() is None:
+            lags.append(client.info("persistence")["standby_lag_ms"])
+            time.sleep(0.037)  # out of step with the rounds
+    if load.returncode != 0:
+        sys.exit("the load has failed")
+    return lags
+
+
+def one_round(primary: Cluster, standby: Cluster, arguments: argparse.Namespace) -> dict[str, float]:
+    """Ends with the roles exchanged."""
+    clusters = ["--from", primary[1].url(), "--url", standby[1].url()]
+    old_until, began = standby[1].status()["standby"]["until_ms"], time.monotonic()
+    with subprocess.Popen([BINARY, "standby", "follow", *clusters], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as follower:
+        try:
+            wait_until(lambda: standby[1].status()["standby"]["until_ms"] > old_until, "the follower to catch up", 600)
+            start_s = time.monotonic() - began
+            wait_until(lambda: standby[1].client().info("persistence")["standby_lag_ms"] < 300, "the usual lag", 60)
+            lags = lags_under_load(primary, standby, arguments)
+            memory = resident_bytes(follower.pid) / resident_bytes(primary[1].process.pid)
+            pause_ms = json.loads(output_of(BINARY, "standby", "switch", "--json", *clusters))["pause_ms"]
+        finally:
+            follower.terminate()
+    return {"start_s": start_s, "lag_ms": statistics.median(lags), "lag_max_ms": max(lags), "memory": memory, "pause_ms": pause_ms}
+
+
+def measure(groups: int, arguments: argparse.Namespace) -> dict[str, Any]:
+    with contextlib.closing(Cluster(3, shards=groups)) as east, contextlib.closing(Cluster(3, shards=groups)) as west:
+        client = east.start()[1].client()
+        for first in range(0, arguments.keys, 1_000):
+            client.mset({f"key:{number:012}": "v" * 1_000 for number in range(first, first + 1_000)})
+        output_of(BINARY, "standby", "create", "--from", east[1].url(), "--url", west.start()[1].url())
+        rounds = [one_round(*((west, east) if number % 2 else (east, west)), arguments) for number in range(arguments.rounds)]
+    return {name: statistics.median(one[name] for one in rounds) for name in rounds[0]} | {
+        "first_copy_s": rounds[0]["start_s"], "start_s": statistics.median(one["start_s"] for one in rounds[1:])}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=5, help="at least two")
+    parser.add_argument("--seconds", type=int, default=5, help="of each load")
+    parser.add_argument("--keys", type=int, default=200_000, help="of 1 kB")
+    parser.add_argument("--rate", type=int, default=5_000, help="writes a second")
+    arguments = parser.parse_args()
+    results = {name: measure(groups, arguments) for name, groups in GROUPS.items()}
+    print_table("Medians over the rounds", [["", "first copy, s", "restart, s", "lag, ms", "longest lag", "follower's memory ÷ a node's", "switch, ms"]] + [
+        [name, *(f"{one[figure]:.2f}" for figure in ("first_copy_s", "start_s", "lag_ms", "lag_max_ms", "memory", "pause_ms"))] for name, one in results.items()])
+    append("standby", command_line("standby"), rounds=arguments.rounds, seconds=arguments.seconds, layouts=results)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
