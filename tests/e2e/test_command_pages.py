@@ -19,7 +19,7 @@ def listed_pages(text):
 def own_commands(node):
     """Their names in capitals. Of a family such as FEED, each subcommand."""
     section = (FOLDER.parent / "commands.md").read_text().split("## Coterie's own\n")[1].split("\n## ")[0]
-    own = {*re.findall(r"^\| \[?`(\w+)", section, re.MULTILINE), "FEED", "VIEW"}
+    own = {*re.findall(r"`(\w+)`", section), "FEED", "VIEW"}
     names = [name.upper().split("|") for name in say(node, ["COMMAND LIST"], "--raw").split()]
     families = {words[0] for words in names if len(words) > 1}
     return {" ".join(words) for words in names if words[0] in own and words[-1] not in {"HELP", *families}}
