@@ -15,7 +15,7 @@ namespace coterie::recipes {
 
 namespace {
 
-// FNV-1a, which takes three lines in any language. Part of the protocol: see docs/recipes/registry.md.
+// FNV-1a, which takes three lines in any language. Part of the protocol: see docs/formats/recipes.md.
 uint64_t picker_hash(std::string_view bytes) {
   uint64_t hash = 0xcbf29ce484222325;
   for (const char byte : bytes) hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
