@@ -12,6 +12,7 @@
 #include "cli/transfer/backup_flags.h"
 #include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/client/warning.h"
 #include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/moment.h"
 #include "coterie/operate/import/connection.h"
@@ -147,14 +148,35 @@ std::string until_text(const state::StandbyPosition& position) {
                      time_in_words(milliseconds(lag_ms_of(position))));
 }
 
-std::string possible_loss(const state::StandbyPosition& position) {
-  if (position.until_ms == 0)
-    return "the first copy has not ended, so any key may be missing or incomplete";
-  return fmt::format(
-      "writes that the primary acknowledged after {}, may be lost{}", until_text(position),
-      position.is_consistent
-          ? ""
-          : ". A large round has not ended, so a key or a transaction may be incomplete");
+// Empty: the data are those of one moment.
+std::string inconsistency_of(const standby::Role& role) {
+  if (!role.failure.empty()) return "a command of the last round has failed: " + role.failure;
+  if (role.position.is_consistent || role.position.until_ms == 0) return "";
+  return "the last round has not ended, so a key or a transaction may be incomplete";
+}
+
+std::string with_line(const std::string& text, const std::string& line) {
+  return line.empty() ? text : text + "\n" + line;
+}
+
+bool is_in_unfinished_switch(const standby::Role& role) {
+  return role.position.until_ms == 0 && role.is_stopped_by_switch();
+}
+
+std::string reach_of(const standby::Role& role) {
+  if (is_in_unfinished_switch(role))
+    return "it was the primary until a switch stopped it, and that switch has not ended";
+  if (role.position.until_ms == 0)
+    return with_line("the first copy has not ended, so any key may be missing or incomplete",
+                     inconsistency_of(role));
+  return with_line("it has all writes until " + until_text(role.position), inconsistency_of(role));
+}
+
+std::string possible_loss(const standby::Role& role) {
+  if (role.position.until_ms == 0) return reach_of(role);
+  return with_line(fmt::format("writes that the primary acknowledged after {}, may be lost",
+                               until_text(role.position)),
+                   inconsistency_of(role));
 }
 
 int create_standby(Arguments arguments) {
@@ -224,15 +246,10 @@ int show_standby(Arguments arguments) {
   boost::json::object object = position_json(position);
   object["cluster"] = cluster;
   object["primary"] = role->primary;
-  const std::string reach = position.until_ms == 0
-                                ? "its first copy has not ended"
-                                : "it has all writes until " + until_text(position);
-  const bool is_midway = position.until_ms > 0 && !position.is_consistent;
   return run.report(
       object,
-      fmt::format(
-          "cluster {} is a standby of cluster {}\n{}{}", cluster, readable(role->primary), reach,
-          is_midway ? "\na large round has not ended, so some keys are newer than others" : ""),
+      fmt::format("cluster {} is a standby of cluster {}\n{}", cluster, readable(role->primary),
+                  reach_of(*role)),
       position.is_consistent && lag_ms_of(position) <= limit->ms() ? exit_done : exit_no);
 }
 
@@ -245,6 +262,10 @@ int switch_to_standby(Arguments arguments) {
   catch_stop_signals();  // so that the primary can be opened again
   const Result<standby::Switched> done = standby::switch_roles(*run.primary, *run.standby);
   if (!done) return run.failed(done.error());
+  for (const std::string& node : done->silent_nodes) {
+    client::warn(fmt::format(
+        "{} has not answered. If it has writes of EVENTUAL in its backlog, they will fail", node));
+  }
   const std::string outcome =
       done->was_done ? "the clusters have been switched already"
                      : fmt::format("switched: no write was lost, and writes paused for {}",
@@ -273,19 +294,18 @@ int promote_standby(Arguments arguments) {
   if (!role->is_standby())
     return run.report({{"cluster", cluster}, {"changed", false}},
                       fmt::format("cluster {} takes writes already", cluster));
-  const auto position = accepts_loss ? standby::promote_standby(*run.standby) : role->position;
-  if (!position) return run.failed(position.error());
-  boost::json::object object = position_json(*position);
+  const Result<standby::Role> last = accepts_loss ? standby::promote_standby(*run.standby) : role;
+  if (!last) return run.failed(last.error());
+  boost::json::object object = position_json(last->position);
   object["cluster"] = cluster;
   object["changed"] = accepts_loss;
   if (!accepts_loss)
     return run.report(
-        object,
-        possible_loss(*position) + "\nnothing was changed: --accept-loss promotes the standby",
+        object, possible_loss(*last) + "\nnothing was changed: --accept-loss promotes the standby",
         exit_no);
   return run.report(object, fmt::format("{}\ncluster {} takes writes. Keep all clients away from "
                                         "the old primary, which does not know that",
-                                        possible_loss(*position), cluster));
+                                        possible_loss(*last), cluster));
 }
 
 }  // namespace

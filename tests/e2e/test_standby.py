@@ -109,9 +109,11 @@ class Following(StandbyTest):
         self.standby("create")
         self.assertIn("first copy has not ended", self.standby("status", code=1))
         self.assertEqual(west.info("persistence")["standby_lag_ms"], -1)
-        for command in ("SET k v", "EVENTUAL SET k v", "FT.CREATE i SCHEMA t TEXT", "XREADGROUP GROUP g c STREAMS s >"):
+        for command in ("SET k v", "EVENTUAL SET k v", "FT.CREATE i SCHEMA t TEXT", "XREADGROUP GROUP g c STREAMS s >", "ACL SETUSER extra",
+                        "CONFIG SET maxmemory 1gb notify-keyspace-events K", "COTERIE SETQUOTA q 1000 PREFIX q:"):
             with self.assertRaises(redis.ReadOnlyError, msg=command):
                 west.execute_command(*command.split())
+        self.assertTrue(west.config_set("maxmemory", "1gb"))
         follower = self.follow()
         self.assertTrue(json.loads(self.standby("status", "--json"))["consistent"])
         self.assertEqual(west.info("persistence")["standby_of"], self.east[1].status()["cluster"])
@@ -131,6 +133,30 @@ class Following(StandbyTest):
         self.assertIn("takes writes already", self.standby("promote", "--accept-loss"))
         self.assertIn("no standby", self.standby("follow", code=1))
 
+    def test_a_forced_promotion_ends_a_follower_that_has_lost_its_primary(self):
+        self.pair()
+        self.standby("create")
+        follower = self.follow()
+        self.east[1].kill()
+        self.standby("promote", "--accept-loss")
+        self.assertEqual(follower.wait(PATIENCE_S), 0)
+
+    def test_a_sharded_standby_takes_quotas_and_the_keys_that_exceed_them(self):
+        east, west = self.pair(standby_shards=2)
+        east.mset({f"q:{number}": "v" * 1_000 for number in range(100)})
+        east.execute_command("COTERIE SETQUOTA small 10000 PREFIX q:")
+        east.execute_command("BF.MADD", "filter", *range(5_000))
+        self.standby("create")
+        self.follow()
+        east.execute_command("COTERIE SETQUOTA small 1000000 PREFIX q:")
+        east.pipeline().set("q:more", "v" * 50_000).execute_command("BF.ADD filter new").execute()
+        east.execute_command("COTERIE SETQUOTA small 10000 PREFIX q:")
+        self.catch_up(east, west)
+        self.assertEqual((west.dbsize(), west.execute_command("BF.MEXISTS filter 4999 new")), (103, [1, 1]))
+        self.standby("switch")
+        with self.assertRaisesRegex(redis.ResponseError, "small"):
+            west.set("q:refused", "v")
+
     def test_mistakes_change_nothing(self):
         east, west = self.pair()
         west.set("precious", "data")
@@ -145,7 +171,7 @@ class Following(StandbyTest):
         self.standby("create", "--replace")
         self.assertIn("already", self.standby("create"))
         self.assertIn("--from names a standby", self.standby("create", "--replace", code=1, backwards=True))
-        self.assertIn("is `coterie standby follow` running?", self.standby("switch", "--patience", "200ms", code=75))
+        self.assertIn("check that `coterie standby follow` runs", self.standby("switch", "--patience", "200ms", code=75))
         with self.assertRaisesRegex(redis.ResponseError, "a standby cannot become sharded"):
             west.execute_command("COTERIE SHARD ADD")
         self.assertEqual((east.set("k", "v"), west.get("precious")), (True, "data!"))
@@ -224,6 +250,24 @@ class UnderLoad(StandbyTest):
         self.follow(backwards=True)
         self.assertLess(token, second)
         self.assertLess(second, self.switch_while_counting(backwards=True))
+
+    def test_a_switch_waits_for_the_backlogs_of_eventual(self):
+        _, west = self.pair(3)
+        self.standby("create")
+        self.follow()
+        replies = []
+
+        def count(stop):
+            pipeline = self.east.followers()[0].client().pipeline(transaction=False)
+            while not (replies and isinstance(replies[-1], redis.ReadOnlyError)) and not stop.is_set():
+                for _ in range(200):
+                    pipeline.execute_command("EVENTUAL INCR n")
+                replies.extend(pipeline.execute(raise_on_error=False))
+
+        with Background(count):
+            wait_until(lambda: replies, "the writer works")
+            self.standby("switch")
+        self.assertEqual(int(west.get("n")), sum(not isinstance(reply, Exception) for reply in replies))
 
     @long_test
     def test_large_and_cold_values_reach_a_sharded_standby(self):

@@ -29,7 +29,7 @@ Role role_in(const resp::Value& reply) {
   role.primary = fields["source"].text;
   role.owner = fields["standby-owner"].text;
   role.position = state::StandbyPosition::parse(fields["position"].text);
-  if (fields["failed"].integer > 0) role.position.is_consistent = false;
+  role.failure = readable(fields["failure"].text, 512);
   return role;
 }
 
@@ -92,23 +92,43 @@ Result<Role> ClusterLink::role() {
 }
 
 Result<Role> ClusterLink::begin(const std::string& primary, std::string_view owner_prefix,
-                                std::string_view how) {
+                                std::initializer_list<std::string_view> how) {
   owner_ = fmt::format("{}{:08x}{:08x}", owner_prefix, source_.random(), source_.random());
   step_ = 0;
   added_.clear();
   added_bytes_ = 0;
-  const std::string_view words[] = {"COTERIE", "IMPORT", "BEGIN", owner_, primary, how};
+  std::vector<std::string_view> words{"COTERIE", "IMPORT", "BEGIN", owner_, primary};
+  words.insert(words.end(), how);
   COTERIE_TRY(reply, ask(words));
   return role_in(reply);
 }
 
-Result<Role> ClusterLink::become_standby_of(const std::string& primary,
-                                            std::string_view owner_prefix) {
-  return begin(primary, owner_prefix, "STANDBY");
+Result<Role> ClusterLink::become_standby_of(const std::string& primary) {
+  return begin(primary, "create-", {"STANDBY"});
 }
 
 Result<Role> ClusterLink::take_over(const std::string& primary, std::string_view owner_prefix) {
-  return begin(primary, owner_prefix, "FOLLOW");
+  return begin(primary, owner_prefix, {"FOLLOW"});
+}
+
+Result<Role> ClusterLink::stop_for(const std::string& standby, std::string_view owner_prefix,
+                                   std::string expected) {
+  return begin(standby, owner_prefix, {"STOP", expected});
+}
+
+std::vector<backup::NodeReader> ClusterLink::connect_to_all(std::vector<std::string>& silent) {
+  std::vector<backup::NodeReader> readers;
+  for (const backup::RouteId route : nodes_.routes()) {
+    Result<backup::NodeReader> reader = nodes_.open(route);
+    const Result<client::NodeView> view =
+        reader ? reader->status() : tl::unexpected(reader.error());
+    if (!view) {
+      silent.push_back(nodes_.address_of(route));
+    } else if (view->cluster == cluster() && view->role != "witness") {
+      readers.push_back(*std::move(reader));
+    }
+  }
+  return readers;
 }
 
 void ClusterLink::add(uint8_t db, std::span<const std::string_view> words) {

@@ -19,14 +19,13 @@ struct Role {
   std::string primary;  // the id of the cluster whose standby it is. Empty: it takes writes
   std::string owner;
   state::StandbyPosition position;
+  std::string failure;    // of a command in the owner's steps
   bool is_empty = false;  // it has no keys, no functions and no unfinished import
   int64_t time_ms = 0;    // its log time
 
   bool is_standby() const { return !primary.empty(); }
+  bool is_stopped_by_switch() const { return owner.starts_with(state::switch_owner_prefix); }
 };
-
-// An owner whose name begins with this has stopped a primary's writers for a planned switch.
-inline constexpr std::string_view switch_owner_prefix = "switch-";
 
 // Errors begin with the name. Fault::timed_out: it may work later. Fault::refused: the login or a permission
 // is wrong. Fault::not_found: another owner has taken over, or the cluster is not that standby any more.
@@ -46,9 +45,14 @@ class ClusterLink {
   tl::unexpected<Error> named(const Error& error) const;
 
   Result<Role> role();
-  // Both make this link the owner, under a new name. The second fails unless the cluster is that standby.
-  Result<Role> become_standby_of(const std::string& primary, std::string_view owner_prefix);
+  // A connection to each member that holds data and answers. `silent` gets the addresses of the others.
+  std::vector<backup::NodeReader> connect_to_all(std::vector<std::string>& silent);
+  // These make this link the owner, under a new name. The second fails unless the cluster is that standby, and
+  // the third unless it has the `expected` owner, or takes writes if that is empty.
+  Result<Role> become_standby_of(const std::string& primary);
   Result<Role> take_over(const std::string& primary, std::string_view owner_prefix);
+  Result<Role> stop_for(const std::string& standby, std::string_view owner_prefix,
+                        std::string expected);
   const std::string& owner() const { return owner_; }
 
   // The rest REQUIRES: it is the owner
@@ -60,7 +64,7 @@ class ClusterLink {
 
  private:
   Result<Role> begin(const std::string& primary, std::string_view owner_prefix,
-                     std::string_view how);
+                     std::initializer_list<std::string_view> how);
   Result<resp::Value> ask(std::span<const std::string_view> words);
   Result<resp::Value> ask_once(std::span<const std::string_view> words);
 

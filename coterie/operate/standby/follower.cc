@@ -19,6 +19,8 @@ namespace {
 constexpr Duration first_pause = milliseconds(100), longest_pause = seconds(10);
 // The nodes drop their logs while a large copy is sent, unless the mirror goes on meanwhile.
 constexpr Duration keep_up_interval = seconds(1);
+constexpr Duration resync_pause =
+    seconds(30);  // the standby has refused a step, and is read again afterwards
 constexpr Duration promotion_patience = seconds(5);
 
 }  // namespace
@@ -82,7 +84,7 @@ Result<std::string> Follower::handover() const {
   const state::StateData& control = mirror_->groups().at(state::control_group).data();
   if (!state::is_standby(control)) return std::string();
   const state::ImportRecord& record = *control.current_import;
-  if (record.source != standby_.cluster() || !record.owner.starts_with(switch_owner_prefix))
+  if (record.source != standby_.cluster() || !record.owner.starts_with(state::switch_owner_prefix))
     return primary_.named({Fault::refused, "it is a standby itself, and cannot be followed"});
   const bool all_have_stopped = std::ranges::all_of(mirror_->groups(), [&](const auto& group) {
     const state::StateData& own = group.second.data();
@@ -189,9 +191,14 @@ Result<Follower::End> Follower::run() {
     }
     if (done.error().fault == Fault::not_found) return end_after_takeover();
     if (clock.stopping()) break;
+    // After a forced promotion the primary may never answer again.
+    if (const Result<Role> role = standby_.role(); role && !role->is_standby())
+      return End::promoted;
     if (clock.now() - not_refused_at >= primary_.patience()) return tl::unexpected(done.error());
     if (std::exchange(failure, done.error().message) != done.error().message)
       options_.note(done.error().message + "; trying again");
+    if (done.error().fault == Fault::no_space || done.error().fault == Fault::corrupt)
+      pause = resync_pause;
     clock.wait(std::exchange(pause, std::min(pause * 2, longest_pause)));
   }
   return End::stopped;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/operate/import/connection.h"
 #include "coterie/server/state/data/revision_skip.h"
 
 namespace coterie::standby {
@@ -16,6 +17,8 @@ using state::StandbyPosition;
 using Condition = std::function<bool(const StandbyPosition&)>;
 
 constexpr Duration look_interval = milliseconds(10);
+constexpr std::string_view both_closed =
+    "Both clusters may be refusing writers: run the switch again";
 
 Result<void> connect_both(ClusterLink& primary, ClusterLink& standby) {
   COTERIE_CHECK(primary.connect());
@@ -28,11 +31,12 @@ Result<StandbyPosition> await_follower(ClusterLink& standby, const Condition& ha
   backup::Source& clock = standby.source();
   for (const Instant deadline = clock.now() + standby.patience();; clock.wait(look_interval)) {
     COTERIE_TRY(role, standby.role());
+    if (!role.is_standby()) return fail(Fault::not_found, "somebody else has promoted the standby");
     if (role.position.is_consistent && has_arrived(role.position)) return role.position;
     if (clock.stopping()) return fail(Fault::timed_out, "the switch was interrupted");
     if (clock.now() >= deadline) {
       return fail(Fault::timed_out,
-                  "the standby has not caught up: is `coterie standby follow` running?");
+                  "the standby has not caught up: check that `coterie standby follow` runs");
     }
   }
 }
@@ -57,8 +61,32 @@ Result<StandbyPosition> promote_if(ClusterLink& standby, const std::string& prim
   return role.position;
 }
 
-Result<StandbyPosition> hand_over(ClusterLink& primary, ClusterLink& standby) {
-  COTERIE_CHECK(primary.become_standby_of(standby.cluster(), switch_owner_prefix));
+// A node that knows of the stop accepts no further write of EVENTUAL.
+Result<void> await_backlog(ClusterLink& primary, backup::NodeReader& node) {
+  const std::string_view words[] = {"INFO", "persistence", "coterie"};
+  backup::Source& clock = primary.source();
+  for (const Instant deadline = clock.now() + primary.patience();; clock.wait(look_interval)) {
+    const Result<resp::Value> reply = node.ask(words);
+    if (!reply) return primary.named(reply.error());
+    importer::InfoFields info = importer::info_fields(reply->text);
+    if (info.contains("standby_of") && info["eventual_commands"] == "0") return {};
+    if (clock.stopping() || clock.now() >= deadline)
+      return primary.named(
+          {Fault::timed_out, node.address() + " has not delivered its writes of EVENTUAL"});
+  }
+}
+
+// `owner`: that the primary has, or empty if it takes writes.
+Result<StandbyPosition> hand_over(ClusterLink& primary, ClusterLink& standby,
+                                  const std::string& owner,
+                                  std::vector<backup::NodeReader>& nodes) {
+  const bool drains = owner.empty() || owner.starts_with(state::draining_owner_prefix);
+  if (drains) {
+    COTERIE_CHECK(primary.stop_for(standby.cluster(), state::draining_owner_prefix, owner));
+    for (backup::NodeReader& node : nodes) COTERIE_CHECK(await_backlog(primary, node));
+  }
+  COTERIE_CHECK(primary.stop_for(standby.cluster(), state::switch_owner_prefix,
+                                 drains ? primary.owner() : owner));
   COTERIE_TRY(last, await_follower(standby, [&](const StandbyPosition& position) {
                 return position.handed_over_by == primary.owner();
               }));
@@ -68,6 +96,13 @@ Result<StandbyPosition> hand_over(ClusterLink& primary, ClusterLink& standby) {
 
 tl::unexpected<Error> with_outcome(const Error& error, std::string_view outcome) {
   return fail(error.fault, fmt::format("{}. {}", error.message, outcome));
+}
+
+// Only the run that has stopped the primary, and is still its owner, knows that no other run is promoting the
+// standby.
+std::string_view undo_stop(ClusterLink& primary, const Error& why, bool has_stopped_it) {
+  if (why.fault == Fault::not_found) return "See `coterie standby status` for both clusters";
+  return has_stopped_it && primary.end() ? "The primary takes writes again" : both_closed;
 }
 
 }  // namespace
@@ -97,12 +132,11 @@ Result<bool> create_standby(ClusterLink& primary, ClusterLink& standby, bool rep
         fmt::format("cluster {} is not empty. --replace lets the primary's data replace all of it",
                     standby.cluster()));
   }
-  COTERIE_CHECK(standby.become_standby_of(primary.cluster(), "create-"));
+  COTERIE_CHECK(standby.become_standby_of(primary.cluster()));
   return true;
 }
 
 Result<Switched> switch_roles(ClusterLink& primary, ClusterLink& standby) {
-  constexpr std::string_view both_closed = "Neither cluster may take writes: run the switch again";
   COTERIE_CHECK(connect_both(primary, standby));
   COTERIE_TRY(of_primary, primary.role());
   COTERIE_TRY(role, standby.role());
@@ -114,7 +148,7 @@ Result<Switched> switch_roles(ClusterLink& primary, ClusterLink& standby) {
                 "the writes until the switch");
   }
   // Both are standbys after an interrupted switch, and only the one that it has stopped has the newer data.
-  if (was_stopped && !of_primary.owner.starts_with(switch_owner_prefix))
+  if (was_stopped && !of_primary.is_stopped_by_switch())
     return fail(Fault::refused,
                 "a switch in the other direction was interrupted: run that one again");
   if (!was_stopped) {
@@ -124,26 +158,26 @@ Result<Switched> switch_roles(ClusterLink& primary, ClusterLink& standby) {
     if (!is_alive) return with_outcome(is_alive.error(), "Nothing was changed");
   }
 
+  Switched switched;
+  std::vector<backup::NodeReader> nodes = primary.connect_to_all(switched.silent_nodes);
   const Instant began = primary.source().now();
-  const Result<StandbyPosition> last = hand_over(primary, standby);
-  // A run that has found the writers stopped cannot know that no other run is promoting the standby.
-  if (!last) {
-    return with_outcome(last.error(), !was_stopped && primary.end()
-                                          ? "The primary takes writes again"
-                                          : both_closed);
-  }
+  const Result<StandbyPosition> last = hand_over(primary, standby, of_primary.owner, nodes);
+  if (!last) return with_outcome(last.error(), undo_stop(primary, last.error(), !was_stopped));
   const auto promoted =
       promote_if(standby, primary.cluster(), [&](const StandbyPosition& position) {
         return position.is_consistent && position.handed_over_by == last->handed_over_by;
       });
   if (!promoted) return with_outcome(promoted.error(), both_closed);
-  return Switched{.pause = primary.source().now() - began};
+  switched.pause = primary.source().now() - began;
+  return switched;
 }
 
-Result<StandbyPosition> promote_standby(ClusterLink& standby) {
+Result<Role> promote_standby(ClusterLink& standby) {
   COTERIE_TRY(role, standby.role());
   if (!role.is_standby()) return standby.named({Fault::not_found, "it takes writes already"});
-  return promote_if(standby, role.primary, [](const StandbyPosition&) { return true; });
+  COTERIE_TRY(last, promote_if(standby, role.primary, [](const StandbyPosition&) { return true; }));
+  role.position = last;
+  return role;
 }
 
 }  // namespace coterie::standby

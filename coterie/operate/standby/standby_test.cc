@@ -212,11 +212,69 @@ TEST_P(Standby, ASwitchThatCannotEndLeavesThePrimaryOpen) {
   EXPECT_THAT(west.run({"set", "k", "v"}).text, StartsWith("READONLY"));
 }
 
+TEST_P(Standby, ASwitchThatAnotherRunOvertakesDoesNotOpenThePrimaryAgain) {
+  Program following(east, west), slow(east, west), promoting(east, west);
+  catch_up(following);
+  int waits = 0;
+  west.while_waiting = [&] {
+    if (++waits == 1) east.wait(milliseconds(10)), catch_up(following);
+    if (waits == 2) EXPECT_TRUE(promote_standby(promoting.standby));
+  };
+  EXPECT_THAT(error_of(switch_roles(slow.primary, slow.standby)).message,
+              HasSubstr("somebody else"));
+  // As a run that has looked at the primary before the first one stopped it.
+  EXPECT_EQ(
+      error_of(slow.primary.stop_for(slow.standby.cluster(), state::draining_owner_prefix, ""))
+          .fault,
+      Fault::not_found);
+  EXPECT_FALSE(slow.primary.end());
+  EXPECT_THAT(east.run({"set", "k", "v"}).text, StartsWith("READONLY"));
+}
+
+TEST_P(Standby, AFailedCommandDoesNotAdvanceThePosition) {
+  Program program(east, west);
+  catch_up(program);
+  const int64_t until_ms = program.standby.role()->position.until_ms;
+  const std::string_view wrong[] = {"lset", "absent", "0", "x"};
+  program.standby.add(0, wrong);
+  EXPECT_FALSE(program.standby.commit({until_ms + 1'000, Revision(7), true}));
+  const Role role = *program.standby.role();
+  EXPECT_EQ(role.position, (state::StandbyPosition{until_ms, Revision(7), false}));
+  EXPECT_THAT(role.failure, HasSubstr("lset absent"));
+}
+
+TEST_P(Standby, GetsOnlyTheChangesOfLargeFiltersAndStreams) {
+  const auto run = [&](const char* pattern) {
+    const resp::Value reply = east.run(state::words_of_pattern(pattern, chance));
+    EXPECT_FALSE(reply.is_error()) << reply.text;
+  };
+  run("BF.RESERVE B 0.01 2000000");
+  for (int i = 0; i < 25; ++i) run("BF.MADD B ... ##"), run("XADD X * ... field# value#");
+  run("XGROUP CREATE X g 0");
+  east.run({"XREADGROUP", "GROUP", "g", "ann", "COUNT", "5", "STREAMS", "X", ">"});
+  const std::string first =
+      east.run({"XRANGE", "X", "-", "+", "COUNT", "1"}).elements.at(0).elements.at(0).text;
+  Program program(east, west);
+  catch_up(program);
+  EXPECT_GT(std::exchange(west.step_bytes, 0), 1u << 20);
+  run("BF.ADD B new");
+  const std::string id = east.run({"XADD", "X", "IDMP", "shop", "order", "*", "f", "v"}).text;
+  east.run({"XNACK", "X", "g", "FAIL", "IDS", "1", first});
+  catch_up(program);
+  EXPECT_THAT(west.data(), ContainerEq(east.data()));
+  run("XAUTOCLAIM X g bob 0 0 COUNT 1");
+  catch_up(program);
+  EXPECT_LT(west.step_bytes, 5'000u);
+  EXPECT_THAT(west.data(), ContainerEq(east.data()));
+  ASSERT_TRUE(promote_standby(program.standby));
+  EXPECT_EQ(west.run({"XADD", "X", "IDMP", "shop", "order", "*", "f", "v"}).text, id);
+}
+
 TEST_P(Standby, AnInterruptedSwitchGoesOnOnlyInItsOwnDirection) {
   Program killed(east, west), backwards(west, east);
   catch_up(killed);
   east.run({"set", "last", "write"});
-  ASSERT_TRUE(killed.primary.become_standby_of(killed.standby.cluster(), switch_owner_prefix));
+  ASSERT_TRUE(killed.primary.stop_for(killed.standby.cluster(), state::draining_owner_prefix, ""));
   EXPECT_THAT(error_of(backwards.round()).message, HasSubstr("it is a standby itself"));
   EXPECT_THAT(error_of(switch_from(west, east)).message, HasSubstr("the other direction"));
   EXPECT_FALSE(switch_from(east, west).value().was_done);
@@ -229,7 +287,7 @@ TEST_P(Standby, AForcedPromotionOutranksThePrimaryThatLivesOn) {
   int64_t token = 0;
   for (int i = 0; i < 20; ++i) token = new_token(east);
   east.run({"once", "client", "1", "set", "lost", "1"});
-  EXPECT_TRUE(promote_standby(promoting.standby).value().is_consistent);
+  EXPECT_TRUE(promote_standby(promoting.standby).value().position.is_consistent);
   EXPECT_GT(new_token(west), token);
   EXPECT_EQ(error_of(following.round()).fault, Fault::not_found);
   EXPECT_EQ(error_of(Program(east, west).round()).fault, Fault::not_found);

@@ -138,7 +138,7 @@ NodeStatus Node::status() const {
   const state::ImportRecord* imported =
       known != nullptr ? known->data().current_import.get() : nullptr;
   if (imported != nullptr && imported->is_standby) {
-    const state::StandbyPosition position = state::position_of_standby(*imported);
+    const state::StandbyPosition position = state::StandbyPosition::parse(imported->position);
     status.standby = {imported->source, std::nullopt, position.is_consistent};
     if (position.until_ms > 0) status.standby->until = WallTime{position.until_ms};
   } else if (imported != nullptr) {

@@ -36,6 +36,7 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
+#include "coterie/server/state/standby_commands.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/time_reset.h"
 #include "coterie/server/state/write_watch.h"
@@ -338,6 +339,9 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
   const Observation observation(state_.observer, command, db, args, reply);
+  if (command.kind == CommandClass::internal && refuses_writes() &&
+      changes_copied_rules(command, args))
+    return reply.error(standby_error);
   if (state_.shard != nullptr) [[unlikely]]
     count_catalog_change(state_, command);
   if (rehearsal_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
@@ -359,7 +363,10 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     case apply_eventual_number:
     case deliver_eventual_number:
     case mark_eventual_number:
-      return run_eventual(command, args, reply);
+      in_eventual_ = true;
+      run_eventual(command, args, reply);
+      in_eventual_ = false;
+      return;
     case import_record_number:
       return run_import_record(args, reply);
     case import_number:
@@ -405,7 +412,8 @@ void Executor::run_data(const CommandDefinition& command, uint8_t db,
 
 bool Executor::refuses_writes() const {
   const bool is_committed_step = fixed_chance_.has_value();
-  return is_standby(state_) && !in_import_ && !is_committed_step;
+  return is_standby(state_) && !in_import_ && !is_committed_step &&
+         !(in_eventual_ && state_.current_import->owner.starts_with(draining_owner_prefix));
 }
 
 void Executor::run_write(Execution& x) {

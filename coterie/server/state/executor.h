@@ -184,6 +184,7 @@ class Executor {
   ScriptCalls script_calls_;
   bool in_transaction_ = false;  // a command of EXEC is being executed
   bool in_import_ = false;       // likewise a command of an import
+  bool in_eventual_ = false;     // likewise a write of EVENTUAL
   uint32_t user_ = 0;            // of the request that is being executed
   bool users_changed_ = false;   // since the waiters were last checked
   SessionId sender_;

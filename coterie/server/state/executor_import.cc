@@ -40,8 +40,11 @@ void reply_import_status(const StateData& state, ReplyBuilder& reply) {
 }
 
 bool begins_standby(const StateData& state, ImportWords args) {
-  return state.has(Feature::standbys) && args.size() == 4 && same_word(args[0], "begin") &&
-         (same_word(args[3], "standby") || same_word(args[3], "follow"));
+  if (!state.has(Feature::standbys) || args.size() < 4 || !same_word(args[0], "begin"))
+    return false;
+  return args.size() == 5
+             ? same_word(args[3], "stop")
+             : args.size() == 4 && (same_word(args[3], "standby") || same_word(args[3], "follow"));
 }
 
 // A standby's steps replace the users, so they take a user who could do that anyway.
@@ -50,17 +53,21 @@ bool may_manage_standby(const StateData& state, uint32_t user) {
   return state.users == nullptr || (account != nullptr && account->unrestricted());
 }
 
-// `args`: owner, source, and STANDBY, which makes the cluster one, or FOLLOW, which only changes the owner.
+// `args`: owner, source, and one of these. STANDBY makes the cluster one. FOLLOW only changes the owner. STOP is
+// followed by the owner that the cluster must have, or by an empty word if it must take writes.
 void begin_standby(StateData& state, ImportWords args, ReplyBuilder& reply) {
   const bool stays = is_standby(state) && state.current_import->source == args[1];
   if (!stays && same_word(args[2], "follow"))
     return reply.error("IMPORTLOST this cluster is not a standby of that primary");
   if (!stays || state.current_import->owner != args[0]) {  // otherwise it is sent again
+    if (args.size() == 4 && args[3] != (is_standby(state) ? state.current_import->owner : ""))
+      return reply.error(
+          "IMPORTLOST another `coterie standby` has changed the role of this cluster");
     ImportRecord record;
     record.owner = args[0];
     record.source = args[1];
     record.is_standby = true;
-    if (stays) record.position = position_of_standby(*state.current_import).text();
+    if (stays) record.position = state.current_import->position;
     store_import_record(state, std::move(record));
   }
   reply_import_status(state, reply);
@@ -112,6 +119,14 @@ void note_import_failure(ImportRecord& record, const ImportedCommand& one, std::
                                error_text(error).substr(0, 300));
 }
 
+// A standby that lacks a write has got no further.
+std::string position_after_step(const ImportRecord& record, std::string_view given) {
+  if (!record.is_standby || record.failed == 0) return std::string(given);
+  return StandbyPosition{StandbyPosition::parse(record.position).until_ms,
+                         StandbyPosition::parse(given).revision}
+      .text();
+}
+
 // True: the step may not begin, which has been answered.
 bool refuse_import_step(const StateData& state, uint32_t user,
                         std::span<const ImportedCommand> commands, ReplyBuilder& reply) {
@@ -141,7 +156,7 @@ void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& 
     rehearsal_->note_control_command(*command_by_number(import_record_number), args);
   args = args.subspan(1);
   if (same_word(action, "status") && args.empty()) return reply_import_status(state_, reply);
-  if (same_word(action, "begin") && args.size() == 3) {
+  if (same_word(action, "begin") && (args.size() == 3 || of_standby)) {
     if (args[0].empty() ||
         std::max(args[0].size(), args[1].size()) > ImportRecord::name_bytes_max) {
       return reply.error(fmt::format("ERR the owner and the source of an import have 1 to {} bytes",
@@ -217,11 +232,11 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
   }
   in_import_ = false;
   record.step = step;
-  record.position = args[2];
+  record.position = position_after_step(record, args[2]);
   reply_import_failures(record, reply);
   if (rehearsal_ != nullptr) {
     const std::string failed = std::to_string(record.failed);
-    const std::string_view progress[] = {"step", args[1],        args[2],
+    const std::string_view progress[] = {"step", args[1],        record.position,
                                          failed, record.failure, has_emptied ? "emptied" : ""};
     rehearsal_->note_control_command(*command_by_number(import_record_number), progress);
   }

@@ -10,4 +10,8 @@ namespace coterie::state {
 
 std::span<const CommandDefinition> standby_commands();
 
+// Whether this internal command is a client's change of users, limits, quotas or settings that a standby gets
+// from its primary.
+bool changes_copied_rules(const CommandDefinition& command, std::span<const std::string_view> args);
+
 }  // namespace coterie::state

@@ -6,6 +6,7 @@
 
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/data/standby.h"
 
 namespace coterie::shard {
 
@@ -36,7 +37,7 @@ BudgetLedger::BudgetLedger(state::StateData& scratch, const state::StateData& co
   // The few keys here say nothing about what the groups can evict.
   if (!known.limits.can_evict)
     scratch.settings.maxmemory_policy = static_cast<int64_t>(state::EvictionPolicy::noeviction);
-  scratch.quotas = control.quotas;
+  if (!state::is_standby(control)) scratch.quotas = control.quotas;  // its primary has checked them
   scratch.budget = std::make_shared<state::GroupBudget>();
   scratch.budget->shares.evictable_elsewhere = known.limits.can_evict;
   if (scratch.quotas != nullptr) {

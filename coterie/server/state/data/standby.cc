@@ -26,10 +26,11 @@ StandbyPosition StandbyPosition::parse(std::string_view text) {
           std::string(text)};
 }
 
-StandbyPosition position_of_standby(const ImportRecord& record) {
-  StandbyPosition position = StandbyPosition::parse(record.position);
-  if (record.failed > 0) position.is_consistent = false;
-  return position;
+bool is_copied_to_standby(const ClusterSetting& setting) {
+  constexpr int64_t ClusterSettings::*sizes[] = {
+      &ClusterSettings::maxmemory, &ClusterSettings::memory_credit, &ClusterSettings::once_memory,
+      &ClusterSettings::fence_memory, &ClusterSettings::view_memory};
+  return setting.zone == nullptr && std::ranges::count(sizes, setting.field) == 0;
 }
 
 }  // namespace coterie::state

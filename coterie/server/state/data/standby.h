@@ -19,6 +19,14 @@ inline bool is_standby(const StateData& state) {
   return state.current_import != nullptr && state.current_import->is_standby;
 }
 
+// A planned switch stops the primary under an owner with the first prefix, and then under one with the second.
+// In between, the primary still applies the writes that EVENTUAL has acknowledged.
+inline constexpr std::string_view draining_owner_prefix = "switch-draining-";
+inline constexpr std::string_view switch_owner_prefix = "switch-";
+
+// The others depend on the size or the zones of a cluster.
+bool is_copied_to_standby(const ClusterSetting& setting);
+
 // How far the copy reaches. Its text is the position of the import, and is format.
 struct StandbyPosition {
   // By the primary's clock: the standby has all writes that were acknowledged before. 0: no copy has ended.
@@ -33,8 +41,5 @@ struct StandbyPosition {
   static StandbyPosition parse(std::string_view text);  // a malformed one counts as no copy
   bool operator==(const StandbyPosition&) const = default;
 };
-
-// A failed command of the last owner counts as an inconsistency. REQUIRES: record.is_standby
-StandbyPosition position_of_standby(const ImportRecord& record);
 
 }  // namespace coterie::state

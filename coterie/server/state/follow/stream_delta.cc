@@ -35,11 +35,11 @@ bool is_same_delivery(const PendingEntry& a, const PendingEntry& b) {
 // Each private function returns false to pause or to give up.
 class StreamDelta : public ValueCommands {
  public:
-  StreamDelta(std::string_view key, const Stream& before, const Stream& after)
-      : key_(key), before_(before), after_(after) {}
+  StreamDelta(std::string_view key, const Stream& before, const Stream& after, bool is_for_standby)
+      : key_(key), before_(before), after_(after), is_for_standby_(is_for_standby) {}
 
   Progress write(CommandWriter& out) override {
-    if (write_entries(out) && write_groups(out)) return Progress::done;
+    if (write_entries(out) && write_groups(out) && write_producers(out)) return Progress::done;
     return has_given_up_ ? Progress::gave_up : Progress::paused;
   }
 
@@ -124,7 +124,7 @@ class StreamDelta : public ValueCommands {
   bool write_group(CommandWriter& out, const StreamGroup& before, const StreamGroup& after) {
     const std::string_view name = after.name.view();
     const auto put_entry = [&](const PendingEntry* old, const PendingEntry* now) {
-      if (old != nullptr && old->is_released()) return give_up();
+      if (old != nullptr && old->is_released() && !is_for_standby_) return give_up();
       if (now == nullptr) return out.command("XACK", key_, name, old->id), true;
       return write_claim(out, name, *now);
     };
@@ -144,22 +144,51 @@ class StreamDelta : public ValueCommands {
 
   // XCLAIM can neither release an entry, nor make one pending that the stream has lost.
   bool write_claim(CommandWriter& out, std::string_view group, const PendingEntry& entry) {
-    if (entry.is_released() || entry.deliveries > INT64_MAX || after_.entries.size() == 0)
+    if ((entry.is_released() && !is_for_standby_) || entry.deliveries > INT64_MAX ||
+        after_.entries.size() == 0)
       return give_up();
     const auto want = [&](WantedValues& wanted) {
       want_blocks(after_.entries, {entry.id, entry.id}, StreamOrder::rising, 1, wanted);
     };
     if (!out.has_values(want)) return false;
     if (!after_.entries.find(entry.id)) return give_up();
+    if (entry.is_released()) {
+      out.command("XNACK", key_, group, "FAIL", "IDS", "1", entry.id, "RETRYCOUNT",
+                  entry.deliveries, "FORCE");
+      return true;
+    }
     out.command("XCLAIM", key_, group, entry.consumer.view(), "0", entry.id, "TIME",
                 entry.delivered_ms, "RETRYCOUNT", entry.deliveries, "FORCE", "JUSTID");
     return true;
   }
 
+  // A standby forgets old messages by itself, a moment after its primary.
+  bool write_producers(CommandWriter& out) {
+    using Message = StreamProducers::Message;
+    if (!is_for_standby_ || !after_.producers.in_use()) return true;
+    const StreamProducers::Retention& retention = after_.producers.retention();
+    const bool is_reset = before_.producers.retention() != retention;
+    if (is_reset && !std::exchange(has_retention_, true))
+      out.command("XCFGSET", key_, "IDMP-DURATION", retention.duration_s, "IDMP-MAXSIZE",
+                  retention.messages);
+    const auto same = [](const Message& a, const Message& b) {
+      return a.arrival == b.arrival && a.entry == b.entry;
+    };
+    const auto put = [&](const Message* /*old*/, const Message* now) {
+      if (now != nullptr)
+        out.command("XIDMPRECORD", key_, now->producer.view(), now->name.view(), now->entry);
+      return true;
+    };
+    const StreamProducers none;
+    return visit_changes((is_reset ? none : before_.producers).messages(),
+                         after_.producers.messages(), messages_, out.budget(), same, put);
+  }
+
   const std::string_view key_;
   const Stream &before_, &after_;
-  bool has_entries_ = false, has_given_up_ = false;
-  TreePosition blocks_, groups_;
+  const bool is_for_standby_;
+  bool has_retention_ = false, has_entries_ = false, has_given_up_ = false;
+  TreePosition blocks_, groups_, messages_;
   GroupPosition group_;  // of the one at groups_
 };
 
@@ -177,10 +206,14 @@ std::unique_ptr<ValueCommands> stream_delta(std::string_view key, const Stream& 
   const bool holds_producers =
       std::max(target.stream_format(before), target.stream_format(after)) >=
       rdb::StreamFormat::redis_8_6;
-  if (!can_set_counters ||
-      (holds_producers && !are_same_producers(before.producers, after.producers)))
-    return nullptr;
-  return std::make_unique<StreamDelta>(key, before, after);
+  // No command makes a stream forget its producers.
+  const bool can_set_producers =
+      target.is_coterie()
+          ? after.producers.added >= before.producers.added &&
+                (after.producers.in_use() || !before.producers.in_use())
+          : !holds_producers || are_same_producers(before.producers, after.producers);
+  if (!can_set_counters || !can_set_producers) return nullptr;
+  return std::make_unique<StreamDelta>(key, before, after, target.is_coterie());
 }
 
 }  // namespace coterie::state::follow

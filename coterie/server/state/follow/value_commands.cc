@@ -115,6 +115,38 @@ class SortedSetDelta : public ValueCommands {
   TreePosition at_;
 };
 
+class BloomFilterDelta : public ValueCommands {
+ public:
+  BloomFilterDelta(std::string_view key, const HashValue* before, const HashValue& after)
+      : key_(key), must_unlink_(before == nullptr), after_(after.persistent_tree()) {
+    if (before != nullptr) before_ = before->persistent_tree();
+  }
+
+  Progress write(CommandWriter& out) override {
+    if (std::exchange(must_unlink_, false)) out.command("UNLINK", key_);
+    bool has_lost_block = false;  // it is another filter
+    const auto same = [](const HashField& a, const HashField& b) {
+      return same_bytes(a.field, b.field) && same_bytes(a.value, b.value);
+    };
+    const auto put = [&](const HashField* /*old*/, const HashField* now) {
+      if (now != nullptr) out.command("standby-filter", key_, now->field.view(), now->value.view());
+      has_lost_block = now == nullptr;
+      return !has_lost_block;
+    };
+    const bool has_ended = visit_changes(before_, after_, at_, out.budget(), same, put);
+    return has_lost_block ? Progress::gave_up : done_if(has_ended);
+  }
+
+ private:
+  using Tree = std::remove_cvref_t<decltype(std::declval<HashValue>().persistent_tree())>;
+
+  const std::string_view key_;
+  bool must_unlink_;
+  Tree before_;
+  const Tree after_;
+  TreePosition at_;
+};
+
 template <class Collection>
 bool are_trees(const Collection& before, const Collection& after) {
   return !before.is_packed() && !after.is_packed();
@@ -128,6 +160,11 @@ void write_field(CommandWriter& out, std::string_view key, const HashValue& hash
   const int64_t deadline_ms = hash.deadline_ms(one.field.view());
   if (deadline_ms != no_deadline && target.has_field_deadlines())
     out.command("HPEXPIREAT", key, deadline_ms, "FIELDS", "1", one.field.view());
+}
+
+std::unique_ptr<ValueCommands> bloom_filter_delta(std::string_view key, const HashValue* before,
+                                                  const HashValue& after) {
+  return std::make_unique<BloomFilterDelta>(key, before, after);
 }
 
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
@@ -147,6 +184,8 @@ std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& be
     return std::make_unique<SortedSetDelta>(key, before.sorted_set(), after.sorted_set());
   if (after.is(ValueType::vector_set) && are_trees(before.fields(), after.fields()))
     return vector_set_delta(key, before.fields(), after.fields());
+  if (after.is(ValueType::bloom_filter) && are_trees(before.fields(), after.fields()))
+    return bloom_filter_delta(key, &before.fields(), after.fields());
   if (after.is(ValueType::stream))
     return stream_delta(key, before.stream().get(), after.stream().get(), target);
   return nullptr;

@@ -45,6 +45,9 @@ std::unique_ptr<ValueCommands> stream_delta(std::string_view key, const Stream& 
                                             const Stream& after, rdb::Target target);
 std::unique_ptr<ValueCommands> vector_set_delta(std::string_view key, const HashValue& before,
                                                 const HashValue& after);
+// Only for a standby. Without `before`, it replaces the key. REQUIRES: neither is packed
+std::unique_ptr<ValueCommands> bloom_filter_delta(std::string_view key, const HashValue* before,
+                                                  const HashValue& after);
 std::unique_ptr<ValueCommands> whole_vector_set(std::string_view key, const Value& value);
 
 }  // namespace coterie::state::follow

@@ -134,6 +134,8 @@ class AllElements : public ValueCommands {
 std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& value, int64_t now_ms,
                                            rdb::Target target) {
   if (value.is(ValueType::vector_set)) return whole_vector_set(key, value);
+  if (value.is(ValueType::bloom_filter) && !value.fields().is_packed())
+    return bloom_filter_delta(key, nullptr, value.fields());
   if (value.has_stored_leaves() && !value.can_be_stored())
     return std::make_unique<AllElements>(key, value, target);
   return std::make_unique<WholeValue>(key, value, now_ms, target);

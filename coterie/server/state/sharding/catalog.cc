@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -55,13 +56,6 @@ struct StandbyCatalog {
   std::vector<Quota> quotas;
   Payload indexes;
 };
-
-constexpr int64_t ClusterSettings::*settings_of_each_cluster[] = {nullptr,  // the preferred zone
-                                                                  &ClusterSettings::maxmemory,
-                                                                  &ClusterSettings::memory_credit,
-                                                                  &ClusterSettings::once_memory,
-                                                                  &ClusterSettings::fence_memory,
-                                                                  &ClusterSettings::view_memory};
 
 bool install_limits(StateData& state, const std::vector<StandbyCatalog::Limit>& limits) {
   UserLimits table;
@@ -195,7 +189,7 @@ Payload encode_standby_catalog(const StateData& primary) {
     }
   }
   for (const ClusterSetting& setting : cluster_setting_table()) {
-    if (std::ranges::count(settings_of_each_cluster, setting.field) > 0) continue;
+    if (!is_copied_to_standby(setting)) continue;
     catalog.settings.emplace_back(setting.name);
     catalog.settings.push_back(setting.print(primary.settings));
   }
