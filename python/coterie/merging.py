@@ -3,6 +3,8 @@
 Each write has a dot: the name of its writer, and a number that rises. It carries a vector clock of the dots that the writer has seen, and replaces only
 those (dotted version vectors, and the observed-remove set).
 Writes arrive in causal order (_site.py). So nothing needs a tombstone, and a clock needs entries only for the dots that still exist.
+Each version of a value has a name of its own in its dot. A read can lack a writer's earlier versions while it shows a later one, as after a restart of a
+node that is cut off, and its clock must not cover those.
 
 An object is one hash. Its field "writers" has the last dots of its latest writers, by which a repeated write is ignored. A value has a field "=DOT" for
 each version, and a set has a field "=MEMBER" with the dots of its adds. A clock is written as "WRITER:NUMBER WRITER:NUMBER".
@@ -51,7 +53,7 @@ if ARGV[4] then
   if redis.call('HLEN', key) > {_VERSIONS_MAX} then
     return redis.error_reply('FULL the value has {_VERSIONS_MAX} versions. Read it, and write with the clock of that read')
   end
-  redis.call('HSET', key, '=' .. mine, ARGV[4])
+  redis.call('HSET', key, '=' .. ARGV[5] .. ':' .. number, ARGV[4])
 end""" + _END
 _ADD = _BEGIN + f"rewrite('=' .. ARGV[4], {{mine}}, mine, {_ADDS_MAX})" + _END
 _REMOVE = _BEGIN + f"rewrite('=' .. ARGV[4], {{}}, seen, {_ADDS_MAX})" + _END
@@ -82,9 +84,13 @@ class _Merging:
         """It differs between objects, so the clock of another object replaces nothing."""
         return hashlib.blake2b(self._key, key=self._calls.site.id, digest_size=8).hexdigest()
 
+    def _version_name(self, number: int) -> str:
+        return hashlib.blake2b(f"{self._writer()}:{number}".encode(), digest_size=8).hexdigest()
+
     def _write(self, script: str, seen: Clock, *data: bytes) -> Steps[None]:
         def command(number: int) -> Command:
-            return ("EVAL", script, 1, self._key, self._writer(), number, " ".join(f"{writer}:{n}" for writer, n in seen.items()), *data)
+            name = [self._version_name(number)] if script == _WRITE and data else []
+            return ("EVAL", script, 1, self._key, self._writer(), number, " ".join(f"{writer}:{n}" for writer, n in seen.items()), *data, *name)
 
         return self._calls.site.write(self._key, (script, seen, *data), command, self._calls.deadline())
 
@@ -105,12 +111,12 @@ class _Merging:
 class _VersionedValue(_Merging):
     def read(self) -> Steps[Versions]:
         fields, waiting = yield from self._read()
-        versions, me = {dot: value for name, value in fields.items() for dot in _parse(name).items()}, self._writer()
+        versions = {dot: value for name, value in fields.items() for dot in _parse(name).items()}
         for number, (_, seen, *value) in waiting:
             versions = {(writer, n): kept for (writer, n), kept in versions.items() if n > seen.get(writer, 0)}
             if value:
-                versions[me, number] = value[0]
-        dots = sorted(versions)
+                versions[self._version_name(number), number] = value[0]
+        dots = sorted(versions, key=lambda dot: (dot[1], dot[0]))
         return Versions([self._encoder.decode(versions[dot]) for dot in dots], dict(dots))
 
     def write(self, clock: Clock, *value: Argument) -> Steps[None]:

@@ -122,6 +122,23 @@ class Partitions(MergingTest):
         other, _ = self.site(cluster[1])
         harness.wait_until(lambda: other.members() == {"tea", "bread"}, "the writes to arrive")
 
+    def test_a_write_keeps_a_version_that_a_restarted_site_does_not_show(self):
+        cluster = self.linked_cluster()
+        _, value = self.site(cluster[3])
+        cluster[3].client().save()
+        value.write("first", {})
+        self.settle(value)
+        self.cut(3)
+        cluster[3].kill()
+        cluster[3].start()  # with the data of its snapshot, until it reaches a majority
+        value.write("second", {})
+        versions = value.read()
+        self.assertEqual(versions.values, ["second"])
+        value.write("third", versions.clock)
+        self.cut()
+        self.settle(value)
+        self.assertEqual(value.read().values, ["first", "third"])
+
     def test_a_site_without_a_replica_takes_writes_but_cannot_read(self):
         cluster = self.linked_cluster(4, shards=1)
         group, = [group for group in cluster[1].shard_list()["groups"] if group["slots"]]
