@@ -6,6 +6,7 @@ add_test(NAME patches_fit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/edit_bugs check WO
 coterie_test(raft_mutants_test WITH_BUGS SOURCES raft_mutants_test.cc USES coterie_raft_cluster)
 coterie_test(mapreduce_mutants_test WITH_BUGS SOURCES mapreduce_mutants_test.cc USES coterie_raft_cluster coterie_map_reduce)
 coterie_test(pipe_mutants_test WITH_BUGS SOURCES pipe_mutants_test.cc USES coterie_pipe)
+coterie_test(recipe_run_mutants_test SOURCES recipe_run_mutants_test.cc USES recipe_runs)
 
 # Those that show in whole clusters.
 add_library(hunt STATIC hunt.cc)
