@@ -7,14 +7,13 @@ import json
 import os
 import pathlib
 import shutil
-import subprocess
 import sys
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / "e2e"), str(TESTS / "picture")]
 from browser import Browser  # noqa: E402
-from harness import BINARY, ClusterTest, wait_until  # noqa: E402
+from harness import ClusterTest, wait_until  # noqa: E402
 from logins import get  # noqa: E402
 
 WIDE, NARROW = (1280, 1000), (360, 780)
@@ -76,19 +75,6 @@ class Console(ClusterTest):
         self.shows("#verdict", "Group 2 has 2 of its 3 copies")
         self.shows("#groups", "3 (down)")
         self.look("groups")
-
-    def test_queues(self):
-        node = self.cluster(1)[1]
-        self.open(node)
-        self.assertTrue(self.page.run("document.getElementById('work').hidden"))
-        for words in [MARKUP * 3, "x"], ["mail", "x", "--id", "a"], ["mail", "x", "--after", "a"]:
-            subprocess.run([BINARY, "queue", "put", *words, "--url", node.url()], check=True, capture_output=True)
-        rows = [[MARKUP * 3, *"10000"], ["mail", *"10100"]]
-        wait_until(lambda: self.page.run(ROWS.replace("#nodes", "#queues")) == rows, "both queues", step_s=0.1)
-        self.look("queues")
-        node.client().execute_command("ACL SETUSER default -scan")
-        self.shows("#queues-note", "only to users who may run SCAN")
-        self.assertEqual(self.page.run(ROWS.replace("#nodes", "#queues")), [["2 queues in all", *"20100"]])
 
     def test_a_cluster_through_its_failures(self):
         cluster = self.cluster(start=False)

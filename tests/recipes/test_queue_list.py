@@ -1,11 +1,11 @@
-"""All queues with their depths: in Python, in the shell, in the metrics and in the console's data."""
+"""All queues with their depths: in Python, in the shell and in the metrics."""
 
 import json
 import subprocess
 import unittest
 
 from base import RecipeTest, coterie, harness
-from logins import basic, get
+from logins import basic
 from metrics_page import metrics
 
 STATES = "waiting", "delayed", "blocked", "running", "dead"
@@ -72,7 +72,6 @@ class AllQueues(RecipeTest):
         admin.execute_command("ACL SETUSER default -scan")
         for login in None, basic("watcher", "secret"), basic("shop", "wrong"):
             self.assertEqual((depths(node, login), metrics(node, login)['queues{group="1"}']), ({}, 2))
-            self.assertNotIn("bank-a", str(json.loads(get(node, "/console.json", login and basic("watcher", "secret"))[1])["queues"]))
         self.assertEqual(len(depths(node, basic("shop", "secret"))), 10)
 
     def test_a_sharded_cluster(self):

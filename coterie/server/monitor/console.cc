@@ -14,14 +14,19 @@ namespace coterie::monitor {
 
 namespace {
 
-// Only the console's own files may be loaded, and its script cannot turn text into markup.
-constexpr const char* console_headers =
-    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
-    "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'\r\n"
-    "X-Content-Type-Options: nosniff\r\n"
-    "Referrer-Policy: no-referrer\r\n"
-    "Cross-Origin-Resource-Policy: same-origin\r\n";
+constexpr std::pair<std::string_view, const char*> content_types[] = {
+    {".html", "text/html; charset=utf-8"},
+    {".css", "text/css; charset=utf-8"},
+    {".js", "text/javascript; charset=utf-8"},
+    {".svg", "image/svg+xml"}};
+
+// Empty: the path is not one of a file.
+std::string page_file_name(std::string_view path) {
+  constexpr std::string_view folder = "/console/";
+  if (path == "/console") return "console.html";
+  if (!path.starts_with(folder) || path.ends_with(".html") || path == "/console/console") return {};
+  return std::string(path.substr(folder.size())) + (is_console_page(path) ? ".html" : "");
+}
 
 std::string json_text(std::string_view bytes, size_t bytes_max = 500) {
   return json_quoted(readable(bytes, bytes_max));
@@ -106,22 +111,6 @@ std::string console_event(const Event& event) {
                      severities[static_cast<size_t>(event.severity)], json_text(event.text));
 }
 
-std::string console_queues(const ConsoleSources& sources) {
-  const auto counts = [](const JobCounts& jobs) {
-    return json_list(jobs, [](uint64_t count) { return std::to_string(count); });
-  };
-  const auto sum = [&](const auto& one) {
-    return fmt::format(R"({{"group":{},"queues":{},"jobs":{}}})", one.first, one.second.queues,
-                       counts(one.second.jobs));
-  };
-  const auto queue = [&](const auto& one) {
-    return fmt::format(R"({{"db":{},"name":{},"jobs":{}}})", one.first.first,
-                       json_text(one.first.second), counts(one.second));
-  };
-  return fmt::format(R"({{"withNames":{},"sums":{},"longest":{}}})", sources.with_queue_names,
-                     json_list(sources.queues.sums, sum), json_list(sources.queues.longest, queue));
-}
-
 // When the first certificate expires that should have been renewed by now. 0: there is none.
 WallTime certificate_due(const Reading& reading) {
   WallTime first;
@@ -160,18 +149,22 @@ std::string console_node(const Reading& reading) {
 
 }  // namespace
 
+bool is_console_page(std::string_view path) {
+  return path.starts_with("/console") && path.find('.') == std::string_view::npos;
+}
+
 std::optional<http::HttpReply> console_file(std::string_view path) {
-  const auto file = [](std::string_view text, const char* type) {
-    return http::HttpReply{200, std::string(text), type, console_headers};
-  };
   // The address is relative, so that it also holds behind a proxy that adds a prefix.
   if (path == "/")
     return http::HttpReply{
         .status = 303, .body = "see /console\n", .headers = "Location: console\r\n"};
-  if (path == "/console") return file(console_html, "text/html; charset=utf-8");
-  if (path == "/console.css") return file(console_css, "text/css; charset=utf-8");
-  if (path == "/console.js") return file(console_script, "text/javascript; charset=utf-8");
-  if (path == "/console.svg") return file(console_icon, "image/svg+xml");
+  const std::string name = page_file_name(path);
+  for (const PageFile& file : page_files()) {
+    for (const auto& [ending, type] : content_types) {
+      if (file.name == name && name.ends_with(ending))
+        return http::HttpReply{200, std::string(file.text), type, console_headers};
+    }
+  }
   return {};
 }
 
@@ -184,13 +177,13 @@ http::HttpReply console_data(const ConsoleSources& sources) {
   };
   return {200,
           fmt::format(R"({{{},"user":{},"withArguments":{},"slowFrom":{},"members":{},"slow":{},)"
-                      R"("events":{},"shards":{},"queues":{},"samples":{}}})",
+                      R"("events":{},"shards":{},"samples":{}}})",
                       console_node(reading), json_text(sources.user), sources.with_arguments,
                       sources.slow_microseconds, json_list(reading.status.members, member),
                       json_list(sources.slow_log, slow, console_slow_commands_max),
                       json_list(sources.events.all(), console_event),
                       reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
-                      console_queues(sources), json_list(sources.history.samples(), sample)),
+                      json_list(sources.history.samples(), sample)),
           "application/json", console_headers};
 }
 

@@ -11,11 +11,23 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
-#include "coterie/server/monitor/queue_census.h"
 
 namespace coterie::monitor {
 
-// The page itself is /console, and / redirects to it. None: there is no such file.
+// For every reply of the console. Only its own files may be loaded, and its scripts cannot turn text into markup.
+inline constexpr const char* console_headers =
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+    "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+    "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Referrer-Policy: no-referrer\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n";
+
+// Whether a path that console_file() knows is a page, rather than a script, a style or a picture.
+bool is_console_page(std::string_view path);
+
+// /console is page/console.html, and / redirects to it. /console/NAME is page/NAME.html, and
+// /console/NAME.js is page/NAME.js, as are styles and pictures. None: there is no such file.
 std::optional<http::HttpReply> console_file(std::string_view path);
 
 struct ConsoleSources {
@@ -26,8 +38,6 @@ struct ConsoleSources {
   int64_t slow_microseconds = 0;                    // its threshold; negative: it is off
   std::string_view user = {};                       // empty: nobody has logged in
   bool with_arguments = false;  // of the slow commands, and with the clients that sent them
-  QueueFigures queues = {};
-  bool with_queue_names = false;
 };
 
 inline constexpr size_t console_slow_commands_max = 20;

@@ -153,17 +153,22 @@ void NodeMonitor::after_turn() {
 
 std::optional<http::HttpReply> NodeMonitor::page(const http::HttpRequest& request) {
   using Page = http::HttpReply (NodeMonitor::*)(const http::HttpRequest&);
-  const Page made = request.path == "/metrics"         ? &NodeMonitor::metrics
-                    : request.path == "/console.json"  ? &NodeMonitor::console_data
-                    : request.path == "/console-login" ? &NodeMonitor::console_login
-                                                       : nullptr;
+  static constexpr std::pair<std::string_view, Page> pages[] = {
+      {"/metrics", &NodeMonitor::metrics},
+      {"/console.json", &NodeMonitor::console_data},
+      {"/console-login", &NodeMonitor::console_login},
+  };
+  Page made = nullptr;
+  for (const auto& [path, maker] : pages) {
+    if (request.path == path) made = maker;
+  }
   std::optional<http::HttpReply> file = monitor::console_file(request.path);
   if (made == nullptr && !file) return {};
   if (request.method != "GET" && request.method != "HEAD")
     return http::HttpReply{.status = 405, .body = "only GET and HEAD\n"};
   if (made != nullptr) return (this->*made)(request);
   // The files hold no data. The refusal of the page makes the browser ask for a login.
-  if (request.path != "/console") return file;
+  if (!monitor::is_console_page(request.path)) return file;
   std::optional<http::HttpReply> refused = logins_.refusal(request);
   return refused ? refused : file;
 }
@@ -191,8 +196,7 @@ http::HttpReply NodeMonitor::console_data(const http::HttpRequest& request) {
   if (visitor.refusal) return *std::move(visitor.refusal);
   return monitor::console_data({read(), history_, events_, services_.recorder().slow_log,
                                 services_.settings().slow_microseconds, visitor.user,
-                                visitor.may_see_slow_log, queues(visitor.may_see_key_names),
-                                visitor.may_see_key_names});
+                                visitor.may_see_slow_log});
 }
 
 // Where the status is open, nothing else makes the browser ask for a login.

@@ -1,40 +1,6 @@
-// Numbers as people read them, and line charts of the samples. console.js follows in the same script.
-"use strict";
+// Line charts of samples.
 
-// Strings among the children become text, never markup.
-function element(tag, attributes, ...children) {
-  const drawn = ["svg", "path", "line", "text"].includes(tag);
-  const made = drawn ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  made.append(...children);
-  return made;
-}
-
-const rounded = value => String(Number(value.toPrecision(3)));
-
-// `units`: [size, name], in rising order.
-function inUnits(value, units) {
-  const [size, name] = units.findLast(([least]) => value >= least * 0.9995) ?? units[0];
-  return (value / size >= 100 ? Math.round(value / size) : rounded(value / size)) + name;
-}
-
-const amount = value => inUnits(value, [[1, ""], [1e3, "k"], [1e6, "M"], [1e9, "G"]]);
-const bytes = value => inUnits(value, [[1, " B"], [2 ** 10, " KiB"], [2 ** 20, " MiB"], [2 ** 30, " GiB"], [2 ** 40, " TiB"]]);
-const microseconds = value => (value === 0 ? "0" : inUnits(value, [[1, " µs"], [1e3, " ms"], [1e6, " s"]]));
-const counted = (count, one, many = one + "s") => `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
-
-function span(ms) {
-  const seconds = Math.max(0, Math.floor(ms / 1000));
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} days`;
-}
-
-function clock(ms) {
-  const time = new Date(ms);
-  const today = time.toDateString() === new Date().toDateString();
-  return (today ? "" : time.toLocaleDateString("en", {month: "short", day: "numeric"}) + ", ") + time.toLocaleTimeString("en-GB");
-}
+import {bytes, clock, element} from "./common.js";
 
 // The top of an axis: a round number whose half is round too.
 function axisTop(highest, format) {
@@ -43,7 +9,7 @@ function axisTop(highest, format) {
   return power * [1, 2, 4, 6, 10].find(step => step * power >= highest);
 }
 
-class Chart {
+export class Chart {
   // `series`: {column, name, look}. `least`: the lowest top of the axis. `onPoint` gets the age under the pointer, or null.
   constructor({title, format, least, series}, onPoint) {
     Object.assign(this, {title, format, least, series});

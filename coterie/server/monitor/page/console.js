@@ -1,7 +1,9 @@
+// The page of the cluster.
 
-// Asks the node for /console.json every two seconds, and shows the answer. When none comes, the page says so and greys out what it has.
+import {Chart} from "./charts.js";
+import {amount, byId, bytes, clock, counted, element, fill, microseconds, span, tile} from "./common.js";
+import {loginLink, poll, showNode, showVerdict} from "./frame.js";
 
-const POLL_MS = 2000, PATIENCE_MS = 3000;
 const COLUMNS = ["age", "reads", "writes", "errors", "readMedian", "readP99", "writeMedian", "writeP99", "sync", "lag", "data", "resident"];
 const CHARTS = [
   {title: "Requests per second", format: amount, least: 2, series: [
@@ -18,33 +20,12 @@ const CHARTS = [
 const SAFEGUARDS = {
   login: "password", client_tls: "client TLS", client_certificates: "client certificates", peer_tls: "peer TLS", encryption: "encryption at rest",
   audit_log: "audit log", http_login: "HTTP login", client_allow_list: "client allow-list", peer_allow_list: "peer allow-list", http_allow_list: "HTTP allow-list"};
-const JOB_STATES = ["Waiting", "Delayed", "Blocked", "Running", "Dead"];
 const BACKUP_AGE_MAX_MS = 2 * 86400000;  // as in `coterie doctor`
 
-const byId = id => document.getElementById(id);
 let latest = null;  // the last answer
-let answeredAt = 0;  // by this browser's clock
 let pointedAge = null;
 const charts = CHARTS.map(chart => new Chart(chart, age => { pointedAge = age; drawCharts(); }));
 
-// Leaves what has not changed alone, so that selected text stays selected, and a screen reader does not repeat it.
-function fill(parent, children) {
-  children.forEach((child, i) => {
-    const old = parent.childNodes[i], node = typeof child === "string" ? document.createTextNode(child) : child;
-    if (!old) parent.append(node);
-    else if (!old.isEqualNode(node)) old.replaceWith(node);
-  });
-  while (parent.childNodes.length > children.length) parent.lastChild.remove();
-}
-
-function showVerdict(tone, headline, lines) {
-  byId("verdict").className = tone;
-  fill(byId("headline"), [headline]);
-  fill(byId("findings"), lines.map(text => element("li", {}, text)));
-  document.title = (tone === "good" ? "" : "⚠ ") + (latest ? `Node ${latest.id} · Coterie` : "Coterie");
-}
-
-const loginLink = user => (user ? [] : [" ", element("a", {href: "console-login"}, "Log in")]);
 const isBehind = member => member.lag !== null && member.lag.ms >= 3000;
 
 const hasOldLock = group => group.leader !== null && group.oldest_lock_ms > 30000;
@@ -111,19 +92,17 @@ function showFindings(node) {
 }
 
 function showFigures(node) {
-  const figure = (name, value, detail) =>
-    element("div", {}, element("dt", {}, name), element("dd", {}, element("b", {}, value), element("small", {}, detail)));
   const ago = time => span(node.now - time) + " ago";
   const percent = Math.floor(100 * node.dataBytes / node.dataLimit);
   const limit = node.dataLimit ? `${percent || "under 1"}% of ${bytes(node.dataLimit)}` : "no limit yet";
   fill(byId("figures"), [
-    figure("Leader", node.leader ? `Node ${node.leader}` : "None", `term ${node.term}`),
-    figure("Voters reachable", `${node.votersReachable} of ${node.voters}`, `${Math.floor(node.voters / 2) + 1} needed`),
-    figure("Keys", node.keys < 1e7 ? node.keys.toLocaleString("en") : amount(node.keys), "in all databases"),
-    figure("Data", bytes(node.dataBytes), limit),
-    ...(node.storedBytes ? [figure("On disk", bytes(node.storedBytes), "stored values")] : []),
-    figure("Clients here", node.clients.toLocaleString("en"), `limit ${node.clientsMax.toLocaleString("en")}`),
-    figure("Last backup", node.backup ? ago(node.backup) : "None", node.verifiedBackup ? "verified up to " + ago(node.verifiedBackup) : "none verified")]);
+    tile("Leader", node.leader ? `Node ${node.leader}` : "None", `term ${node.term}`),
+    tile("Voters reachable", `${node.votersReachable} of ${node.voters}`, `${Math.floor(node.voters / 2) + 1} needed`),
+    tile("Keys", node.keys < 1e7 ? node.keys.toLocaleString("en") : amount(node.keys), "in all databases"),
+    tile("Data", bytes(node.dataBytes), limit),
+    ...(node.storedBytes ? [tile("On disk", bytes(node.storedBytes), "stored values")] : []),
+    tile("Clients here", node.clients.toLocaleString("en"), `limit ${node.clientsMax.toLocaleString("en")}`),
+    tile("Last backup", node.backup ? ago(node.backup) : "None", node.verifiedBackup ? "verified up to " + ago(node.verifiedBackup) : "none verified")]);
 }
 
 // A link to the member's own console, if what it announces is an address.
@@ -197,22 +176,6 @@ function showGroups(shards) {
   }));
 }
 
-function showQueues({queues: {sums, longest, withNames}, shards, user}) {
-  const total = of => sums.reduce((sum, one) => sum + of(one), 0), count = total(one => one.queues);
-  byId("work").hidden = count === 0;
-  const elsewhere = (shards?.groups ?? []).filter(group => !sums.some(one => one.group === group.id));
-  byId("queues-of").textContent = elsewhere.length ? `without ${counted(elsewhere.length, "group")} that only other nodes hold` : "in all databases";
-  const row = (name, detail, jobs) => element("tr", {}, element("td", {}, element("bdi", {}, name), element("small", {}, detail)),
-    ...JOB_STATES.map((state, i) => element("td", {"data-label": state, class: state === "Dead" && jobs[i] > 0 ? "warning" : ""}, jobs[i].toLocaleString("en"))));
-  const rows = longest.map(queue => row(queue.name, queue.db ? ` database ${queue.db}` : "", queue.jobs));
-  const isWhole = longest.length >= count;
-  if (!isWhole) rows.push(row("", `${counted(count, "queue")} in all`, JOB_STATES.map((_, i) => total(one => one.jobs[i]))));
-  fill(byId("queues").tBodies[0], rows);
-  fill(byId("queues-note"), withNames ? ["These are the longest. Run coterie queue list to see all."]
-    : ["Names are shown only to users who may run SCAN.", ...loginLink(user)]);
-  byId("queues-note").hidden = isWhole;
-}
-
 function drawCharts() {
   if (!latest) return;
   const all = latest.samples.map(row => Object.fromEntries(COLUMNS.map((name, i) => [name, row[i]])));
@@ -238,63 +201,19 @@ function showSlowCommands(node) {
 
 function show(node) {
   latest = node;
-  answeredAt = Date.now();
-  document.body.classList.remove("stale");
-  document.querySelector("main").hidden = false;
-  byId("which").textContent = `node ${node.id}`;
   const about = [node.cluster && `cluster ${node.cluster.slice(0, 8)}`, `version ${node.version}`, node.featureLevel && `feature level ${node.featureLevel}`,
     `up for ${span(node.now - node.started)}`, node.user && `logged in as ${node.user}`].filter(Boolean);
-  fill(byId("about"), about.flatMap(text => [" · ", element(text.length < 30 ? "span" : "bdi", {}, text)]).slice(1));
+  showNode(node.id, about);
   showFindings(node);
   showFigures(node);
   showMembers(node);
   showGroups(node.shards);
-  showQueues(node);
   drawCharts();
   showSlowCommands(node);
   fill(byId("events"), node.events.map(event =>
     element("li", {}, element("time", {}, clock(event.at)), element("span", {class: "dot " + event.severity}, event.text))));
 }
 
-function showFailure(headline, advice) {
-  document.body.classList.add("stale");
-  showVerdict("error", headline, [...(latest ? [`What is shown below is from ${clock(answeredAt)}, and may be wrong by now.`] : []), advice]);
-}
-
-// Returns whether to ask again. A refused login is not repeated: failed logins are limited by address.
-async function ask() {
-  const name = latest ? `Node ${latest.id}` : "The node";
-  let answer, text;
-  try {
-    // Not relative to the page's address: fetch() refuses one that holds a user and a password.
-    answer = await fetch(new URL("console.json", location.origin + location.pathname), {signal: AbortSignal.timeout(PATIENCE_MS)});
-    text = await answer.text();
-    if (answer.ok) {
-      show(JSON.parse(text));
-      return true;
-    }
-  } catch (error) {
-    showFailure(text === undefined ? `${name} does not answer` : `This page cannot show the node's answer: ${error.message}`,
-                "This page keeps trying. The other nodes may still be serving.");
-    return true;
-  }
-  const refused = answer.status === 401 || answer.status === 403;
-  showFailure(`${name} answers with status ${answer.status}: ${text.slice(0, 200).trim()}`, refused ? "Reload the page to log in again." : "This page keeps trying.");
-  return !refused;
-}
-
-// A hidden tab asks nothing, and what it holds is old when it is shown again.
-async function poll() {
-  if (document.hidden) {
-    document.body.classList.add("stale");
-    showVerdict("info", "Paused while this tab is hidden", []);
-    document.title = latest ? `Node ${latest.id} · Coterie` : "Coterie";
-    document.addEventListener("visibilitychange", poll, {once: true});
-  } else if (await ask()) {
-    setTimeout(poll, POLL_MS);
-  }
-}
-
 byId("charts").append(...charts.map(chart => chart.figure));
 addEventListener("resize", drawCharts);
-poll();
+poll("console.json", show);
