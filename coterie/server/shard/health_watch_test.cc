@@ -43,6 +43,21 @@ TEST(ShardHealth, ARestartedNodeIsReadyWhenItsReplicasHaveCaughtUp) {
   EXPECT_EQ(copied->keys(), 1u);
 }
 
+TEST(ShardHealth, TheLastReportOfADeadLeaderDoesNotSayWhoIsUp) {
+  ShardedProcesses cluster(5, 1);
+  cluster.change({.count = 1});
+  ASSERT_TRUE(cluster.settles());
+  const auto group = [&] { return cluster.at(5).node->shards()->group_status(GroupId(2)); };
+  cluster.simulation.run_for(seconds(5));
+  const NodeId leader = group().leader, follower(leader.value % 3 + 1);
+  cluster.simulation.crash(follower);
+  cluster.simulation.run_for(seconds(3));
+  ASSERT_THAT(group().unreachable, ::testing::ElementsAre(follower));
+  cluster.simulation.crash(leader);
+  cluster.simulation.run_for(seconds(6));
+  EXPECT_THAT(group().unreachable, ::testing::UnorderedElementsAre(leader, follower));
+}
+
 TEST(ShardHealth, ANodeWithANewDiskWaitsForAGroupThatItHadPassedOver) {
   ShardedProcesses cluster(5, 1);
   cluster.change({.count = 2});

@@ -111,6 +111,8 @@ class Group : public GroupPort {
   ClusterId cluster() const { return enrollment_->identity().cluster; }
   ClusterSize cluster_size() const { return size_; }
   NodeId leader() const;
+  // The link to it is up, and it has spoken within the last seconds. True of this node itself.
+  bool reaches(NodeId node) const;
   virtual NodeStatus status() const;
 
   bool is_enrolled() const { return replica_ != nullptr; }

@@ -50,6 +50,12 @@ NodeId Group::leader() const {
   return peer == peers_.end() || peer->second.linked ? leader : NodeId{};
 }
 
+bool Group::reaches(NodeId node) const {
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? node == options_.node
+                              : peer->second.linked && !silent(peer->second);
+}
+
 std::string Group::role_text() const {
   if (removed_) return "removed";
   if (!replica_) return "starting";

@@ -126,6 +126,7 @@ class Shards {
   virtual const state::ShardMap* map() const = 0;
   // Cheap. The last that was heard of any group of the map, whether or not this node holds a replica
   // of it. Its leader is 0 if none has been heard for seconds: the group may have lost its majority.
+  // Its data then stay as they were, and this node's own links say which members are unreachable.
   virtual GroupStatus group_status(GroupId group) const = 0;
   // Looks at all nodes and all slots: for commands of operators and for metrics.
   virtual ShardWork work() const = 0;

@@ -2,6 +2,7 @@
 #include "coterie/server/shard/placement/placement.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -89,6 +90,17 @@ node::GroupStatus Placement::group_status(GroupId group) const {
     const Duration patience = node::in_proportion(leader_silent_after, options_.election_timeout);
     if (groups_.now().monotonic - heard->heard_at >= patience && !groups_.leader(group))
       status.leader = {};
+  }
+  const state::GroupRecord* record = map() != nullptr ? map()->find(group) : nullptr;
+  if (status.leader || group == state::control_group || record == nullptr) return status;
+  // What the last leader said about nodes may be long out of date, and it did not name itself.
+  status.disks_full = false;
+  std::set<NodeId> members(record->members.begin(), record->members.end());
+  members.insert(status.voters.begin(), status.voters.end());
+  members.insert(status.learners.begin(), status.learners.end());
+  status.unreachable.clear();
+  for (const NodeId member : members) {
+    if (!control_.reaches(member)) status.unreachable.push_back(member);
   }
   return status;
 }
