@@ -144,6 +144,9 @@ void Hub::on_key_accesses() {
 
 Payload Hub::on_question(const std::vector<std::string>& words) {
   if (auto answer = redirects().on_question(words)) return *std::move(answer);
+  for (const Correspondent& one : correspondents_) {
+    if (auto answer = one.on_question(words)) return *std::move(answer);
+  }
   if (ProtectionBoard* board = settings().protections) {
     if (auto answer = board->on_question(words)) return *std::move(answer);
   }
@@ -163,6 +166,9 @@ Payload Hub::on_question(const std::vector<std::string>& words) {
 }
 
 void Hub::on_answers(node::Ticket ticket, const std::vector<Payload>& answers) {
+  for (const Correspondent& one : correspondents_) {
+    if (one.on_answers(ticket, answers)) return;
+  }
   ProtectionBoard* board = settings().protections;
   if (board != nullptr && board->on_answers(ticket, answers)) return;
   if (!redirects().on_answers(ticket, answers)) other_nodes().on_answers(ticket, answers);

@@ -7,7 +7,9 @@
 // goes on in turn(); when it has to, the hub asks for another one (Settings::want_turn).
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +35,14 @@ class Hub final : public node::ClientSink, public Services {
   // True while turn() has more to do at once.
   bool has_work() const { return scheduler().has_work() || subscription_reports().has_work(); }
 
+  // A part of the server that exchanges questions of its own with the other nodes (ask_others).
+  // None, false: the question or the ticket is not its own. It lives as long as the node has turns.
+  struct Correspondent {
+    std::function<std::optional<Payload>(const std::vector<std::string>&)> on_question;
+    std::function<bool(node::Ticket, const std::vector<Payload>&)> on_answers;
+  };
+  void add_correspondent(Correspondent one) { correspondents_.push_back(std::move(one)); }
+
   Payload on_question(const std::vector<std::string>& words) override;
   void on_answers(node::Ticket ticket, const std::vector<Payload>& answers) override;
   void on_shard_published(const Payload& channel, const Payload& message) override;
@@ -44,6 +54,9 @@ class Hub final : public node::ClientSink, public Services {
   state::LongScripts* long_scripts() override { return &scheduler().long_scripts(); }
   void on_key_accesses() override;
   node::DrainProgress drain_progress() const override;
+
+ private:
+  std::vector<Correspondent> correspondents_;
 };
 
 }  // namespace coterie::server

@@ -160,6 +160,8 @@ void Node::end_backup(uint64_t reader) {
 
 size_t Node::frozen_copies() const { return backups_->frozen_copies(); }
 
+std::vector<CopyProgress> Node::progress_of_copies() const { return backups_->progress(); }
+
 // Turns -------------------------------------------------------------------------------------------
 
 void Node::on_frame(NodeId from, Payload frame) {

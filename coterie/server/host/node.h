@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/server/node/messages/copy_progress.h"
 #include "coterie/server/node/messages/interfaces.h"
 #include "coterie/server/shard/router/router.h"
 
@@ -51,6 +52,7 @@ class Node final : public world::Process,
   const shard::NodeGroups& groups() const { return *groups_; }
   shard::Router& router() { return *router_; }
   size_t frozen_copies() const;  // of its replicas, for backups
+  std::vector<CopyProgress> progress_of_copies() const;
   // The syncs that the disk has made for the records of all logs, directly or in the shared journal.
   const DurationHistogram& sync_times() const;
 

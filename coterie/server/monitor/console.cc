@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <vector>
 
 #include <fmt/format.h>
@@ -47,13 +48,24 @@ std::string json_microseconds(std::optional<Duration> duration) {
   return duration ? std::to_string((duration->ns + 999) / 1'000) : "null";
 }
 
-// Of the others a node knows only who leads and who votes.
-std::string_view role_of(const node::MemberStatus& member, const node::NodeStatus& status) {
+std::string json_number(std::optional<int64_t> number) {
+  return number ? std::to_string(*number) : "null";
+}
+
+std::string json_node(NodeId node) { return std::to_string(node.value); }
+
+// Of the nodes that answer, and of this one.
+using NodeStates = std::map<NodeId, const NodeState*>;
+
+// Without a node's report, all that is known is whether it leads and whether it votes.
+std::string_view role_of(const node::MemberStatus& member, const node::NodeStatus& status,
+                         const NodeState* state) {
   if (member.node == status.leader) return "leader";
   if (member.witness) return "witness";
   if (member.read_replica) return "read replica";
   if (member.standby) return "standby";
-  if (member.node == status.node) return status.role;
+  // Two nodes may both believe for a moment that they lead.
+  if (state != nullptr && (state->role != "leader" || !status.leader)) return state->role;
   if (status.role == "starting") return "unknown";
   if (!member.voter) return "learner";
   return status.leader && is_reachable(member) ? "follower" : "voter";
@@ -73,26 +85,119 @@ std::string console_protection(NodeId node, const server::Protections& all) {
                      json_text(lacking.empty() ? "" : server::gap_text(lacking)));
 }
 
-std::string console_member(const node::MemberStatus& member, const ConsoleSources& sources) {
-  const std::optional<Lag> lag = sources.history.lag_of(member, sources.reading);
-  return fmt::format(
-      R"({{"id":{},"role":{},"zone":{},"resp":{},"http":{},"reachable":{},"draining":{},)"
-      R"("diverged":{},"roundTrip":{},"slow":{},"protection":{},"lag":{}}})",
-      member.node.value, json_text(role_of(member, sources.reading.status)), json_text(member.zone),
-      json_text(member.resp_address), json_text(member.http_address), is_reachable(member),
-      member.draining, member.diverged, member.round_trip.ns / 1'000, member.slow,
-      console_protection(member.node, sources.reading.protections),
-      lag ? fmt::format(R"({{"entries":{},"ms":{}}})", lag->entries, lag->time.ms()) : "null");
+std::string console_link(const LinkEnd& link) {
+  return fmt::format("[{},{:d},{:d},{:d},{}]", link.peer.value, link.sends, link.hears,
+                     link.is_slow, link.round_trip.ns / 1'000);
 }
 
-// In the order of COLUMNS in page/console.js.
-std::string console_sample(const Sample& sample, Instant now) {
-  return fmt::format("[{},{:.1f},{:.1f},{:.1f},{},{},{},{},{},{},{},{}]", (now - sample.at).ms(),
-                     sample.reads.per_second, sample.writes.per_second, sample.errors_per_second,
-                     json_microseconds(sample.reads.median), json_microseconds(sample.reads.p99),
-                     json_microseconds(sample.writes.median), json_microseconds(sample.writes.p99),
-                     json_microseconds(sample.sync), json_microseconds(sample.lag),
-                     sample.counted_bytes, sample.resident_bytes);
+std::string console_state(const NodeState& state) {
+  return fmt::format(
+      R"({{"version":{},"notReady":{},"divergence":{},"upFor":{},"clients":{},"clientsMax":{},)"
+      R"("resident":{},"memory":{},"disk":{},"diskFree":{},"diskFull":{},"storedBytes":{},)"
+      R"("damagedValues":{},"backlog":{},"certificateLeft":{},"logTimeAhead":{},"links":{},)"
+      R"("keys":{},"dataBytes":{},"dataLimit":{},"memoryLevel":{},"backupAge":{},)"
+      R"("verifiedBackupAge":{},"importSilent":{},"tieringWaits":{}}})",
+      json_text(state.version), json_text(state.not_ready_reason), json_text(state.divergence),
+      state.up_ms, state.clients, state.clients_max, state.resident_bytes, state.memory_bytes,
+      state.disk_bytes, state.disk_free_bytes, state.disk_full, state.stored_bytes,
+      state.damaged_values, state.backlog, json_number(state.certificate_left_ms),
+      state.log_time_ahead_ms, json_list(state.links, console_link), state.keys, state.data_bytes,
+      state.data_limit_bytes, state.memory_level, json_number(state.backup_age_ms),
+      json_number(state.verified_backup_age_ms), state.import_silent_ms, state.tiering_waits);
+}
+
+// As the leaders of its groups say. This node's estimate stands in for a leader that does not report.
+std::string console_lag(const node::MemberStatus& member, const ConsoleSources& sources,
+                        const NodeStates& states) {
+  const NodeId leader = sources.reading.status.leader;
+  std::optional<Lag> lag = member.node == leader ? Lag{}
+                           : states.contains(leader)
+                               ? std::optional<Lag>()
+                               : sources.history.lag_of(member, sources.reading);
+  for (const auto& [node, state] : states) {
+    for (const LinkEnd& link : state->links) {
+      if (link.peer == member.node && link.lag) (lag ? *lag : lag.emplace()).add(*link.lag);
+    }
+  }
+  return lag ? fmt::format(R"({{"entries":{},"ms":{}}})", lag->entries, lag->time.ms()) : "null";
+}
+
+std::string console_member(const node::MemberStatus& member, const ConsoleSources& sources,
+                           const NodeStates& states) {
+  const NodeState* state = states.contains(member.node) ? states.at(member.node) : nullptr;
+  return fmt::format(
+      R"({{"id":{},"role":{},"votes":{},"witness":{},"zone":{},"resp":{},"http":{},"draining":{},)"
+      R"("diverged":{},"protection":{},"lag":{},"state":{}}})",
+      member.node.value, json_text(role_of(member, sources.reading.status, state)), member.voter,
+      member.witness, json_text(member.zone), json_text(member.resp_address),
+      json_text(member.http_address), member.draining, member.diverged,
+      console_protection(member.node, sources.reading.protections),
+      console_lag(member, sources, states), state != nullptr ? console_state(*state) : "null");
+}
+
+// In the order of COLUMNS in page/cluster_charts.js.
+std::string console_second(int64_t second, const ClusterSecond& all, Instant now) {
+  return fmt::format(
+      "[{},{:.1f},{:.1f},{:.1f},{},{},{},{},{},{},{},{},{}]",
+      std::max<int64_t>(now.ms_floor() - second * 1'000, 0), all.reads.per_second,
+      all.writes.per_second, all.errors_per_second, json_microseconds(all.reads.median),
+      json_microseconds(all.reads.p99), json_microseconds(all.writes.median),
+      json_microseconds(all.writes.p99),
+      all.syncs > 0 ? fmt::format("{:.0f}", all.sync_seconds * 1e6 / all.syncs) : "null",
+      json_microseconds(all.lag), all.counted_bytes, all.of_nodes.size(), all.members);
+}
+
+// The seconds of the cluster, and of each node the means of every five, which keeps the reply small.
+std::string console_past(const ConsoleSources& sources) {
+  constexpr int64_t step = 5;
+  struct Sums {
+    double count = 0, requests = 0, cores = 0, resident = 0;
+  };
+  const Instant now = sources.reading.now.monotonic;
+  const int64_t last = sources.cluster.last_complete_second(sources.reading.status, now);
+  std::vector<std::string> rows;
+  std::map<NodeId, std::map<int64_t, Sums>> nodes;  // by the steps before the last second
+  for (const auto& [second, all] : sources.cluster.history().seconds_known()) {
+    if (second > last) break;
+    rows.push_back(console_second(second, all, now));
+    for (const ClusterSecond::OfNode& one : all.of_nodes) {
+      Sums& sums = nodes[one.node][(last - second) / step];
+      sums = {sums.count + 1, sums.requests + one.requests_per_second, sums.cores + one.cores,
+              sums.resident + static_cast<double>(one.resident_bytes)};
+    }
+  }
+  const auto point = [](const auto& one) {
+    const Sums& sums = one.second;
+    return fmt::format("[{},{:.1f},{:.3f},{:.0f}]", one.first * step * 1'000,
+                       sums.requests / sums.count, sums.cores / sums.count,
+                       sums.resident / sums.count);
+  };
+  const auto of_node = [&](const auto& one) {
+    return fmt::format("[{},{}]", one.first.value, json_list(one.second, point));
+  };
+  return fmt::format(R"("samples":[{}],"loads":{})", fmt::join(rows, ","),
+                     json_list(nodes, of_node));
+}
+
+std::string console_tasks(const ConsoleSources& sources) {
+  static constexpr const char* kinds[] = {"backup", "export",   "continuous",
+                                          "index",  "snapshot", "move"};
+  const node::NodeStatus& status = sources.reading.status;
+  std::vector<Task> parts = sources.tasks;
+  uint64_t keys = status.databases.empty() ? 0 : status.databases[0].keys;
+  for (const node::MemberStatus& member : status.members) {
+    const NodeReport* report = sources.cluster.report_of(member, sources.reading.now.monotonic);
+    if (report == nullptr) continue;
+    parts.insert(parts.end(), report->tasks.begin(), report->tasks.end());
+    if (status.keys == 0) keys = std::max(keys, report->state.keys);  // a witness counts none
+  }
+  return json_list(whole_tasks(parts, keys), [&](const Task& task) {
+    return fmt::format(
+        R"({{"kind":"{}","node":{},"group":{},"number":{},"name":{},"left":{},"total":{},"sent":{}}})",
+        kinds[static_cast<size_t>(task.kind)], task.node.value, task.group.value, task.number,
+        sources.with_index_names ? json_text(task.name, 100) : "null", task.left, task.total,
+        task.sent_bytes);
+  });
 }
 
 std::string console_slow_command(const server::SlowCommand& slow, bool with_arguments) {
@@ -105,46 +210,12 @@ std::string console_slow_command(const server::SlowCommand& slow, bool with_argu
       word(with_arguments ? slow.client_name : ""));
 }
 
-std::string console_event(const Event& event) {
+std::string console_event(const ClusterEvent& event, Now now) {
   static constexpr const char* severities[] = {"info", "warning", "error"};
-  return fmt::format(R"({{"at":{},"severity":"{}","text":{}}})", event.at.ms,
-                     severities[static_cast<size_t>(event.severity)], json_text(event.text));
-}
-
-// When the first certificate expires that should have been renewed by now. 0: there is none.
-WallTime certificate_due(const Reading& reading) {
-  WallTime first;
-  for (const CertificateReading& files : reading.certificates) {
-    for (const Validity& one : {files.own, files.authority.value_or(files.own)}) {
-      if (one.ends_soon && (first.ms == 0 || one.until < first)) first = one.until;
-    }
-  }
-  return first;
-}
-
-std::string console_node(const Reading& reading) {
-  const node::NodeStatus& status = reading.status;
-  const Voters voters = count_voters(status);
-  const int64_t ahead_ms = log_time_ahead_ms(reading);
-  const int64_t silent_ms = status.import_silent_ms.value_or(0);
-  return fmt::format(
-      R"("id":{},"cluster":{},"version":{},"now":{},"started":{},"ready":{},"reason":{},)"
-      R"("leader":{},"term":{},"voters":{},"votersReachable":{},"divergence":{},)"
-      R"("diskFull":{},"keys":{},"dataBytes":{},"dataLimit":{},"memoryLevel":{},"clients":{},)"
-      R"("clientsMax":{},"backup":{},"verifiedBackup":{},"backlog":{},"featureLevel":{},)"
-      R"("certificateDue":{},"logTimeAhead":{},"importSilent":{},"storedBytes":{},)"
-      R"("damagedValues":{},"tieringWaits":{})",
-      status.node.value, json_text(status.cluster), json_text(reading.version), reading.now.wall.ms,
-      reading.started.ms, status.ready, json_text(status.not_ready_reason), status.leader.value,
-      status.term.value, voters.all, voters.reachable, json_text(status.divergence),
-      status.disk_full, status.keys, reading.counted_bytes, reading.data_limit_bytes,
-      static_cast<int>(reading.memory_level), reading.clients, reading.clients_max,
-      status.backups.last.value_or(WallTime{}).ms,
-      status.backups.last_verified.value_or(WallTime{}).ms, status.eventual.commands,
-      status.feature_level.in_force, certificate_due(reading).ms,
-      ahead_ms > node::log_time_ahead_ms_tolerated ? ahead_ms : 0,
-      silent_ms > node::import_silence_ms_tolerated ? silent_ms : 0, status.tiering.stored_bytes,
-      status.tiering.damaged_values, status.tiering.on && !status.tiering.in_force);
+  return fmt::format(R"({{"at":{},"severity":"{}","text":{},"seenBy":{}}})",
+                     now.wall.ms - (now.monotonic - event.at).ms(),
+                     severities[static_cast<size_t>(event.severity)], json_text(event.text),
+                     event.is_about_itself ? "[]" : json_list(event.seen_by, json_node));
 }
 
 }  // namespace
@@ -170,21 +241,34 @@ std::optional<http::HttpReply> console_file(std::string_view path) {
 
 http::HttpReply console_data(const ConsoleSources& sources) {
   const Reading& reading = sources.reading;
-  const auto member = [&](const node::MemberStatus& one) { return console_member(one, sources); };
-  const auto sample = [&](const Sample& one) { return console_sample(one, reading.now.monotonic); };
+  const node::NodeStatus& status = reading.status;
+  const NodeState own = state_of(reading, sources.history);
+  NodeStates states{{status.node, &own}};
+  for (const node::MemberStatus& member : status.members) {
+    if (const NodeReport* report = sources.cluster.report_of(member, reading.now.monotonic))
+      states.emplace(member.node, &report->state);
+  }
+  const auto member = [&](const auto& one) { return console_member(one, sources, states); };
+  const auto event = [&](const ClusterEvent& one) { return console_event(one, reading.now); };
   const auto slow = [&](const server::SlowCommand& one) {
     return console_slow_command(one, sources.with_arguments);
   };
-  return {200,
-          fmt::format(R"({{{},"user":{},"withArguments":{},"slowFrom":{},"members":{},"slow":{},)"
-                      R"("events":{},"shards":{},"samples":{}}})",
-                      console_node(reading), json_text(sources.user), sources.with_arguments,
-                      sources.slow_microseconds, json_list(reading.status.members, member),
-                      json_list(sources.slow_log, slow, console_slow_commands_max),
-                      json_list(sources.events.all(), console_event),
-                      reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
-                      json_list(sources.history.samples(), sample)),
-          "application/json", console_headers};
+  return {
+      200,
+      fmt::format(
+          R"({{"id":{},"cluster":{},"now":{},"leader":{},"term":{},"featureLevel":{},"state":{},)"
+          R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},"othersAreOlder":{},)"
+          R"("shards":{},"tasks":{},"events":{},{}}})",
+          status.node.value, json_text(status.cluster), reading.now.wall.ms, status.leader.value,
+          status.term.value, status.feature_level.in_force, console_state(own),
+          json_text(sources.user), sources.with_arguments, sources.slow_microseconds,
+          json_list(sources.slow_log, slow, console_slow_commands_max),
+          json_list(status.members, member),
+          sources.cluster.others_are_older(status, reading.now.monotonic),
+          reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
+          console_tasks(sources), json_list(sources.cluster.history().events(), event),
+          console_past(sources)),
+      "application/json", console_headers};
 }
 
 }  // namespace coterie::monitor

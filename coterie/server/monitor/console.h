@@ -1,4 +1,4 @@
-// The console: a page that shows a node and its cluster, and changes nothing (docs/operate/monitoring.md). Its
+// The console: pages that show the whole cluster, and change nothing (docs/operate/console.md). Its
 // files are the same for everybody. Its script asks for /console.json again and again.
 #pragma once
 
@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "coterie/server/connection/statistics/statistics.h"
 #include "coterie/server/http/http_server.h"
-#include "coterie/server/monitor/events.h"
-#include "coterie/server/monitor/history.h"
+#include "coterie/server/monitor/cluster_view.h"
 
 namespace coterie::monitor {
 
@@ -33,11 +33,13 @@ std::optional<http::HttpReply> console_file(std::string_view path);
 struct ConsoleSources {
   const Reading& reading;
   const History& history;
-  const Events& events;
+  const ClusterView& cluster;
+  const std::vector<Task>& tasks;                   // the moves, and the parts that this node does
   const std::deque<server::SlowCommand>& slow_log;  // the newest first
   int64_t slow_microseconds = 0;                    // its threshold; negative: it is off
   std::string_view user = {};                       // empty: nobody has logged in
   bool with_arguments = false;  // of the slow commands, and with the clients that sent them
+  bool with_index_names = false;
 };
 
 inline constexpr size_t console_slow_commands_max = 20;

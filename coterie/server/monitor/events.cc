@@ -2,7 +2,9 @@
 #include "coterie/server/monitor/events.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -10,17 +12,32 @@ namespace coterie::monitor {
 
 using enum Severity;
 
-void Events::add(Severity severity, std::string text) {
-  events_.push_front({now_, severity, std::move(text)});
-  if (events_.size() <= events_max) return;
-  // Snapshots under load would soon push out the failure that somebody has come to look for.
-  const auto older_half = events_.rbegin() + events_max / 2;
-  const auto routine = std::find_if(events_.rbegin(), older_half,
-                                    [](const Event& event) { return event.severity == info; });
-  events_.erase(std::next(routine == older_half ? events_.rbegin() : routine).base());
+namespace {
+
+// "group 2", "groups 2, 3 and 5", "groups 2, 3, 4, 5, 6, 7, 8, 9 and 12 more"
+std::string named_groups(const std::vector<GroupId>& groups) {
+  constexpr size_t named_max = 8;
+  std::string text = groups.size() == 1 ? "group " : "groups ";
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (i == named_max) return fmt::format("{} and {} more", text, groups.size() - i);
+    if (i > 0) text += i + 1 == groups.size() ? " and " : ", ";
+    text += std::to_string(groups[i].value);
+  }
+  return text;
 }
 
-void Events::note_leader(Term term, NodeId leader, WallTime now) {
+}  // namespace
+
+void Events::add(Severity severity, std::string text, bool is_about_itself) {
+  events_.push_front({++count_, now_, severity, std::move(text), is_about_itself});
+  drop_surplus_event(events_);
+}
+
+void Events::say_of_itself(Severity severity, std::string_view what) {
+  add(severity, fmt::format("Node {} {}", self_.value, what), true);
+}
+
+void Events::note_leader(Term term, NodeId leader, Instant now) {
   now_ = now;
   if (!std::exchange(led_term_, term))
     return add(info, fmt::format("Node {} is the leader, in term {}", leader.value, term.value));
@@ -29,11 +46,13 @@ void Events::note_leader(Term term, NodeId leader, WallTime now) {
 }
 
 void Events::compare(Reading reading) {
-  now_ = reading.now.wall;
+  now_ = reading.now.monotonic;
+  self_ = reading.status.node;
   if (!last_) {
-    add(info, fmt::format("This node has started, with version {}", reading.version));
+    say_of_itself(info, "has started, with version " + reading.version);
   } else {
     compare_members(last_->status, reading.status);
+    if (last_->shards && reading.shards) compare_groups(*last_->shards, *reading.shards);
     compare_storage(*last_, reading);
     compare_node(*last_, reading);
   }
@@ -42,8 +61,8 @@ void Events::compare(Reading reading) {
 
 void Events::compare_node(const Reading& before, const Reading& after) {
   const node::NodeStatus &old = before.status, &status = after.status;
-  if (status.ready && !old.ready) add(info, "This node is ready");
-  if (!status.ready && old.ready) add(error, "This node is not ready: " + status.not_ready_reason);
+  if (status.ready && !old.ready) say_of_itself(info, "is ready");
+  if (!status.ready && old.ready) say_of_itself(error, "is not ready: " + status.not_ready_reason);
   if (status.divergence != old.divergence) {
     status.divergence.empty() ? add(info, "The replicas agree again")
                               : add(error, "Replicas differ: " + status.divergence);
@@ -51,30 +70,33 @@ void Events::compare_node(const Reading& before, const Reading& after) {
   if (before.caught_up && status.feature_level.in_force > old.feature_level.in_force)
     add(info, fmt::format("Feature level {} is in force", status.feature_level.in_force));
   if (status.eventual.failed > old.eventual.failed && before.caught_up) {
-    add(warning, fmt::format("Writes of EVENTUAL have failed when they were applied: {}",
-                             status.eventual.failed - old.eventual.failed));
+    say_of_itself(warning,
+                  fmt::format("has writes of EVENTUAL that failed when they were applied: {}",
+                              status.eventual.failed - old.eventual.failed));
   }
   for (size_t i = 0; i < std::min(before.certificates.size(), after.certificates.size()); ++i) {
     const CertificateReading &was = before.certificates[i], &is = after.certificates[i];
     if (is.reloads > was.reloads)
-      add(info, fmt::format("New TLS certificates for {} are in use", is.port));
+      say_of_itself(info, fmt::format("uses new TLS certificates for {}", is.port));
     if (is.reload_failed && !was.reload_failed)
-      add(error, fmt::format("The new TLS files for {} are invalid: the log says why", is.port));
+      say_of_itself(error,
+                    fmt::format("has invalid new TLS files for {}: its log says why", is.port));
   }
 }
 
 void Events::compare_storage(const Reading& before, const Reading& after) {
   const node::NodeStatus &old = before.status, &status = after.status;
   if (status.disk_full != old.disk_full)
-    status.disk_full ? add(error, "The disk is full") : add(info, "The disk has room again");
+    status.disk_full ? say_of_itself(error, "has a full disk")
+                     : say_of_itself(info, "has room on its disk again");
   if (status.snapshot > old.snapshot) {
-    add(info, fmt::format("A snapshot was {}, up to entry {}",
-                          status.saves.made > old.saves.made ? "written" : "received",
-                          status.snapshot.value));
+    say_of_itself(info, fmt::format("has {} a snapshot, up to entry {}",
+                                    status.saves.made > old.saves.made ? "written" : "received",
+                                    status.snapshot.value));
   }
   if (status.backups.last_verified > old.backups.last_verified && before.caught_up)
     add(info, "A backup was verified");
-  if (status.saves.failed && !old.saves.failed) add(error, "A snapshot could not be written");
+  if (status.saves.failed && !old.saves.failed) say_of_itself(error, "could not write a snapshot");
   if (after.memory_level == before.memory_level) return;
   switch (after.memory_level) {
     case state::MemoryLevel::ok:
@@ -83,6 +105,26 @@ void Events::compare_storage(const Reading& before, const Reading& after) {
       return add(warning, "Memory is nearly full");
     case state::MemoryLevel::full:
       return add(error, "Memory is full: writes that add data are refused");
+  }
+}
+
+// One event for all groups that share their fate, since a node may lead hundreds.
+void Events::compare_groups(const node::ShardHealth& before, const node::ShardHealth& after) {
+  std::map<GroupId, NodeId> led_by;
+  for (const node::GroupHealth& group : before.groups)
+    led_by[group.record.id] = group.status.leader;
+  std::map<NodeId, std::vector<GroupId>> changed;  // by their new leader
+  for (const node::GroupHealth& group : after.groups) {
+    if (!group.is_control() && group.status.leader != led_by[group.record.id])
+      changed[group.status.leader].push_back(group.record.id);
+  }
+  for (const auto& [leader, groups] : changed) {
+    const std::string named = named_groups(groups);
+    if (leader) {
+      add(info, fmt::format("Node {} has become the leader of {}", leader.value, named));
+    } else {
+      add(error, fmt::format("The keys of {} are unavailable: there is no leader", named));
+    }
   }
 }
 

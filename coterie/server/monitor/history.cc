@@ -17,12 +17,6 @@ Index newest_committed(const node::NodeStatus& status) {
   return leader == nullptr ? status.commit : std::max(status.commit, leader->reported);
 }
 
-RequestSample request_sample(const server::LatencyHistogram& times, Duration period) {
-  if (times.count() == 0) return {};
-  return {static_cast<double>(times.count()) / period.seconds(), times.percentile(50),
-          times.percentile(99)};
-}
-
 }  // namespace
 
 void History::add(const Reading& reading, const server::LatencyHistogram& reads,
@@ -30,28 +24,64 @@ void History::add(const Reading& reading, const server::LatencyHistogram& reads,
   const DurationHistogram& syncs = reading.status.sync_times;
   const Totals totals{reading.now.monotonic, reading.counters.error_replies,
                       std::accumulate(syncs.counts.begin(), syncs.counts.end(), uint64_t{0}),
-                      syncs.sum_ns};
+                      syncs.sum_ns, reading.processor_time};
+  note_commits(reading);
   const std::optional<Totals> before = std::exchange(last_, totals);
   if (!before || totals.at <= before->at) return;
-  const Duration period = totals.at - before->at;
-  Sample sample;
-  sample.at = totals.at;
-  sample.committed = newest_committed(reading.status);
-  sample.reads = request_sample(reads, period);
-  sample.writes = request_sample(writes, period);
   const bool reset = totals.errors < before->errors;  // by CONFIG RESETSTAT
-  sample.errors_per_second =
-      static_cast<double>(totals.errors - (reset ? 0 : before->errors)) / period.seconds();
-  if (totals.syncs > before->syncs) {
-    sample.sync = nanoseconds(static_cast<int64_t>(
-        (totals.sync_ns - before->sync_ns) / static_cast<double>(totals.syncs - before->syncs)));
+  Sample sample{
+      .at = totals.at,
+      .period = totals.at - before->at,
+      .reads = Latencies::of(reads),
+      .writes = Latencies::of(writes),
+      .errors = totals.errors - (reset ? 0 : before->errors),
+      .processor_time = std::max(totals.processor_time - before->processor_time, Duration{}),
+      .counted_bytes = reading.counted_bytes,
+      .resident_bytes = reading.status.memory.resident_bytes,
+      .members = reading.status.members.size(),
+      .committed = newest_committed(reading.status)};
+  if (totals.syncs > before->syncs && totals.sync_ns >= before->sync_ns) {
+    sample.syncs = totals.syncs - before->syncs;
+    sample.sync_time = nanoseconds(static_cast<int64_t>(totals.sync_ns - before->sync_ns));
   }
-  for (const node::MemberStatus& member : reading.status.members)
-    sample.lag = std::max(sample.lag, lag_of(member, reading).value_or(Lag{}).time);
-  sample.counted_bytes = reading.counted_bytes;
-  sample.resident_bytes = reading.status.memory.resident_bytes;
-  samples_.push_back(sample);
+  for (const node::MemberStatus& member : reading.status.members) {
+    sample.lag = std::max({sample.lag, lag_of(member, reading).value_or(Lag{}).time,
+                           lag_as_follower(member, reading).value_or(Lag{}).time});
+  }
+  samples_.push_back(std::move(sample));
   if (samples_.size() > samples_max) samples_.pop_front();
+}
+
+void History::note_commits(const Reading& reading) {
+  auto before = std::exchange(commits_, {});
+  const Instant now = reading.now.monotonic;
+  for (const LedGroup& led : reading.led) {
+    std::map<Index, Instant>& commits = commits_[led.group] = std::move(before[led.group]);
+    commits.emplace(led.commit, now);
+    Index everywhere = led.commit;
+    for (const auto& [node, match] : led.followers) everywhere = std::min(everywhere, match);
+    commits.erase(commits.begin(), commits.upper_bound(everywhere));
+    if (commits.size() > samples_max) commits.erase(commits.begin());
+  }
+}
+
+std::optional<Lag> History::lag_as_follower(const node::MemberStatus& member,
+                                            const Reading& reading) const {
+  std::optional<Lag> lag;
+  if (reading.status.role == "leader") lag = lag_of(member, reading);
+  for (const LedGroup& led : reading.led) {
+    const auto match = led.followers.find(member.node);
+    if (match == led.followers.end()) continue;
+    if (!lag) lag.emplace();
+    if (match->second >= led.commit) continue;
+    Lag here{led.commit.value - match->second.value};
+    if (const auto commits = commits_.find(led.group); commits != commits_.end()) {
+      const auto oldest = commits->second.upper_bound(match->second);
+      if (oldest != commits->second.end()) here.time = reading.now.monotonic - oldest->second;
+    }
+    lag->add(here);
+  }
+  return lag;
 }
 
 std::optional<Lag> History::lag_of(const node::MemberStatus& member, const Reading& reading) const {

@@ -79,18 +79,53 @@ TEST_F(Monitored, AFollowerGoesByWhatTheOthersReport) {
   EXPECT_THAT(metrics(), Not(HasSubstr("member_lag")));
 }
 
+TEST_F(Monitored, TheLagOfAFollowerCoversAllGroupsThatTheNodeLeads) {
+  status.role = "follower";
+  reading.led = {{GroupId(2), Index(5), {{NodeId(2), Index(5)}}},
+                 {GroupId(3), Index(50), {{NodeId(2), Index(50)}}}};
+  pass(10);
+  EXPECT_EQ(history.lag_as_follower(status.members[1], reading)->entries, 0u);
+  EXPECT_FALSE(history.lag_as_follower(status.members[2], reading));
+  reading.led[0].commit = Index(8);
+  pass(4);
+  reading.led[1].commit = Index(60);
+  pass(2);
+  EXPECT_EQ(history.lag_as_follower(status.members[1], reading)->entries, 13u);
+  EXPECT_EQ(history.samples().back().lag, seconds(5));
+  reading.led[0].followers[NodeId(2)] = Index(8);
+  EXPECT_EQ(history.lag_as_follower(status.members[1], reading)->time, seconds(1));
+}
+
+TEST_F(Monitored, GroupsThatLoseOrChangeTheirLeaderShareAnEvent) {
+  const auto lead = [&](const std::vector<uint64_t>& leaders) {
+    node::ShardHealth shards;
+    for (const uint64_t leader : leaders) {
+      shards.groups.emplace_back().status.leader = NodeId(leader);
+      shards.groups.back().record.id = GroupId(shards.groups.size());
+    }
+    reading.shards = std::make_shared<const node::ShardHealth>(std::move(shards));
+    pass(2);
+  };
+  lead({1, 3, 3, 3, 3});
+  lead({0, 0, 0, 2, 0, 0});
+  EXPECT_EQ(events.all().size(), 3u) << "group 6 has yet to be founded";
+  EXPECT_THAT(newest_events(2),
+              ElementsAre("Node 2 has become the leader of group 4",
+                          "The keys of groups 2, 3 and 5 are unavailable: there is no leader"));
+}
+
 TEST_F(Monitored, TheHistoryIsBoundedAndSurvivesAResetOfTheCounters) {
   server::LatencyHistogram writes;
   writes.add(milliseconds(2));
   reading.counters.error_replies = 1'000;
   pass(400, writes);
   EXPECT_EQ(history.samples().size(), History::samples_max);
-  EXPECT_EQ(history.samples().back().writes.per_second, 1);
-  EXPECT_EQ(history.samples().back().writes.p99->ms(), 2);
-  EXPECT_FALSE(history.samples().back().reads.p99);
+  EXPECT_EQ(history.samples().back().writes.count(), 1u);
+  EXPECT_EQ(history.samples().back().writes.percentile(99)->ms(), 2);
+  EXPECT_FALSE(history.samples().back().reads.percentile(99));
   reading.counters.error_replies = 3;
   pass(1);
-  EXPECT_EQ(history.samples().back().errors_per_second, 3);
+  EXPECT_EQ(history.samples().back().errors, 3u);
 }
 
 TEST_F(Monitored, ChangesBecomeEventsOnce) {
@@ -100,8 +135,9 @@ TEST_F(Monitored, ChangesBecomeEventsOnce) {
   status.divergence = "node 2 differs";
   pass(3);
   EXPECT_EQ(events.all().size(), 5u);
-  EXPECT_THAT(newest_events(4), ElementsAre("Replicas differ: node 2 differs", "The disk is full",
-                                            "Node 2 cannot be reached", "Node 3 was removed"));
+  EXPECT_THAT(newest_events(4),
+              ElementsAre("Replicas differ: node 2 differs", "Node 1 has a full disk",
+                          "Node 2 cannot be reached", "Node 3 was removed"));
   for (const char* line : {"divergence 1\n", "disk_full 1\n", "voters 2\n", "voters_reachable 1\n"})
     EXPECT_THAT(metrics(), HasSubstr(std::string("\ncoterie_") + line));
 }
@@ -126,7 +162,7 @@ TEST_F(Monitored, RoutineEventsDoNotPushOutAFailure) {
     pass(1);
   }
   EXPECT_EQ(events.all().size(), Events::events_max);
-  EXPECT_EQ(events.all().back().text, "The disk is full");
+  EXPECT_EQ(events.all().back().text, "Node 1 has a full disk");
   for (uint64_t term = 1; term <= 300; ++term) events.note_leader(Term(term), NodeId(2), {});
   EXPECT_EQ(events.all().size(), Events::events_max);
   EXPECT_EQ(events.elections(), 299u) << "the leader that it has found at its start is not counted";

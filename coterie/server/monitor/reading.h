@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,12 +34,20 @@ struct CertificateReading {
   bool reload_failed = false;
 };
 
+// A data group that the node leads.
+struct LedGroup {
+  GroupId group;
+  Index commit;
+  std::map<NodeId, Index> followers;  // what is durable at each
+};
+
 struct Reading {
   Now now;
   WallTime started;
   std::string version;
   node::NodeStatus status;
   std::shared_ptr<const node::ShardHealth> shards;  // nullptr: the cluster is not sharded
+  std::vector<LedGroup> led;
   // It has been ready since its start. Before that, what it reads from the state may be old.
   bool caught_up = false;
   uint64_t elections = 0;  // that it has seen won, after the first leader that it knew
@@ -49,6 +58,9 @@ struct Reading {
   uint64_t counted_bytes = 0, data_limit_bytes = 0, ceiling_bytes = 0, process_limit_bytes = 0;
   state::MemoryLevel memory_level = state::MemoryLevel::ok;
   state::ViewFigures views;
+
+  Duration processor_time;                       // of the process, since its start
+  uint64_t disk_bytes = 0, disk_free_bytes = 0;  // where its data are; 0: not known
 
   uint64_t clients = 0, clients_max = 0;
   server::Counters counters;

@@ -6,6 +6,7 @@
 
 #include <sys/statvfs.h>
 
+#include "coterie/server/connection/hub.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/monitor/console.h"
@@ -43,18 +44,26 @@ std::optional<monitor::DiskSpace> disk_space_of(const std::string& directory) {
                             uint64_t{disk.f_bavail} * disk.f_frsize};
 }
 
+monitor::LedGroup read_led_group(GroupId id, const node::Group& group) {
+  monitor::LedGroup led{id, group.consensus().commit, {}};
+  for (const auto& [node, follower] : group.membership().followers)
+    led.followers[node] = follower.match;
+  return led;
+}
+
 }  // namespace
 
-NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
+NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Hub& hub,
                          HttpLogins& logins, const ServeOptions& options)
     : world_(world),
       node_(node.control()),
       groups_(node.groups()),
       held_(node.held_groups()),
-      services_(services),
+      services_(hub),
       logins_(logins),
       options_(options),
-      started_(world.now().wall) {
+      started_(world.now().wall),
+      exchange_(world, node, hub, history_, events_, !options.http.host.empty()) {
   sample();
 }
 
@@ -67,6 +76,8 @@ monitor::Reading NodeMonitor::read() {
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
   for (const auto& [id, group] : held_) {
+    if (id != state::control_group && group->leader() == options_.node)
+      reading.led.push_back(read_led_group(id, *group));
     const uint64_t rounds = group->consensus().leased_rounds;
     const uint64_t before = std::exchange(leased_rounds_[id], rounds);
     leased_read_batches_ += rounds >= before ? rounds - before : rounds;
@@ -106,20 +117,33 @@ monitor::Reading NodeMonitor::read() {
   reading.evicted = keys.evicted;
   if (const ProtectionBoard* board = services_.settings().protections)
     reading.protections = board->all();
+  read_process(reading);
+  return reading;
+}
+
+void NodeMonitor::read_process(monitor::Reading& reading) const {
+  const ProcessorTime used = services_.process().facts().all_threads;
+  reading.processor_time = used.system + used.user;
+  const monitor::DiskSpace disk = disk_space_of(options_.data).value_or(monitor::DiskSpace{});
+  reading.disk_bytes = disk.size_bytes;
+  reading.disk_free_bytes = disk.free_bytes;
   if (options_.tls_credentials)
     reading.certificates.push_back(read_certificates("clients", *options_.tls_credentials));
   if (options_.peer_credentials)
     reading.certificates.push_back(read_certificates("peers", *options_.peer_credentials));
-  return reading;
 }
 
 void NodeMonitor::sample() {
   monitor::Reading reading = read();
-  timer_ = world_.call_at(reading.now.monotonic + monitor::History::interval, [this] { sample(); });
+  // At whole seconds, so that each second of the cluster's history gets one sample of this node.
+  const int64_t next_second = monitor::second_of(reading.now.monotonic) + 1;
+  timer_ = world_.call_at(Instant{} + seconds(next_second), [this] { sample(); });
   ResponseTimes& times = services_.measurements().response_times;
   history_.add(reading, times.take_recent(RequestKind::read),
                times.take_recent(RequestKind::write));
+  moves_.follow(reading.shards.get());
   events_.compare(std::move(reading));
+  exchange_.on_sample();
 }
 
 monitor::QueueCensus::States NodeMonitor::states() const {
@@ -148,7 +172,7 @@ void NodeMonitor::after_turn() {
   if (!node_.is_enrolled()) return;
   const node::ConsensusReport control = node_.consensus();
   if (events_.is_new_leader(control.term, control.leader))
-    events_.note_leader(control.term, control.leader, world_.now().wall);
+    events_.note_leader(control.term, control.leader, world_.now().monotonic);
 }
 
 std::optional<http::HttpReply> NodeMonitor::page(const http::HttpRequest& request) {
@@ -194,9 +218,13 @@ http::HttpReply NodeMonitor::metrics(const http::HttpRequest& request) {
 http::HttpReply NodeMonitor::console_data(const http::HttpRequest& request) {
   HttpLogins::Visitor visitor = logins_.visitor(request);
   if (visitor.refusal) return *std::move(visitor.refusal);
-  return monitor::console_data({read(), history_, events_, services_.recorder().slow_log,
+  const monitor::Reading reading = read();
+  std::vector<monitor::Task> tasks = moves_.follow(reading.shards.get());
+  tasks.insert(tasks.end(), exchange_.own_tasks().begin(), exchange_.own_tasks().end());
+  return monitor::console_data({reading, history_, exchange_.watch(), tasks,
+                                services_.recorder().slow_log,
                                 services_.settings().slow_microseconds, visitor.user,
-                                visitor.may_see_slow_log});
+                                visitor.may_see_slow_log, visitor.may_see_key_names});
 }
 
 // Where the status is open, nothing else makes the browser ask for a login.

@@ -11,17 +11,19 @@
 #include "coterie/server/monitor/history.h"
 #include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/serve/http_logins.h"
+#include "coterie/server/serve/report_exchange.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::server {
 
+class Hub;
 class Services;
 
 class NodeMonitor {
  public:
   // All outlive it.
-  NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
-              HttpLogins& logins, const ServeOptions& options);
+  NodeMonitor(world::NetWorld& world, const node::Node& node, Hub& hub, HttpLogins& logins,
+              const ServeOptions& options);
   ~NodeMonitor() {
     world_.cancel(timer_);
     world_.cancel(census_timer_);
@@ -35,6 +37,7 @@ class NodeMonitor {
 
  private:
   monitor::Reading read();
+  void read_process(monitor::Reading& reading) const;
   void sample();
   monitor::QueueCensus::States states() const;
   void step_census();
@@ -58,6 +61,8 @@ class NodeMonitor {
   bool caught_up_ = false;
   monitor::History history_;
   monitor::Events events_;
+  monitor::MoveTasks moves_;
+  ReportExchange exchange_;
   monitor::QueueCensus census_;
 };
 

@@ -189,6 +189,7 @@ class Server {
                                       .io_uring = options_.io_uring},
                                      std::bind_front(&Hub::accept, hub_.get()), tls_->clients()));
     listener_ = std::move(listener);
+    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(hub_->tenants(), hub_->counters(), *listener_, http_.get());
     advertise();
@@ -246,7 +247,6 @@ class Server {
   }
 
   Result<void> open_http(std::vector<world::Descriptor> sockets) {
-    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_);
     const auto all_pages = [this, health = pages()](const http::HttpRequest& request) {
       std::optional<http::HttpReply> reply = monitor_->page(request);
       return reply ? *std::move(reply) : health(request);
@@ -341,7 +341,7 @@ class Server {
     turns_->after_replies();
     world_->count_reads(read_activity());
     count_refused();
-    if (monitor_) monitor_->after_turn();
+    monitor_->after_turn();
     if (audit_) audit_->watch_members(node_->control());
     memory_.sample(turns_->turn_time());
     guard_.watch(*world_, node_->groups(), turns_->turn_time());

@@ -31,18 +31,22 @@ class LatencyHistogram {
   // REQUIRES: count() > 0, and 0 <= percent <= 100
   Duration percentile(double percent) const;
 
- private:
+  // Nodes exchange the numbers of buckets (monitor/latencies.h), so these are format.
   static constexpr unsigned fine_bits = 4, bits = 40;
+  static constexpr size_t buckets = (bits - fine_bits + 1) << fine_bits;
+  uint64_t count_in(size_t bucket) const { return buckets_[bucket]; }
+  static Duration highest_of(size_t bucket);
+
+ private:
   static constexpr int64_t ns_max = (int64_t{1} << bits) - 1;
   static size_t bucket_of(Duration duration) {
     const auto ns = static_cast<uint64_t>(std::min(std::max<int64_t>(duration.ns, 0), ns_max));
     const auto shift = static_cast<size_t>(std::bit_width(ns >> (fine_bits + 1)));
     return (shift << fine_bits) + (ns >> shift);
   }
-  static Duration highest_of(size_t bucket);
 
   uint64_t count_ = 0;
-  std::array<uint64_t, (bits - fine_bits + 1) << fine_bits> buckets_ = {};
+  std::array<uint64_t, buckets> buckets_ = {};
 };
 
 struct CommandCounts {

@@ -61,7 +61,12 @@ MembershipReport Group::membership() const {
     const bool votes = peer.member.voter, answers = peer.recently_active;
     report.followers[node] = {
         votes, answers,
-        votes && answers && !peer.member.witness && !peer.damaged && !peer.snapshotting};
+        votes && answers && !peer.member.witness && !peer.damaged && !peer.snapshotting,
+        peer.match};
+    if (!peer.snapshotting) continue;
+    const uint64_t total = peer.snapshot.total_bytes;
+    report.followers[node].snapshot_bytes = total;
+    report.followers[node].snapshot_bytes_left = total - std::min(total, peer.snapshot.acked_bytes);
   }
   return report;
 }

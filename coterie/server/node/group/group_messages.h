@@ -63,6 +63,8 @@ struct ConsensusReport {
 struct MembershipReport {
   struct Follower {
     bool votes = false, answers = false, could_lead = false;
+    Index match = {};
+    uint64_t snapshot_bytes = 0, snapshot_bytes_left = 0;  // of one that is being sent to it
   };
 
   raft::Membership newest = {};

@@ -84,6 +84,7 @@ class BackupCopy {
   bool is_damaged() const { return values_.is_damaged(); }
   Payload next(size_t bytes);  // may be empty, while values are fetched or the digest catches up
   bool is_read() const { return !source_ && !partial_; }
+  uint64_t keys_left() const { return source_ ? source_->keys_left() : 0; }
   uint64_t digest() const { return digest_; }  // once it is read
 
  private:

@@ -120,6 +120,7 @@ void BackupCopies::make_piece(Copy& copy, size_t piece_bytes) const {
     copy.unsent = copy.unsent.slice(bytes, copy.unsent.size() - bytes);
     copy.newest.last = copy.rdb->complete() && copy.unsent.empty();
   }
+  copy.sent_bytes += copy.newest.data.size();
   if (copy.newest.last) copy.registration.reset();
   // The groups are read one after the other, so those that wait for their turn share the progress.
   const auto unread = std::ranges::count_if(
@@ -128,6 +129,16 @@ void BackupCopies::make_piece(Copy& copy, size_t piece_bytes) const {
     if (other.registration != nullptr)
       other.registration->pace->advance(copy.newest.data.size() / static_cast<size_t>(unread));
   }
+}
+
+std::vector<node::CopyProgress> BackupCopies::progress() const {
+  std::vector<node::CopyProgress> all;
+  for (const auto& [key, copy] : copies_) {
+    if (!copy.source && !copy.rdb) continue;
+    all.push_back({key.first.node, key.first.number, copy.rdb.has_value(), copy.keys,
+                   copy.source ? copy.source->keys_left() : 0, copy.sent_bytes});
+  }
+  return all;
 }
 
 void BackupCopies::turn(Instant now) {

@@ -7,9 +7,11 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/node/messages/backup_piece.h"
+#include "coterie/server/node/messages/copy_progress.h"
 #include "coterie/server/node/tiering/lost_keys.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/rdb_export.h"
@@ -58,6 +60,7 @@ class BackupCopies {
   void turn(Instant now);
   Instant next_deadline() const;
   size_t size() const { return copies_.size(); }
+  std::vector<node::CopyProgress> progress() const;
 
  private:
   struct Copy {
@@ -70,6 +73,7 @@ class BackupCopies {
     node::FrozenCopies::Handle registration;  // until it is read or dropped
     uint64_t applied_bytes = 0;               // by its replica, at the last piece
     uint64_t keys = 0;
+    uint64_t sent_bytes = 0;
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;
     Instant asked_at;

@@ -34,6 +34,7 @@ class ClusterBackups {
   Instant next_deadline() const;
   std::vector<std::pair<node::Ticket, Response>> take_answers();
   size_t frozen_copies() const { return copies_.size(); }  // on this node, for any reader
+  std::vector<node::CopyProgress> progress() const { return copies_.progress(); }
 
  private:
   struct Reader {

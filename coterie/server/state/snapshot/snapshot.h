@@ -41,6 +41,7 @@ class SnapshotSource {
   void want_values(size_t size_bytes, WantedValues& wanted) const;  // those of the next piece
   // Lets go of the hash slots that are complete, so that writes to them cost no memory any more.
   void release_sent_keys();
+  uint64_t keys_left() const;  // that no piece has begun yet
 
  private:
   struct Impl;

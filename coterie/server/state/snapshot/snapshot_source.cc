@@ -122,12 +122,14 @@ struct SnapshotSource::Impl {
   PayloadBuilder block;
   uint64_t passed_bytes = 0;  // the work of leaving keys and blocks out, for this piece
   uint64_t work_bytes = 0, keys_begin = 0, keys_end = 0;
+  uint64_t keys_left = 0;
   uint32_t released = 0;  // slots, of all databases in a row
 };
 
 SnapshotSource::SnapshotSource(State frozen, uint32_t checkpoint)
     : impl_(std::make_unique<Impl>(frozen.data())) {
   impl_->checkpoint = checkpoint;
+  impl_->keys_left = impl_->state.keyspace.records();
 }
 SnapshotSource::~SnapshotSource() = default;
 SnapshotSource::SnapshotSource(SnapshotSource&&) noexcept = default;
@@ -209,6 +211,8 @@ void SnapshotSource::release_sent_keys() {
     at.released += (keyspace.records(db) == 0 ? slots : keyspace.next_used_slot(db, slot)) - slot;
   }
 }
+
+uint64_t SnapshotSource::keys_left() const { return impl_->keys_left; }
 
 void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
   FrameWriter frame(out);
@@ -343,6 +347,7 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
           return false;
         }
         ++rank;
+        --keys_left;
         return true;
       };
       const uint64_t size = table->size();

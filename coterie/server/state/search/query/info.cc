@@ -77,14 +77,16 @@ uint64_t keys_in(const Keyspace& keys, const Backlog& backlog) {
 
 }  // namespace
 
+uint64_t keys_waiting(const Keyspace& keys, const Index& index) {
+  return std::max(keys_in(keys, index.backlog), keys_in(keys, index.widening.backlog));
+}
+
 Findings figures_of(const Keyspace& keys, const Index& index) {
   const Postings::Totals& totals = index.postings.totals();
   const auto& dictionary = index.postings.dictionary().terms();
   const auto terms_before = [&](Space space) {
     return dictionary.rank_of(std::string_view(term_of(space, 0, {})));
   };
-  const uint64_t waiting =
-      std::max(keys_in(keys, index.backlog), keys_in(keys, index.widening.backlog));
   Row row;
   for (const auto& [name, count] :
        {std::pair("num_docs", totals.documents),
@@ -95,7 +97,7 @@ Findings figures_of(const Keyspace& keys, const Index& index) {
         {"bytes", totals.bytes + index.postings.shared_bytes(*index.schema)},
         {"passes", uint64_t{index.widening.added > 0 ? 1u : 0u}},
         {"given up", uint64_t{index.build == Index::Build::failed ? 1u : 0u}},
-        {"waiting", waiting},
+        {"waiting", keys_waiting(keys, index)},
         {"keys", keys.records(0)}})
     row.set(name, Datum::of(static_cast<double>(count)));
   if (totals.failures > 0) {

@@ -7,6 +7,8 @@
 
 namespace coterie::state::search {
 
+// The keys that the index has still to look at. It visits all slots.
+uint64_t keys_waiting(const Keyspace& keys, const Index& index);
 // One row with the figures of this keyspace, and the first key that has failed.
 Findings figures_of(const Keyspace& keys, const Index& index);
 void write_info(const Schema& schema, std::span<const Findings> figures, ReplyBuilder& reply);
