@@ -23,6 +23,15 @@ Result<bool> is_other_word(std::string_view flag, std::string_view given, std::s
               fmt::format("{}: '{}' is not one of {}|{}", flag, readable(given), usual, other));
 }
 
+Result<server::KeyBrowserAccess> parse_key_browser(std::string_view given) {
+  const std::string word = in_lower_case(without_blanks(given));
+  if (word == "no" || word == "false") return server::KeyBrowserAccess::no;
+  if (word == "local") return server::KeyBrowserAccess::local;
+  if (word == "yes" || word == "true") return server::KeyBrowserAccess::yes;
+  return fail(Fault::invalid,
+              fmt::format("--key-browser: '{}' is not one of no|local|yes", readable(given)));
+}
+
 Result<Duration> parse_leeway(std::string_view given) {
   const std::string_view text = without_blanks(given);
   if (text == "0") return Duration{};
@@ -92,6 +101,8 @@ Result<void> parse_login_options(const ServeSettings& settings, server::ServeOpt
       settings.http_auth == "true" ? "yes" : settings.http_auth.c_str();
   COTERIE_TRY(always, is_other_word("--http-auth", http_auth, "auto", "yes"));
   options.http_auth = always;
+  COTERIE_TRY(key_browser, parse_key_browser(settings.key_browser));
+  options.key_browser = key_browser;
   COTERIE_TRY(audit_log, parse_path("--audit-log", settings.audit_log));
   options.audit_log = std::move(audit_log);
   return {};

@@ -100,6 +100,7 @@ struct ServeSettings {
   std::string jwt_users;
   std::string jwt_clock_leeway = "5s";
   std::string http_auth = "auto";
+  std::string key_browser = "no";
   std::string audit_log;
   std::string personality = "any";
   std::string sentinel_name = "mymaster";

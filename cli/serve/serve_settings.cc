@@ -148,6 +148,8 @@ constexpr ServeSetting serve_setting_rows[] = {
      "how long before its start time (nbf) a token is accepted"},
     {"http-auth", &ServeSettings::http_auth, "auto|yes",
      "whether /status.json needs a login: once ACL closes it to the default user, or always"},
+    {"key-browser", &ServeSettings::key_browser, "no|local|yes",
+     "who may read keys in the console: nobody, browsers on this machine, or users who log in"},
     {"failed-login-rate-per-address", &ServeSettings::failed_login_rate_per_address, "N",
      "the failed logins a second beyond which all logins from an address wait; 0: no limit "
      "[20 once there are users]"},

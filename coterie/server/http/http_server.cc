@@ -60,7 +60,7 @@ class HttpConnection {
   }
 
   // It has been answered all it asked, and asks nothing.
-  bool idle() const { return keep_ && input_.empty() && output_.empty(); }
+  bool idle() const { return keep_ && job_ == nullptr && input_.empty() && output_.empty(); }
 
  private:
   void end() { std::exchange(on_end_, nullptr)(); }
@@ -77,7 +77,9 @@ class HttpConnection {
         world::receive_some(socket_.fd(), session_.get(), std::span(input_).subspan(before));
     if (received.ended) return end();
     input_.resize(before + received.bytes);
-    if (!keep_ || received.bytes == 0) return;
+    // Only its end matters while a job works. What the client sends meanwhile is parsed afterwards.
+    if (job_ != nullptr && keep_ && input_.size() == limits_.request_bytes_max) socket_.await({});
+    if (job_ != nullptr || !keep_ || received.bytes == 0) return;
     if (before == 0) end_after(limits_.request_time_max);
     parse();
   }
@@ -104,15 +106,25 @@ class HttpConnection {
     const std::string_view method = request.method_string();
     const std::string_view target = request.target();
     keep_ = limits_.keeps_alive && request.keep_alive();
-    answer(handler_({.method = method,
-                     .path = target.substr(0, target.find('?')),
-                     .tls = session_ != nullptr,
-                     .certified = session_ != nullptr && session_->peer_certificate().has_value(),
-                     .certificate_user = certificate_user_,
-                     .authorization = request[wire::field::authorization],
-                     .remote = remote_,
-                     .host = request[wire::field::host]}),
-           method != "HEAD");
+    const size_t mark = std::min(target.find('?'), target.size());
+    const auto has = [&](const char* header) { return request.count(header) > 0; };
+    const HttpReply reply =
+        handler_({.method = method,
+                  .path = target.substr(0, mark),
+                  .tls = session_ != nullptr,
+                  .certified = session_ != nullptr && session_->peer_certificate().has_value(),
+                  .certificate_user = certificate_user_,
+                  .authorization = request[wire::field::authorization],
+                  .remote = remote_,
+                  .host = request[wire::field::host],
+                  .query = target.substr(std::min(mark + 1, target.size())),
+                  .is_from_script = has("X-Requested-With"),
+                  .is_forwarded = has("Forwarded") || has("X-Forwarded-For") || has("X-Real-IP")});
+    const bool with_body = method != "HEAD";
+    if (reply.job == nullptr) return answer(reply, with_body);
+    timers_.cancel(timer_);
+    job_ = reply.job;
+    job_->start([this, with_body](const HttpReply& made) { answer(made, with_body); });
   }
 
   void refuse(unsigned status, std::string why) {
@@ -128,6 +140,7 @@ class HttpConnection {
   }
 
   void send() {
+    job_ = nullptr;  // not in answer(), which the job itself calls
     if (output_.send(socket_.fd(), session_.get()) == world::SendQueue::Sent::broken) return end();
     if (!output_.empty()) return;
     socket_.await({.read = true});
@@ -153,6 +166,7 @@ class HttpConnection {
   world::TimerId timer_ = 0;
   std::string input_;
   world::SendQueue output_;
+  std::shared_ptr<HttpJob> job_;
   bool keep_ = true;  // false: the last answer is given, and input is discarded
 };
 

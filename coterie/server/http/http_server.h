@@ -20,11 +20,23 @@ struct TlsPort;
 
 namespace coterie::http {
 
+class HttpJob;
+
 struct HttpReply {
   unsigned status = 200;
   std::string body;
   std::string content_type = "text/plain; charset=utf-8";
-  std::string headers = {};  // further ones, each with its CR LF
+  std::string headers = {};           // further ones, each with its CR LF
+  std::shared_ptr<HttpJob> job = {};  // if there is one, it makes the reply, and the rest is unused
+};
+
+// Work on a reply that takes more than one turn. The server destroys it when the client leaves, which
+// must end the work. It must also limit its own time.
+class HttpJob {
+ public:
+  virtual ~HttpJob() = default;
+  // Calls `done` once, and not from within this call.
+  virtual void start(std::function<void(const HttpReply&)> done) = 0;
 };
 
 // Valid during the call of the handler.
@@ -38,6 +50,10 @@ struct HttpRequest {
   std::string_view authorization = {};  // the value of that header
   std::string_view remote = {};         // address:port
   std::string_view host = {};           // the value of that header
+  std::string_view query = {};          // what follows the question mark; see query.h
+  // It has the header X-Requested-With, which browsers let no page of another origin send.
+  bool is_from_script = false;
+  bool is_forwarded = false;  // it has a header with which proxies name their client
 };
 
 // Called in the loop's thread.

@@ -4,6 +4,7 @@
 
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
+#include "coterie/server/http/query.h"
 #include "coterie/server/net/testing/loop_for_test.h"
 
 namespace coterie::http {
@@ -30,6 +31,16 @@ TEST(HealthPages, SayWhatTheSourcesSay) {
   EXPECT_EQ(health_page(sources, {"POST", "/status.json"}).status, 405u);
   EXPECT_EQ(health_page(sources, {"GET", "/"}).status, 404u);
   EXPECT_EQ(health_page(sources, {"GET", "/status.json/"}).status, 404u);
+}
+
+TEST(Query, AnyBytesComeBack) {
+  std::string bytes;
+  for (int byte = 0; byte < 256; ++byte) bytes += static_cast<char>(byte);
+  EXPECT_EQ(*parse_query("a=" + percent_encoded(bytes) + "&&b&c=x+y=%3d"),
+            (QueryValues{{"a", bytes}, {"b", ""}, {"c", "x y=="}}));
+  EXPECT_EQ(percent_encoded("user:1 <&>"), "user:1%20%3C%26%3E");
+  for (const char* malformed : {"a=%", "a=%4", "a=%4g", "a=%-1", "%zz=1", "a=1&a=2"})
+    EXPECT_FALSE(parse_query(malformed)) << malformed;
 }
 
 class HttpServerTest : public testing::Test {
@@ -100,6 +111,36 @@ TEST_F(HttpServerTest, AConnectionServesManyRequestsInOrder) {
   client.send(request.substr(10));
   until([&] { return count("200 OK") == 2; });
   EXPECT_FALSE(client.ended());
+}
+
+TEST_F(HttpServerTest, AJobAnswersLaterAndEndsWithItsClient) {
+  struct Job : HttpJob {
+    void start(std::function<void(const HttpReply&)> call) override { done = std::move(call); }
+    std::function<void(const HttpReply&)> done;
+  };
+  std::vector<std::weak_ptr<Job>> jobs;
+  server_ = *HttpServer::open(loop_of(*world_), "127.0.0.1:0", {}, [&](const HttpRequest& request) {
+    if (request.query != "later") return HttpReply{.body = "second"};
+    const auto job = std::make_shared<Job>();
+    jobs.push_back(job);
+    return HttpReply{.job = job};
+  });
+  const std::string later = "GET /?later HTTP/1.1\r\nHost: x\r\n\r\n";
+  PlainSocket client(server_->port());
+  client.send(later + get("/"));
+  ASSERT_TRUE(until([&] { return jobs.size() == 1; }));
+  {
+    PlainSocket leaving(server_->port());
+    leaving.send(later);
+    ASSERT_TRUE(until([&] { return jobs.size() == 2; }));
+  }
+  EXPECT_TRUE(until([&] { return jobs[1].expired(); }));
+  EXPECT_EQ(client.received(), "");
+  jobs[0].lock()->done({.body = "first"});
+  until([&] { return client.ended(); });
+  EXPECT_THAT(client.received(),
+              testing::AllOf(HasSubstr("firstHTTP/1.1 200"), EndsWith("second")));
+  EXPECT_TRUE(jobs[0].expired());
 }
 
 TEST_F(HttpServerTest, MalformedAndOversizedRequestsAreRefused) {

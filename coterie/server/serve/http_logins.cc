@@ -51,15 +51,18 @@ bool HttpLogins::is_open(std::string_view remote) const {
   return anybody.unrestricted() || may_run(anybody, status_command);
 }
 
-// Whether the request could be the default user on the client port without a password, from this
-// machine. The Host header keeps out a foreign web page whose name has been pointed at the loopback
-// address.
-bool HttpLogins::is_local_default_user(const http::HttpRequest& request) const {
+bool HttpLogins::is_local(const http::HttpRequest& request) {
   const auto is_here = [](std::string_view address) {
     const auto place = world::parse_host_port(address);
     return world::is_loopback(place ? std::string_view(place->host) : address);
   };
-  return logins_.is_open_to(request.remote) && is_here(request.remote) && is_here(request.host);
+  return is_here(request.remote) && is_here(request.host);
+}
+
+// Whether the request could be the default user on the client port without a password, from this
+// machine.
+bool HttpLogins::is_local_default_user(const http::HttpRequest& request) const {
+  return logins_.is_open_to(request.remote) && is_local(request);
 }
 
 HttpLogins::Attempt HttpLogins::log_in_with_token(std::optional<std::string_view> user,
@@ -118,6 +121,11 @@ http::HttpReply HttpLogins::unauthorized(std::string_view why) const {
   return {.status = 401, .body = std::string(why) + "\n", .headers = std::move(headers)};
 }
 
+void HttpLogins::record_denied_key(const http::HttpRequest& request, const std::string& user,
+                                   std::string_view key) const {
+  if (audit_ != nullptr) audit_->denied({user, std::string(request.remote)}, {"key", "type", key});
+}
+
 std::optional<http::HttpReply> HttpLogins::refusal(const http::HttpRequest& request) {
   if (is_open(request.remote)) return {};
   return logged_in_visitor(request).refusal;
@@ -131,7 +139,8 @@ HttpLogins::Visitor HttpLogins::visitor(const http::HttpRequest& request) {
   if (logins_.guards_start() || !is_local_default_user(request)) return {};
   const state::Account& anybody = *logins_.users().default_user();
   return {.may_see_slow_log = may_run(anybody, slow_log_command),
-          .may_see_key_names = may_run(anybody, "scan")};
+          .may_see_key_names = may_run(anybody, "scan"),
+          .account = logins_.users().default_user()};
 }
 
 HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& request) {
@@ -168,9 +177,14 @@ HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& reque
     const bool proven = attempt.method != "password" || attempt.user != state::default_user_name ||
                         !logins_.default_has_no_password() || is_local_default_user(request);
     if (!proven || logins_.guards_start()) return {.user = attempt.user};
+    const bool needs_no_password = attempt.user == state::default_user_name
+                                       ? logins_.default_has_no_password()
+                                       : attempt.account->rules.nopass;
     return {.user = attempt.user,
             .may_see_slow_log = may_run(*attempt.account, slow_log_command),
-            .may_see_key_names = may_run(*attempt.account, "scan")};
+            .may_see_key_names = may_run(*attempt.account, "scan"),
+            .account = attempt.account,
+            .has_secret = attempt.method != "password" || !needs_no_password};
   }
   actor.user = attempt.user;
   deny("command");

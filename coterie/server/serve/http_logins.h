@@ -37,10 +37,22 @@ class HttpLogins {
     std::string user = {};           // empty: it has not logged in
     bool may_see_slow_log = false;   // SLOWLOG GET would answer it
     bool may_see_key_names = false;  // SCAN would
+    // The user that it is on the client port. Null: none, or the node cannot tell yet.
+    std::shared_ptr<const state::Account> account = {};
+    bool has_secret = false;  // it has shown a token, a certificate, or a password that was needed
   };
   Visitor visitor(const http::HttpRequest& request);
   // Refuses a request without credentials, even where the status is open.
   Visitor logged_in_visitor(const http::HttpRequest& request);
+
+  http::HttpReply unauthorized(std::string_view why) const;  // makes a browser ask for a login
+  // For the audit log: the user has asked the key browser for a key that it may not read.
+  void record_denied_key(const http::HttpRequest& request, const std::string& user,
+                         std::string_view key) const;
+
+  // Whether a request comes from this machine, and is addressed to it. The Host header keeps out a
+  // foreign web page whose name has been pointed at the loopback address.
+  static bool is_local(const http::HttpRequest& request);
 
  private:
   struct Attempt {
@@ -56,7 +68,6 @@ class HttpLogins {
   Attempt log_in(const http::HttpRequest& request);
   Attempt log_in_basic(const std::string& user, std::string_view secret, std::string_view remote);
   Attempt log_in_with_token(std::optional<std::string_view> user, std::string_view token);
-  http::HttpReply unauthorized(std::string_view why) const;
 
   const NodeContext& context_;
   Logins& logins_;

@@ -26,6 +26,7 @@
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/joiner.h"
+#include "coterie/server/serve/key_browser.h"
 #include "coterie/server/serve/key_reload.h"
 #include "coterie/server/serve/memory_guard.h"
 #include "coterie/server/serve/node_audit.h"
@@ -247,8 +248,10 @@ class Server {
   }
 
   Result<void> open_http(std::vector<world::Descriptor> sockets) {
+    key_browser_.emplace(world_->timers(), *hub_, *http_logins_, options_, http_limits());
     const auto all_pages = [this, health = pages()](const http::HttpRequest& request) {
-      std::optional<http::HttpReply> reply = monitor_->page(request);
+      std::optional<http::HttpReply> reply = key_browser_->page(request);
+      if (!reply) reply = monitor_->page(request);
       return reply ? *std::move(reply) : health(request);
     };
     COTERIE_TRY(http,
@@ -262,6 +265,8 @@ class Server {
     http::HttpLimits limits{.connections_max = shares_.http};
     // A token may come in base64 once more, as the password of Basic.
     if (tokens_) limits.request_bytes_max += token::token_bytes_max * 3 / 2;
+    if (options_.key_browser != KeyBrowserAccess::no)
+      limits.request_bytes_max += KeyBrowser::query_bytes_max;
     return limits;
   }
 
@@ -437,6 +442,7 @@ class Server {
   std::unique_ptr<ClientListener> listener_;
   std::optional<ProtectionWatch> protection_watch_;
   std::optional<NodeMonitor> monitor_;
+  std::optional<KeyBrowser> key_browser_;
   std::unique_ptr<http::HttpServer> http_;
   bool ending_ = false;   // it was asked for
   bool hurried_ = false;  // and asked for again

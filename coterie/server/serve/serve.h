@@ -36,6 +36,9 @@ inline constexpr int exit_removed = 77;
 
 enum class LogFormat : uint8_t { text, json };
 
+// Who may use the console's key browser: nobody, browsers on the node's machine, or whoever logs in.
+enum class KeyBrowserAccess : uint8_t { no, local, yes };
+
 // Checked as a whole by the command line (cli/serve/serve_options.h): `cluster` names `node`, what
 // listens beyond loopback was allowed to.
 struct ServeOptions {
@@ -88,7 +91,8 @@ struct ServeOptions {
   state::SettingValues cluster_parameters;
   TokenOptions tokens;
   bool http_auth = false;  // /status.json needs a login even if the default user is unrestricted
-  std::string audit_log;   // its path; empty: there is none
+  KeyBrowserAccess key_browser = KeyBrowserAccess::no;
+  std::string audit_log;  // its path; empty: there is none
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
   // Both may be empty. The node's thread calls the first when the node can take writes, and has the

@@ -24,8 +24,8 @@ RequestKind request_kind_of(const PendingReply& reply) {
 }
 
 node::Asker asker_of(const Primaries& primaries, const ClientInfo& client) {
-  return {client.id, client.direct, client.has_order_per_group(),
-          client.direct ? primaries.groups_here() : std::span<const GroupId>(),
+  return {client.id, client.direct || !client.only_groups.empty(), client.has_order_per_group(),
+          client.direct ? primaries.groups_here() : std::span<const GroupId>(client.only_groups),
           &client.bounded_reads};
 }
 
