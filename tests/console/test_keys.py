@@ -27,8 +27,8 @@ class Keys(ClusterTest):
         self.node = wait_for_users(self.cluster(1, ["--fsync", "never", *flags])[1])
         return self.node.client()
 
-    def open(self, node, login="", fragment=""):
-        self.page = self.browser.page(f"http://{login}127.0.0.1:{node.http_port}/console/keys", *WIDE, fragment=fragment)
+    def open(self, node, fragment="", path="/console/keys"):
+        self.page = self.browser.page(f"http://127.0.0.1:{node.http_port}{path}", *WIDE, fragment=fragment)
         self.addCleanup(lambda page=self.page: page.target and page.close())
 
     def text(self, selector):
@@ -58,6 +58,15 @@ class Keys(ClusterTest):
 
     def choose(self, name, value):
         self.page.run(f"(field => {{ field.value = '{value}'; field.dispatchEvent(new Event('change')); }})(document.getElementById('{name}'))")
+
+    def answer_dialog(self, **response):
+        """The browser's dialog for a login. Requests must be intercepted."""
+        def request_of(event):
+            return wait_until(lambda: self.page.run("1") and self.page.seen(event), event)[0]["requestId"]
+
+        self.page.call("Fetch.continueRequest", requestId=request_of("Fetch.requestPaused"))
+        self.page.call("Fetch.continueWithAuth", requestId=request_of("Fetch.authRequired"), authChallengeResponse=response)
+        self.browser.events.clear()
 
     def look(self, name):
         """On each screen and in each scheme, everything fits and can be read."""
@@ -156,10 +165,13 @@ class Keys(ClusterTest):
         admin = self.start(WITH_LOGIN)
         set_all(admin, [*(f"mine:{i}" for i in range(2000)), "private:1"])
         admin.execute_command("ACL SETUSER reader on >password %R~mine:* +@read +coterie|status")
-        self.open(self.node, "reader:password@")
-        self.page.run("location = '../console-login'")  # the browser sends a password only after it has been asked for one
-        wait_until(lambda: self.page.run("location.pathname") == "/console", "the login")
-        self.page.run("location = 'console/keys'")
+        self.open(self.node, path="/healthz")
+        self.page.call("Fetch.enable", patterns=[{"urlPattern": "*session.json*"}], handleAuthRequests=True)
+        self.page.visit(f"http://127.0.0.1:{self.node.http_port}/console/keys", *WIDE)
+        self.answer_dialog(response="CancelAuth")
+        self.shows("#verdict", "This page requires a login")
+        self.click("Try again", "#again")
+        self.answer_dialog(response="ProvideCredentials", username="reader", password="password")
         self.assertEqual([row[0] for row in self.scanned("2,000 keys")], ["mine:"])
         self.shows("#about", "logged in as reader")
         self.choose("db", 1)

@@ -12,8 +12,8 @@ MARKUP = "<img src=x onerror=document.title='run'><b>"
 
 def request(node, what, login=None, headers=(), method="GET", context=None, query=None, **parameters):
     """Sends it, and returns the connection. A header whose value is None is left out."""
-    address = ("127.0.0.1", node.http_port)
-    connection = http.client.HTTPSConnection(*address, timeout=PATIENCE_S, context=context) if context else http.client.HTTPConnection(*address, timeout=PATIENCE_S)
+    place = {"host": "127.0.0.1", "port": node.http_port, "timeout": PATIENCE_S}
+    connection = http.client.HTTPSConnection(**place, context=context) if context else http.client.HTTPConnection(**place)
     headers = {"X-Requested-With": "test", "Authorization": login, **dict(headers)}
     connection.request(method, f"/console/keys/{what}.json?{query or urllib.parse.urlencode(parameters)}",
                        headers={name: value for name, value in headers.items() if value is not None})

@@ -151,9 +151,10 @@ class Access(BrowserTest):
         self.admin.xadd("stream", {"a": 1})
         self.admin.execute_command("JSON.SET", "json", "$", "{}")
         for what, query in [("scan", "db=16"), ("scan", "db=-1"), ("scan", "db="), ("scan", "cursor=x"), ("scan", "cursor=" + "9" * 20), ("scan", "count=1001"),
-                            ("scan", "prefix=%"), ("scan", "prefix=%zz"), ("scan", "db=1&db=2"), ("scan", "prefix=a&pattern=b"), ("scan", "pattern=" + "*" * 1025),
-                            ("value", "db=0"), ("value", "key=" + "%00" * 4097), ("value", "key=a:1&at=-1"), ("value", f"key=a:1&at={2**63}"),
-                            ("value", "key=stream&at=%0D%0AFLUSHALL"), ("value", "key=json&path=$..*"), ("value", "key=json&path=[%22none%22]")]:
+                            ("scan", "prefix=%"), ("scan", "prefix=%zz"), ("scan", "db=1&db=2"), ("scan", "prefix=a&pattern=b"),
+                            ("scan", "pattern=" + "*" * 1025), ("value", "db=0"), ("value", "key=" + "%00" * 4097), ("value", "key=a:1&at=-1"),
+                            ("value", f"key=a:1&at={2**63}"), ("value", "key=stream&at=%0D%0AFLUSHALL"), ("value", "key=json&path=$..*"),
+                            ("value", "key=json&path=[%22none%22]")]:
             self.assertEqual(ask(node, what, query=query)[0], 400, query[:50])
         self.assertEqual(ask(node, "value", key="none")[0], 404)
         self.assertEqual(answer(node, "value", key="a:1", at=2**53)["text"], "")
@@ -205,7 +206,8 @@ class Contents(BrowserTest):
 
     def test_any_bytes_can_be_told_apart_and_opened(self):
         node = self.start()
-        shown = {b"\xff\x00": "\\xff\\x00", b"\\xff\\x00": "\\\\xff\\\\x00", "é\u202e".encode(): "é\\u{202e}", b"a+b &%\r\n": "a+b &%\\r\\n", MARKUP.encode(): MARKUP}
+        shown = {b"\xff\x00": "\\xff\\x00", b"\\xff\\x00": "\\\\xff\\\\x00", "é\u202e".encode(): "é\\u{202e}", b"a+b &%\r\n": "a+b &%\\r\\n",
+                 MARKUP.encode(): MARKUP}
         self.admin.mset({b"odd:" + name: name for name in shown})
         found = {key["text"]: answer(node, "value", query="key=odd:" + key["id"])["text"] for key in answer(node, "scan", prefix="odd:")["keys"]}
         self.assertEqual(found, {text: text for text in shown.values()})
@@ -230,7 +232,8 @@ class Contents(BrowserTest):
     def test_a_large_document_is_opened_member_by_member(self):
         node = self.start()
         odd = 'a"b\\<c>\n€'
-        self.admin.execute_command("JSON.SET", "json", "$", json.dumps({odd: [{"n": i, "pad": "x" * 2000} for i in range(250)], **{f"m{i}": i for i in range(150)}}))
+        document = {odd: [{"n": i, "pad": "x" * 2000} for i in range(250)], **{f"m{i}": i for i in range(150)}}
+        self.admin.execute_command("JSON.SET", "json", "$", json.dumps(document))
         (_, link), *others = rows(node, "json")
         self.assertEqual(others, [[f"m{i}", str(i)] for i in range(150)])
         elements = rows(node, "json", path=urllib.parse.unquote(link["path"]))

@@ -10,11 +10,13 @@ import {closeKey, openKey} from "./keys_value.js";
 const ROWS_AT_FIRST = 30, ROWS_MORE = 200;
 const COUNT_LEAST = 10, COUNT_MOST = 1000;
 const RETRY_MS = 2000, RETRIES_MAX = 10, DRAW_MS = 250;
+const PATIENCE_MS = 65000;  // the node itself gives a step up after a minute
 
 let session, root;
 let selected = null;  // the id of the open key
 let isPaused = false, isScanning = false, trouble = null;
 let count = 100;  // of a step. It follows the time that steps take, which a rate limit makes long
+let stepRequest = null;  // the AbortController of the newest step
 let drawnAt = 0;
 
 const number = value => value.toLocaleString("en");
@@ -105,7 +107,9 @@ function draw() {
 
 async function step(level) {
   const begun = performance.now();
-  level.add(await ask("scan", {db: byId("db").value, prefix: level.prefix, pattern: level.pattern, cursor: level.cursor, count}));
+  const request = (stepRequest = new AbortController()), timer = setTimeout(() => request.abort(), PATIENCE_MS);
+  const parameters = {db: byId("db").value, prefix: level.prefix, pattern: level.pattern, cursor: level.cursor, count};
+  level.add(await ask("scan", parameters, request.signal).finally(() => clearTimeout(timer)));
   const took = performance.now() - begun;
   count = Math.round(Math.min(COUNT_MOST, Math.max(COUNT_LEAST, count * (took < 500 ? 4 : took > 2000 ? 1 / 4 : 1))));
 }
@@ -145,6 +149,7 @@ function restart() {
   const typed = byId("pattern").value;
   root = new Level({pattern: typed ? encodedPattern(typed) : ""});
   trouble = null;
+  stepRequest?.abort();
   resume();
 }
 

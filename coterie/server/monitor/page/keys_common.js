@@ -7,12 +7,12 @@ const TYPE_NAMES = {zset: "sorted set", vectorset: "vector set", "MBbloom--": "B
 export const typeName = type => TYPE_NAMES[type] ?? type;
 
 // The values of `parameters` are percent-encoded already, because keys need not be UTF-8. An error has the `status` of the answer, or 0.
-export async function ask(what, parameters = {}, signal = undefined) {
+export async function ask(what, parameters = {}, signal = null) {
   const url = address(`console/keys/${what}.json`);
   url.search = Object.entries(parameters).map(([name, value]) => `${name}=${value}`).join("&");
   let answer, text;
   try {
-    answer = await fetch(url, {headers: {"X-Requested-With": "coterie"}, signal: AbortSignal.any([AbortSignal.timeout(65000), signal ?? []].flat())});
+    answer = await fetch(url, {headers: {"X-Requested-With": "coterie"}, signal});
     text = await answer.text();
   } catch {
     throw Object.assign(new Error("The node does not answer."), {status: 0});
