@@ -6,8 +6,10 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/child.h"
 #include "cli/recipes/child_flags.h"
+#include "cli/recipes/object_list.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
+#include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/object.h"
 #include "coterie/client/recipes/reply_shape.h"
 
@@ -32,18 +34,25 @@ std::string describe_breaker(const std::string& state, Duration wait) {
                      in_tenths_of_seconds(wait));
 }
 
-int show_breaker(const recipes::Object& breaker, const std::string& name, bool json) {
-  const Result<resp::Value> reply = recipes::with_elements(3, breaker.look("inspect", {}));
-  if (!reply) return report_recipe_error(breaker_subcommand, reply.error(), json);
-  const std::string& state = reply->elements[0].text;
-  const int64_t failures = reply->elements[1].integer, wait_ms = reply->elements[2].integer;
-  if (json) {
-    fmt::print("{{\"name\":{},\"state\":{},\"failures\":{},\"retry_after_ms\":{}}}\n",
-               json_of_bytes(name), json_of_bytes(state), failures, wait_ms);
-  } else {
-    fmt::print("{}; failures in a row: {}\n", describe_breaker(state, milliseconds(wait_ms)),
-               failures);
-  }
+recipes::Object breaker_named(const client::Client& client, const std::string& name) {
+  return {client, functions::library("breaker"), functions::object_key("breaker", name)};
+}
+
+Result<Description> inspect_breaker(const client::Client& client, const std::string& name) {
+  COTERIE_TRY(reply, recipes::with_elements(3, breaker_named(client, name).look("inspect", {})));
+  const std::string& state = reply.elements[0].text;
+  const int64_t failures = reply.elements[1].integer, wait_ms = reply.elements[2].integer;
+  return Description{
+      fmt::format("{}; failures in a row: {}\n",
+                  describe_breaker(readable(state), milliseconds(wait_ms)), failures),
+      fmt::format(R"({{"name":{},"state":{},"failures":{},"retry_after_ms":{}}})",
+                  json_of_bytes(name), json_of_bytes(state), failures, wait_ms)};
+}
+
+int show_breaker(const client::Client& client, const std::string& name, bool json) {
+  const Result<Description> described = inspect_breaker(client, name);
+  if (!described) return report_recipe_error(breaker_subcommand, described.error(), json);
+  described->print(json);
   return exit_done;
 }
 
@@ -97,12 +106,15 @@ int guard_with_breaker(Arguments arguments) {
   flags.on("--reset", reset, "close the breaker, and print its state");
   const ClusterFlags cluster(flags);
   flags.epilogue(
+      "`coterie breaker list`, without a command, --show or --reset, prints all breakers.\n"
       "Exit codes: the command's own, where all but 0 count as failures. Or the command was not "
       "run: 69 or 81 no node answers; 75 the breaker is open; 77 refused.");
+  const Arguments all = arguments;
   const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
   if (name.empty()) return report_usage(who, "NAME must not be empty");
-  if ((show || reset) != command.empty())
+  const bool lists = asks_for_list(name, all, show || reset);
+  if (!lists && (show || reset) != command.empty())
     return report_usage(who, "give either a command after --, or --show or --reset");
   const Result<std::string> open_ms = read_breaker_ms("--open-for", open_for);
   if (!open_ms) return report_usage(who, open_ms.error().message);
@@ -112,13 +124,16 @@ int guard_with_breaker(Arguments arguments) {
     flags.warn_unused({"--failures", "--open-for", "--probe-timeout"}, "without a command");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(who, client.error(), cluster.json());
-  const recipes::Object breaker(*client, functions::library("breaker"),
-                                functions::object_key("breaker", name));
+  if (lists) {
+    return list_objects(who, *client, "breaker", cluster.json(),
+                        [&](const std::string& one) { return inspect_breaker(*client, one); });
+  }
+  const recipes::Object breaker = breaker_named(*client, name);
   if (reset) {
     if (const Result<resp::Value> done = breaker.call("reset", {}); !done)
       return report_recipe_error(who, done.error(), cluster.json());
   }
-  if (command.empty()) return show_breaker(breaker, name, cluster.json());
+  if (command.empty()) return show_breaker(*client, name, cluster.json());
   return run_through_breaker(
       breaker, {"FAILURES", std::to_string(failures), "OPEN", *open_ms, "PROBE", *probe_ms}, name,
       command);

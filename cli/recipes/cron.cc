@@ -8,6 +8,7 @@
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/schedule.h"
 
 namespace coterie::cli {
@@ -170,9 +171,13 @@ Result<void> list_schedules(const client::Client& client, const CronRequest& req
   std::string list;
   size_t count = 0;
   for (const std::string& queue : queues) {
-    COTERIE_TRY(schedules, recipes::Schedules(client, queue).list());
-    count += schedules.size();
-    for (const recipes::Schedule& one : schedules) {
+    const Result<std::vector<recipes::Schedule>> schedules =
+        recipes::Schedules(client, queue).list();
+    if (!schedules && request.queue.empty() && recipes::is_left_out_of_lists(schedules.error()))
+      continue;
+    if (!schedules) return tl::unexpected(schedules.error());
+    count += schedules->size();
+    for (const recipes::Schedule& one : *schedules) {
       if (request.json) list += (list.empty() ? "" : ",") + schedule_json(queue, one);
       if (!request.json) print_schedule(queue, one);
     }

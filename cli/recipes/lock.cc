@@ -10,6 +10,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/child.h"
 #include "cli/recipes/child_flags.h"
+#include "cli/recipes/object_list.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/readable.h"
@@ -30,6 +31,8 @@ struct HoldFlags {
     flags.argument(name_argument, name, "any name; all who use the same one take turns", true);
     flags.on("--show", show, "print who holds it and who waits");
     flags.epilogue(
+        "`" + who +
+        " list`, without a command or --show, prints all that are held.\n"
         "COMMAND runs without a shell. It gets the fencing token in COTERIE_TOKEN, and is stopped "
         "before the lease can have ended.\nExit codes: the command's own; 69 no node answers; 75 "
         "gave up waiting; 77 refused; 80 the lease was lost.");
@@ -37,8 +40,11 @@ struct HoldFlags {
 
   // As Flags::parse. `watches`: a flag other than --show that stands in for the command.
   std::optional<int> parse(Arguments arguments, const bool& watches) {
+    const Arguments all = arguments;
     command = take_child_command(arguments, flags);
     if (const std::optional<int> code = flags.parse(arguments)) return code;
+    lists = asks_for_list(name, all, show || watches);
+    if (lists) return std::nullopt;
     if (name.empty()) return report_usage(who, "NAME must not be empty");
     if ((show ? 1 : 0) + (watches ? 1 : 0) + (command.empty() ? 0 : 1) != 1)
       return report_usage(who, "give either a command after --, or a flag such as --show");
@@ -66,6 +72,7 @@ struct HoldFlags {
   std::string name;
   bool only_try = false;
   bool show = false;
+  bool lists = false;
   std::vector<std::string> command;
   LeaseTimes times = {};
   std::optional<Duration> wait;
@@ -82,34 +89,48 @@ std::string contenders_json(const std::vector<recipes::Contender>& contenders) {
   return "[" + text + "]";
 }
 
-void print_contenders(std::string_view role, const std::vector<recipes::Contender>& contenders,
-                      uint64_t count) {
+std::string contenders_text(std::string_view role,
+                            const std::vector<recipes::Contender>& contenders, uint64_t count) {
+  std::string text;
   for (const recipes::Contender& one : contenders) {
-    fmt::print("{:<7} {}{}{}  for {}  lease left {}{}\n", role, readable(one.owner),
-               one.shared ? "  shared" : "",
-               one.token == 0 ? "" : fmt::format("  token {}", one.token),
-               in_tenths_of_seconds(one.age), in_tenths_of_seconds(one.lease_left),
-               one.value.empty() ? "" : "  " + readable(one.value));
+    text += fmt::format("{:<7} {}{}{}  for {}  lease left {}{}\n", role, readable(one.owner),
+                        one.shared ? "  shared" : "",
+                        one.token == 0 ? "" : fmt::format("  token {}", one.token),
+                        in_tenths_of_seconds(one.age), in_tenths_of_seconds(one.lease_left),
+                        one.value.empty() ? "" : "  " + readable(one.value));
   }
-  if (count > contenders.size()) fmt::print("and {} more\n", count - contenders.size());
+  if (count > contenders.size()) text += fmt::format("and {} more\n", count - contenders.size());
+  return text;
+}
+
+Description describe_line(const std::string& name, std::string_view holder,
+                          const recipes::LockState& state) {
+  return {
+      .text = (state.holder_count == 0 ? fmt::format("no {}\n", holder) : "") +
+              (state.permits > 1 ? fmt::format("{} permits\n", state.permits) : "") +
+              contenders_text(holder, state.holders, state.holder_count) +
+              contenders_text("waiter", state.waiters, state.waiter_count),
+      .json = fmt::format(
+          R"({{"name":{},"permits":{},"holder_count":{},"waiter_count":{},"holders":{},"waiters":{}}})",
+          json_of_bytes(name), state.permits, state.holder_count, state.waiter_count,
+          contenders_json(state.holders), contenders_json(state.waiters)),
+      .is_in_use = state.holder_count + state.waiter_count > 0};
 }
 
 int show_line(const HoldFlags& given, std::string_view holder,
               const Result<recipes::LockState>& state) {
   if (!state) return given.failed(state.error());
-  if (given.cluster.json()) {
-    fmt::print(
-        R"({{"name":{},"permits":{},"holder_count":{},"waiter_count":{},"holders":{},"waiters":{}}})"
-        "\n",
-        json_of_bytes(given.name), state->permits, state->holder_count, state->waiter_count,
-        contenders_json(state->holders), contenders_json(state->waiters));
-    return exit_done;
-  }
-  if (state->holder_count == 0) fmt::print("no {}\n", holder);
-  if (state->permits > 1) fmt::print("{} permits\n", state->permits);
-  print_contenders(holder, state->holders, state->holder_count);
-  print_contenders("waiter", state->waiters, state->waiter_count);
+  describe_line(given.name, holder, *state).print(given.cluster.json());
   return exit_done;
+}
+
+int list_lines(const HoldFlags& given, const client::Client& client, std::string_view kind) {
+  const auto describe = [&](const std::string& name) -> Result<Description> {
+    COTERIE_TRY(state, kind == "lock" ? recipes::Lock(client, name).inspect()
+                                      : recipes::Election(client, name).inspect());
+    return describe_line(name, kind == "lock" ? "holder" : "leader", state);
+  };
+  return list_objects(given.who, client, kind, given.cluster.json(), describe);
 }
 
 int report_not_acquired(const HoldFlags& given, const Signals& signals, Error error) {
@@ -182,6 +203,7 @@ int hold_lock(Arguments arguments) {
     return report_usage(given.who, "--shared and --permits exclude each other");
   const Result<client::Client> client = given.cluster.client();
   if (!client) return report_connection_flags(given.who, client.error(), given.cluster.json());
+  if (given.lists) return list_lines(given, *client, "lock");
   if (given.show) return show_line(given, "holder", recipes::Lock(*client, given.name).inspect());
 
   // Only the program's name: its arguments may hold secrets.
@@ -208,6 +230,7 @@ int elect_leader(Arguments arguments) {
   if (const std::optional<int> code = given.parse(arguments, observe)) return *code;
   const Result<client::Client> client = given.cluster.client();
   if (!client) return report_connection_flags(given.who, client.error(), given.cluster.json());
+  if (given.lists) return list_lines(given, *client, "election");
   const recipes::Election election(*client, given.name, {.ttl = given.times.ttl});
   if (given.show) return show_line(given, "leader", election.inspect());
   if (observe) return observe_leaders(given, election);

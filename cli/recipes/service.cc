@@ -9,6 +9,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/child_flags.h"
+#include "cli/recipes/object_list.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
 #include "coterie/base/text/closest_name.h"
@@ -23,7 +24,7 @@ constexpr const char* service_help = R"(Registers the instances of a service, an
 
 Usage: coterie service run NAME [FLAGS] [-- CMD]     run a server, and offer it while it is healthy
        coterie service watch NAME [FLAGS] [-- CMD]   follow the list, or keep a file current
-       coterie service list NAME [FLAGS]             show all instances and their states
+       coterie service list [NAME] [FLAGS]           show the instances of one or all services
        coterie service pick NAME [FLAGS]             print the address of one instance
 
 coterie service ACTION --help gives details.
@@ -33,8 +34,8 @@ std::string_view shown_state(const recipes::InstanceReport& report) {
   return report.lease_left.ns > 0 ? recipes::state_name(report.state) : "expired";
 }
 
-void print_reports_as_json(const std::string& name,
-                           const std::vector<recipes::InstanceReport>& reports) {
+std::string reports_as_json(const std::string& name,
+                            const std::vector<recipes::InstanceReport>& reports) {
   std::vector<std::string> all;
   all.reserve(reports.size());
   for (const recipes::InstanceReport& report : reports)
@@ -43,11 +44,11 @@ void print_reports_as_json(const std::string& name,
         fmt::format(R"(,"state":"{}","in_state_ms":{},"lease_left_ms":{},"owner":{})",
                     shown_state(report), report.in_state.ms(), report.lease_left.ms(),
                     json_of_bytes(report.owner))));
-  fmt::print("{{\"name\":{},\"instances\":[{}]}}\n", json_of_bytes(name), fmt::join(all, ","));
+  return fmt::format(R"({{"name":{},"instances":[{}]}})", json_of_bytes(name), fmt::join(all, ","));
 }
 
-void print_reports(const std::vector<recipes::InstanceReport>& reports) {
-  if (reports.empty()) fmt::print("no instance is registered\n");
+std::string reports_as_text(const std::vector<recipes::InstanceReport>& reports) {
+  std::string text = reports.empty() ? "no instance is registered\n" : "";
   for (const recipes::InstanceReport& report : reports) {
     const recipes::Instance& instance = report.instance;
     std::string line = fmt::format("{}  {}", readable(instance.address, 259), shown_state(report));
@@ -59,26 +60,31 @@ void print_reports(const std::vector<recipes::InstanceReport>& reports) {
     line += ", owner " + readable(report.owner);
     for (const auto& [name, value] : instance.metadata)
       line += fmt::format("\n    {}={}", readable(name), readable(value));
-    fmt::print("{}\n", line);
+    text += line + '\n';
   }
+  return text;
 }
 
 int list_service(Arguments arguments) {
   const std::string who = "coterie service list";
   std::string name;
-  Flags flags(who, "Shows all instances of a service, with their states.");
-  flags.argument(name_argument, name, "the service", true);
+  Flags flags(who,
+              "Shows all instances of a service with their states, or without NAME, those of all "
+              "services.");
+  flags.argument(name_argument, name, "the service", false);
   const ClusterFlags cluster(flags);
   if (const auto code = flags.parse(arguments)) return *code;
-  if (name.empty()) return report_usage(who, "NAME must not be empty");
+  if (name.empty() && flags.given("--name")) return report_usage(who, "NAME must not be empty");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(who, client.error(), cluster.json());
-  const auto reports = recipes::Service(*client, name).inspect();
-  if (!reports) return report_recipe_error(who, reports.error(), cluster.json());
-  if (cluster.json())
-    print_reports_as_json(name, *reports);
-  else
-    print_reports(*reports);
+  const auto describe = [&](const std::string& service) -> Result<Description> {
+    COTERIE_TRY(reports, recipes::Service(*client, service).inspect());
+    return Description{reports_as_text(reports), reports_as_json(service, reports)};
+  };
+  if (name.empty()) return list_objects(who, *client, "service", cluster.json(), describe);
+  const Result<Description> described = describe(name);
+  if (!described) return report_recipe_error(who, described.error(), cluster.json());
+  described->print(cluster.json());
   return exit_done;
 }
 

@@ -12,7 +12,7 @@ namespace coterie::recipes {
 namespace {
 
 // The reverse of functions::object_key(), for a key that may have a suffix.
-std::string queue_name_in(std::string_view key) {
+std::string object_name_in(std::string_view key) {
   key = key.substr(key.find('{') + 1);
   std::string name;
   for (size_t i = 0; i < key.size() && key[i] != '}'; ++i) {
@@ -32,23 +32,40 @@ std::string queue_name_in(std::string_view key) {
 Result<std::vector<std::string>> queues_with_keys(const client::Client& client,
                                                   std::initializer_list<std::string_view> endings,
                                                   const client::Limit& limit) {
+  return objects_with_keys(client, "queue", endings, limit);
+}
+
+Result<std::vector<std::string>> objects_with_keys(const client::Client& client,
+                                                   std::string_view kind,
+                                                   std::initializer_list<std::string_view> endings,
+                                                   const client::Limit& limit) {
+  const std::string pattern = "coterie:" + std::string(kind) + ":{*";
   std::set<std::string> names;
   std::string cursor = "0";
   do {
-    COTERIE_TRY(
-        reply, client.read({"SCAN", cursor, "MATCH", "coterie:queue:{*", "COUNT", "10000"}, limit));
+    COTERIE_TRY(reply, client.read({"SCAN", cursor, "MATCH", pattern, "COUNT", "10000"}, limit));
     if (reply.is_error()) return fail(Fault::refused, reply.text);
     COTERIE_CHECK(expect_elements(2, reply));
     cursor = reply.elements[0].text;
     for (const resp::Value& key : reply.elements[1].elements) {
-      std::string name = queue_name_in(key.text);
-      const std::string own = functions::object_key("queue", name);
+      std::string name = object_name_in(key.text);
+      const std::string own = functions::object_key(kind, name);
       if (!name.empty() && key.text.starts_with(own) &&
           std::ranges::count(endings, std::string_view(key.text).substr(own.size())) > 0)
         names.insert(std::move(name));
     }
   } while (cursor != "0");
   return std::vector(names.begin(), names.end());
+}
+
+bool is_left_out_of_lists(const Error& error) {
+  const auto mentions = [&](const char* text) {
+    return error.message.find(text) != std::string::npos;
+  };
+  if (has_code(error, "NOPERM") || mentions("user executing the script")) return mentions(" keys ");
+  // The other errors are those of Lua, at a record that it cannot unpack.
+  return has_code(error, "WRONGTYPE") ||
+         (has_code(error, "ERR") && (mentions("user_function:") || mentions("in input")));
 }
 
 Result<std::map<std::string, QueueState>> inspect_all_queues(const client::Client& client,
@@ -59,8 +76,7 @@ Result<std::map<std::string, QueueState>> inspect_all_queues(const client::Clien
     const Result<QueueState> state = Queue(client, name).inspect(limit);
     if (state) {
       queues.emplace(name, *state);
-    } else if (!has_code(state.error(), "NOPERM") ||
-               state.error().message.find(" keys ") == std::string::npos) {
+    } else if (!is_left_out_of_lists(state.error())) {
       return tl::unexpected(state.error());
     }
   }

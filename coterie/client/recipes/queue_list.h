@@ -21,4 +21,14 @@ Result<std::vector<std::string>> queues_with_keys(const client::Client& client,
                                                   std::initializer_list<std::string_view> endings,
                                                   const client::Limit& limit = {});
 
+// The same for any kind of object, as functions::object_key() takes it.
+Result<std::vector<std::string>> objects_with_keys(const client::Client& client,
+                                                   std::string_view kind,
+                                                   std::initializer_list<std::string_view> endings,
+                                                   const client::Limit& limit = {});
+
+// Whether a list should go on without the object whose inspection gave this error: the user may not read its
+// keys, or they hold something else.
+bool is_left_out_of_lists(const Error& error);
+
 }  // namespace coterie::recipes
