@@ -258,7 +258,7 @@ http::HttpReply console_data(const ConsoleSources& sources) {
       fmt::format(
           R"({{"id":{},"cluster":{},"now":{},"leader":{},"term":{},"featureLevel":{},"state":{},)"
           R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},"othersAreOlder":{},)"
-          R"("shards":{},"tasks":{},"events":{},{}}})",
+          R"("shards":{},"tasks":{},"events":{},"work":{{{}}},{}}})",
           status.node.value, json_text(status.cluster), reading.now.wall.ms, status.leader.value,
           status.term.value, status.feature_level.in_force, console_state(own),
           json_text(sources.user), sources.with_arguments, sources.slow_microseconds,
@@ -267,7 +267,7 @@ http::HttpReply console_data(const ConsoleSources& sources) {
           sources.cluster.others_are_older(status, reading.now.monotonic),
           reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
           console_tasks(sources), json_list(sources.cluster.history().events(), event),
-          console_past(sources)),
+          sources.work, console_past(sources)),
       "application/json", console_headers};
 }
 

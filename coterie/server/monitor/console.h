@@ -40,6 +40,7 @@ struct ConsoleSources {
   std::string_view user = {};                       // empty: nobody has logged in
   bool with_arguments = false;  // of the slow commands, and with the clients that sent them
   bool with_index_names = false;
+  std::string work = {};  // what is stuck, as work_json_fields() gives it
 };
 
 inline constexpr size_t console_slow_commands_max = 20;

@@ -332,23 +332,56 @@ void add_shards(Families& out, const node::ShardHealth& shards) {
               counts.fetched_bytes);
 }
 
-void add_queues(Families& out, const QueueFigures& queues) {
-  for (const auto& [group, sum] : queues.sums) {
+constexpr std::pair<const char*, uint64_t WorkFigures::*> job_states[] = {
+    {"waiting", &WorkFigures::waiting},
+    {"delayed", &WorkFigures::delayed},
+    {"blocked", &WorkFigures::blocked},
+    {"running", &WorkFigures::running},
+    {"dead", &WorkFigures::dead}};
+
+void add_queues(Families& out, const WorkMetrics& work) {
+  for (const auto& [group, counted] : work.groups) {
     const std::string number = std::to_string(group);
-    out.gauge("queues", "Work queues in all databases.", sum.queues, {{"group", number}});
-    for (size_t i = 0; i < job_states.size(); ++i) {
-      out.gauge("jobs", "The jobs of all work queues.", sum.jobs[i],
-                {{"group", number}, {"state", job_states[i]}});
+    out.gauge("queues", "Work queues in all databases.", counted.sums.queues, {{"group", number}});
+    for (const auto& [state, field] : job_states) {
+      out.gauge("jobs", "The jobs of all work queues.", counted.sums.*field,
+                {{"group", number}, {"state", state}});
     }
   }
-  for (const auto& [id, jobs] : queues.longest) {
-    for (size_t i = 0; i < job_states.size(); ++i) {
-      out.gauge("queue_jobs", "The jobs of one of the longest work queues.", jobs[i],
-                {{"db", std::to_string(id.first)},
-                 {"queue", readable(id.second, id.second.size())},
-                 {"state", job_states[i]}});
+  for (const WorkItem& queue : work.longest_queues) {
+    for (const auto& [state, field] : job_states) {
+      out.gauge("queue_jobs", "The jobs of one of the longest work queues.", queue.figures.*field,
+                {{"db", std::to_string(queue.db)},
+                 {"queue", readable(queue.name, queue.name.size())},
+                 {"state", state}});
     }
   }
+}
+
+void add_recipes(Families& out, uint64_t group, const WorkFigures& sums) {
+  const Labels labels{{"group", std::to_string(group)}};
+  out.gauge("queues_unattended", "Queues with a job that has waited a minute, and no worker.",
+            sums.unattended_queues, labels);
+  out.gauge("queues_with_dead_letters", "Queues that have dead letters.",
+            sums.queues_with_dead_letters, labels);
+  out.gauge("oldest_job_seconds", "The age of the oldest job that a worker could take.",
+            static_cast<double>(sums.oldest_job_ms) / 1e3, labels);
+  out.gauge("schedules", "Schedules of all queues.", sums.schedules, labels);
+  out.gauge("schedules_overdue", "Schedules whose run is later than their grace time allows.",
+            sums.overdue_schedules, labels);
+  out.gauge("services", "Services that have instances or watchers.", sums.services, labels);
+  out.gauge("services_down", "Services without a healthy instance.", sums.down_services, labels);
+  for (const auto& [state, count] :
+       {std::pair{"healthy", sums.healthy}, std::pair{"unhealthy", sums.unhealthy}}) {
+    out.gauge("service_instances", "The instances of all services.", count,
+              {labels[0], {"state", state}});
+  }
+  out.gauge("locks", "Locks and semaphores that are held or waited for.", sums.locks, labels);
+  out.gauge("lock_waiters", "Clients that wait for them.", sums.waiters, labels);
+  out.gauge("lock_longest_wait_seconds", "How long the earliest of these clients has waited.",
+            static_cast<double>(sums.longest_wait_ms) / 1e3, labels);
+  out.gauge("breakers_open", "Circuit breakers that are open or half-open.", sums.open_breakers,
+            labels);
 }
 
 }  // namespace
@@ -363,7 +396,11 @@ std::string metrics_text(const MetricSources& sources) {
   add_eventual(out, sources.reading);
   for (const CertificateReading& files : sources.reading.certificates) add_certificates(out, files);
   if (sources.reading.shards != nullptr) add_shards(out, *sources.reading.shards);
-  add_queues(out, sources.queues);
+  add_queues(out, sources.work);
+  // To a replica that is cut off or far behind, all work would seem to be stuck.
+  for (const auto& [group, counted] : sources.work.groups) {
+    if (counted.is_current) add_recipes(out, group, counted.sums);
+  }
   add_requests(out, sources);
   return out.text();
 }

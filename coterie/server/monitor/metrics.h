@@ -9,8 +9,8 @@
 
 #include "coterie/server/connection/statistics/response_times.h"
 #include "coterie/server/monitor/history.h"
-#include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/monitor/reading.h"
+#include "coterie/server/monitor/work_census.h"
 
 namespace coterie::monitor {
 
@@ -28,7 +28,7 @@ struct MetricSources {
   const server::CommandStatistics& commands;
   Duration processor_time = {};
   std::optional<DiskSpace> disk = {};  // none: not known
-  QueueFigures queues = {};
+  WorkMetrics work = {};
 };
 
 std::string metrics_text(const MetricSources& sources);

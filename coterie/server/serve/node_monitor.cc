@@ -4,15 +4,17 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
 #include <sys/statvfs.h>
 
+#include "coterie/base/text/readable.h"
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/monitor/console.h"
 #include "coterie/server/monitor/metrics.h"
 #include "coterie/server/net/credentials_watch.h"
-#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/serve/work_watch.h"
 #include "coterie/server/tls/reloadable.h"
 
 namespace coterie::server {
@@ -54,14 +56,14 @@ monitor::LedGroup read_led_group(GroupId id, const node::Group& group) {
 }  // namespace
 
 NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Hub& hub,
-                         HttpLogins& logins, const ServeOptions& options)
+                         HttpLogins& logins, const ServeOptions& options, WorkWatch& work)
     : world_(world),
       node_(node.control()),
-      groups_(node.groups()),
       held_(node.held_groups()),
       services_(hub),
       logins_(logins),
       options_(options),
+      work_(work),
       started_(world.now().wall),
       exchange_(world, node, hub, history_, events_, !options.http.host.empty()) {
   sample();
@@ -146,28 +148,6 @@ void NodeMonitor::sample() {
   exchange_.on_sample();
 }
 
-monitor::QueueCensus::States NodeMonitor::states() const {
-  monitor::QueueCensus::States all{{state::control_group.value, node_.snapshot()}};
-  for (const auto group : groups_.held_here()) all[group.value] = groups_.snapshot(group);
-  std::erase_if(
-      all, [](const auto& one) { return one.second == nullptr || one.second->keys_dropped(); });
-  return all;
-}
-
-void NodeMonitor::step_census() {
-  const Now now = world_.now();
-  census_.step(states(), now.wall);
-  if (!census_.is_walking()) return;
-  census_timer_ =
-      world_.call_at(now.monotonic + monitor::QueueCensus::pause, [this] { step_census(); });
-}
-
-// Only a request for a page begins a walk, so a node that nobody watches spends nothing.
-monitor::QueueFigures NodeMonitor::queues(bool with_names) {
-  if (!census_.is_walking()) step_census();
-  return census_.figures(states(), world_.now().wall, with_names);
-}
-
 void NodeMonitor::after_turn() {
   if (!node_.is_enrolled()) return;
   const node::ConsensusReport control = node_.consensus();
@@ -180,6 +160,7 @@ std::optional<http::HttpReply> NodeMonitor::page(const http::HttpRequest& reques
   static constexpr std::pair<std::string_view, Page> pages[] = {
       {"/metrics", &NodeMonitor::metrics},
       {"/console.json", &NodeMonitor::console_data},
+      {"/console/work.json", &NodeMonitor::work_data},
       {"/console-login", &NodeMonitor::console_login},
   };
   Page made = nullptr;
@@ -201,10 +182,10 @@ http::HttpReply NodeMonitor::metrics(const http::HttpRequest& request) {
   const bool is_open = logins_.is_open(request.remote);
   HttpLogins::Visitor visitor = is_open ? HttpLogins::Visitor() : logins_.visitor(request);
   if (visitor.refusal) return *std::move(visitor.refusal);
-  monitor::QueueFigures figures = queues(true);
+  monitor::WorkMetrics figures = work_.metrics();
   // Where the page is open, credentials decide only about the names of queues.
-  if (is_open && !figures.longest.empty()) visitor = logins_.visitor(request);
-  if (!visitor.may_see_key_names) figures.longest.clear();
+  if (is_open && !figures.longest_queues.empty()) visitor = logins_.visitor(request);
+  if (!visitor.may_see_key_names) figures.longest_queues.clear();
   monitor::Reading reading = read();
   reading.counters.output_bytes = services_.traffic().output_bytes();  // visits every client
   const Measurements& measured = services_.measurements();
@@ -221,10 +202,21 @@ http::HttpReply NodeMonitor::console_data(const http::HttpRequest& request) {
   const monitor::Reading reading = read();
   std::vector<monitor::Task> tasks = moves_.follow(reading.shards.get());
   tasks.insert(tasks.end(), exchange_.own_tasks().begin(), exchange_.own_tasks().end());
-  return monitor::console_data({reading, history_, exchange_.watch(), tasks,
-                                services_.recorder().slow_log,
-                                services_.settings().slow_microseconds, visitor.user,
-                                visitor.may_see_slow_log, visitor.may_see_key_names});
+  return monitor::console_data(
+      {reading, history_, exchange_.watch(), tasks, services_.recorder().slow_log,
+       services_.settings().slow_microseconds, visitor.user, visitor.may_see_slow_log,
+       visitor.may_see_key_names,
+       work_.json_fields(visitor.account.get(), monitor::WorkDetail::stuck)});
+}
+
+http::HttpReply NodeMonitor::work_data(const http::HttpRequest& request) {
+  HttpLogins::Visitor visitor = logins_.visitor(request);
+  if (visitor.refusal) return *std::move(visitor.refusal);
+  return {200,
+          fmt::format(R"({{"id":{},"user":{},{}}})", options_.node.value,
+                      json_quoted(readable(visitor.user)),
+                      work_.json_fields(visitor.account.get(), monitor::WorkDetail::all)),
+          "application/json", monitor::console_headers};
 }
 
 // Where the status is open, nothing else makes the browser ask for a login.

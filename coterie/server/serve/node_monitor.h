@@ -9,7 +9,6 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
-#include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/report_exchange.h"
 #include "coterie/server/serve/serve.h"
@@ -18,16 +17,14 @@ namespace coterie::server {
 
 class Hub;
 class Services;
+class WorkWatch;
 
 class NodeMonitor {
  public:
   // All outlive it.
   NodeMonitor(world::NetWorld& world, const node::Node& node, Hub& hub, HttpLogins& logins,
-              const ServeOptions& options);
-  ~NodeMonitor() {
-    world_.cancel(timer_);
-    world_.cancel(census_timer_);
-  }
+              const ServeOptions& options, WorkWatch& work);
+  ~NodeMonitor() { world_.cancel(timer_); }
   NodeMonitor(const NodeMonitor&) = delete;
   NodeMonitor& operator=(const NodeMonitor&) = delete;
 
@@ -39,22 +36,20 @@ class NodeMonitor {
   monitor::Reading read();
   void read_process(monitor::Reading& reading) const;
   void sample();
-  monitor::QueueCensus::States states() const;
-  void step_census();
-  monitor::QueueFigures queues(bool with_names);
   http::HttpReply metrics(const http::HttpRequest& request);
   http::HttpReply console_data(const http::HttpRequest& request);
+  http::HttpReply work_data(const http::HttpRequest& request);
   http::HttpReply console_login(const http::HttpRequest& request);
 
   world::NetWorld& world_;
   const node::ControlGroup& node_;
-  const shard::NodeGroups& groups_;
   const node::GroupMap& held_;
   Services& services_;
   HttpLogins& logins_;
   const ServeOptions& options_;
+  WorkWatch& work_;
   const WallTime started_;
-  world::TimerId timer_ = 0, census_timer_ = 0;
+  world::TimerId timer_ = 0;
   // Replicas come and go, and the sum must not fall.
   std::map<GroupId, uint64_t> leased_rounds_;
   uint64_t leased_read_batches_ = 0;
@@ -63,7 +58,6 @@ class NodeMonitor {
   monitor::Events events_;
   monitor::MoveTasks moves_;
   ReportExchange exchange_;
-  monitor::QueueCensus census_;
 };
 
 }  // namespace coterie::server

@@ -37,6 +37,7 @@
 #include "coterie/server/serve/protection_watch.h"
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
+#include "coterie/server/serve/work_watch.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/fingerprint.h"
 #include "coterie/server/turn/turn_runner.h"
@@ -190,7 +191,8 @@ class Server {
                                       .io_uring = options_.io_uring},
                                      std::bind_front(&Hub::accept, hub_.get()), tls_->clients()));
     listener_ = std::move(listener);
-    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_);
+    work_watch_.emplace(*world_, *node_, *hub_);
+    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_, *work_watch_);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(hub_->tenants(), hub_->counters(), *listener_, http_.get());
     advertise();
@@ -441,6 +443,7 @@ class Server {
   std::optional<TurnRunner> turns_;
   std::unique_ptr<ClientListener> listener_;
   std::optional<ProtectionWatch> protection_watch_;
+  std::optional<WorkWatch> work_watch_;
   std::optional<NodeMonitor> monitor_;
   std::optional<KeyBrowser> key_browser_;
   std::unique_ptr<http::HttpServer> http_;

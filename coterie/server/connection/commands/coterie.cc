@@ -26,6 +26,10 @@ using enum state::CommandFlag;
 using state::CommandDefinition;
 
 Outcome run_coterie_status(LocalCall& call) {
+  if (call.words.size() == 3 && same_word(call.words[2], "work") && call.services.work_status) {
+    call.reply.bulk(call.services.work_status(call.client.info().account.get()));
+    return Outcome::done;
+  }
   const bool with_digest = call.words.size() == 3 && same_word(call.words[2], "digest");
   if (call.words.size() > 2 && !with_digest) return call.refuse(syntax_error);
   const node::NodeView& view = call.services.view();
@@ -122,8 +126,9 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .categories = state::acl_dangerous,  // as INFO
      .summary =
          "This node and the cluster as it sees it, in JSON. DIGEST adds state_digest:\nnodes "
-         "that have applied the same entries give the same. It may read every key.",
-     .arguments = "[DIGEST]",
+         "that have applied the same entries give the same. It may read every key.\n"
+         "WORK gives the cluster's queues, schedules, locks and services instead.",
+     .arguments = "[DIGEST | WORK]",
      .local = &runs<run_coterie_status, local_observes>},
     {.name = "coterie|transfer",
      .arity = -2,

@@ -2,6 +2,7 @@
 // parts through it; a part knows only those that its constructor is given.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -69,6 +70,9 @@ class Services : public NodeContext {
   Counters& counters() { return measurements_.counters; }
   PrefixFinder& prefix_finder() { return prefix_finder_; }
   void reset_statistics();
+
+  // The reply to COTERIE STATUS WORK, for ClientInfo::account. Empty: the node takes no census.
+  std::function<std::string(const state::Account*)> work_status;
 
  protected:
   Services(Settings settings, const state::CommandTable& commands);

@@ -3,6 +3,7 @@
 import {isBehind, isFounded, named} from "./cluster.js";
 import {counted, span} from "./common.js";
 import {showVerdict} from "./frame.js";
+import {stuckWork} from "./stuck.js";
 
 const BACKUP_AGE_MAX_MS = 2 * 86400000;  // as in `coterie doctor`
 const LINES_MAX = 8;
@@ -49,6 +50,7 @@ const CHECKS = [
   ["warning", ofLinks("cut", link => `The link between nodes ${link.from} and ${link.to} is cut`)],
   ["warning", ofLinks("one-way", link => `The link from node ${link.to} to node ${link.from} is cut, but the other direction works`)],
   ["warning", ofNodes(node => node.reachable && isBehind(node) && `is ${span(node.lag.ms)} behind`)],
+  ["warning", ({work}) => stuckWork(work)],
   ["warning", ofNodes(node => node.draining && "is drained for maintenance")],
   ["warning", ofNodes(node => node.reachable && node.slow && "has much slower links or a much slower disk than the others")],
   ["warning", ofGroups(group => group.leader !== null && group.copies_up < group.copies && `has ${group.copies_up} of its ${group.copies} copies`)],
@@ -73,5 +75,6 @@ export function showFindings(cluster) {
   const backup = backupLines(cluster.data), lines = [...others.map(one => one.text), ...backup];
   if (lines.length > LINES_MAX) lines.splice(LINES_MAX - 1, Infinity, `and ${lines.length - LINES_MAX + 1} more: run coterie doctor`);
   const fine = cluster.nodes.length === 1 ? "The node is ready" : `All ${cluster.nodes.length} nodes are reachable and up to date`;
-  showVerdict(worst?.tone ?? (backup.length > 0 ? "warning" : "good"), worst?.text ?? fine, lines);
+  const calm = cluster.work.counting.length > 0 ? "info" : "good";  // it is not known yet whether work is stuck
+  showVerdict(worst?.tone ?? (backup.length > 0 ? "warning" : calm), worst?.text ?? fine, lines);
 }
