@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/operate/shard_facts.h"
+#include "cli/operate/work_facts.h"
 #include "coterie/base/time.h"
 #include "coterie/server/connection/access/protection.h"
 
@@ -103,6 +104,7 @@ struct ClusterFacts {
   std::vector<NodeReport> nodes;
   std::optional<ShardFacts> shards = {};         // none: it is not sharded
   std::vector<std::string> failed_indexes = {};  // that did not fit into memory
+  std::optional<WorkFacts> work = {};            // none: no node has told
 };
 
 // Whether the nodes may only need a moment more: they have just started, or are electing a leader.
@@ -113,6 +115,7 @@ std::vector<Finding> judge_machine(const MachineFacts& machine);
 std::vector<Finding> judge_cluster(const ClusterFacts& cluster);
 std::vector<Finding> judge_shards(const ClusterFacts& cluster);   // a part of judge_cluster()
 std::vector<Finding> judge_indexes(const ClusterFacts& cluster);  // likewise
+std::vector<Finding> judge_work(const ClusterFacts& cluster);     // likewise
 
 // For the texts of findings: "1.5 GiB", "12 ms", "3 days".
 std::string size_in_words(uint64_t bytes);

@@ -52,6 +52,7 @@ class ClusterJudge {
     run("eventual", &ClusterJudge::backlogs);
     run("import", &ClusterJudge::imports);
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
+    for (Finding& finding : judge_work(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
   }
 

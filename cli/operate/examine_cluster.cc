@@ -362,8 +362,10 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
   const Result<client::Client> nodes = examining_client(urls, how);
   if (!facts || !nodes) return facts;
   if (facts->shards) facts->shards->proposals = ask_for_proposals(*nodes, how.patience);
-  if (std::ranges::any_of(facts->nodes, &NodeReport::ready))
-    facts->failed_indexes = failed_indexes_of(*nodes, how.patience);
+  if (!std::ranges::any_of(facts->nodes, &NodeReport::ready)) return facts;
+  facts->failed_indexes = failed_indexes_of(*nodes, how.patience);
+  progress.show("looking for stuck work");
+  facts->work = ask_about_work(*nodes, how.patience);
   return facts;
 }
 

@@ -274,3 +274,37 @@ groups:
         annotations:
           summary: "Slots of {{ $labels.job }} do not move"
           description: "`coterie shard list` says why. Both groups and the control group need a leader, and the target needs room."
+
+  - name: coterie-work
+    rules:
+      - alert: CoterieScheduleOverdue
+        expr: max by (job) (coterie_schedules_overdue) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A schedule of {{ $labels.job }} is overdue"
+          description: "Workers enqueue the runs. Start a worker of its queue, or make room in the queue. `coterie doctor` names it."
+
+      - alert: CoterieQueueUnattended
+        expr: max by (job) (coterie_queues_unattended) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue of {{ $labels.job }} has old jobs and no worker"
+          description: "Start a worker, or find out why yours has stopped. `coterie doctor` names the queue."
+
+      - alert: CoterieDeadLetters
+        expr: max by (job) (coterie_queues_with_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue of {{ $labels.job }} has dead letters"
+          description: "`coterie queue dead QUEUE` shows their errors. Then retry or purge them. `coterie doctor` names the queue."
+
+      - alert: CoterieServiceDown
+        expr: max by (job) (coterie_services_down) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A service of {{ $labels.job }} has no healthy instance"
+          description: "Start an instance, or repair what its health check reports. `coterie doctor` names the service."

@@ -168,3 +168,30 @@ tests:
       - {expr: ALERTS, eval_time: 2m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="CoterieValuesDamaged"})', eval_time: 10m, exp_samples: [{labels: '{}', value: 2}]}
       - {expr: count by (instance) (ALERTS), eval_time: 75m, exp_samples: [{labels: '{instance="a"}', value: 1}]}
+
+  - name: work that is stuck for a minute, and then for long, while the replica that reports it changes
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'coterie_schedules_overdue{job="coterie",instance="a",group="2"}', values: 0 1 0 0 1 1 stale}
+      - {series: 'coterie_schedules_overdue{job="coterie",instance="b",group="2"}', values: 0 1 0 0 1+0x7 0+0x3}
+      - {series: 'coterie_schedules_overdue{job="coterie",instance="b",group="3"}', values: 0+0x15}
+      - {series: 'coterie_queues_unattended{job="coterie",instance="a",group="2"}', values: 0 1 0 0 1+0x7 0+0x3}
+      - {series: 'coterie_queues_with_dead_letters{job="coterie",instance="a",group="2"}', values: 0 1 0 0 3+0x7 0+0x3}
+      - {series: 'coterie_services_down{job="coterie",instance="b",group="3"}', values: 0 1 0 0 1+0x7 0+0x3}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - {expr: ALERTS, eval_time: 3m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="CoterieScheduleOverdue"}', value: 1}
+          - {labels: '{alertname="CoterieServiceDown"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="CoterieScheduleOverdue"}', value: 1}
+          - {labels: '{alertname="CoterieQueueUnattended"}', value: 1}
+          - {labels: '{alertname="CoterieDeadLetters"}', value: 1}
+          - {labels: '{alertname="CoterieServiceDown"}', value: 1}
+      - {expr: ALERTS, eval_time: 13m, exp_samples: []}

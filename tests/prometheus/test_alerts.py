@@ -28,6 +28,7 @@ from certificates import Authority  # noqa: E402
 from harness import BINARY, SHIM, ClusterTest, free_ports, wait_until  # noqa: E402
 from logins import basic  # noqa: E402
 from metrics_page import metrics_text  # noqa: E402
+from work_scene import Scene  # noqa: E402
 
 RULES = (DIST / "prometheus/alerts.yml").read_text()
 ALERTS = set(re.findall(r"alert: Coterie(\w+)", RULES))
@@ -132,7 +133,7 @@ class Faults(ClusterTest):
         self.silent(*ALERTS - {"NoBackup", "UpgradeUnfinished"} - (set() if self.mounted else {"DiskNearlyFull"}), node=self.victim)
         for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.fill_a_disk,
                      self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
-                     self.lose_copies, self.lose_all_nodes):
+                     self.let_work_get_stuck, self.lose_copies, self.lose_all_nodes):
             step()
         made_up = {"ClusterMissing", "Divergence", "FilesDamaged", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck", "ValuesDamaged"}
         self.assertEqual(ALERTS - self.fired, made_up | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
@@ -263,6 +264,17 @@ class Faults(ClusterTest):
 
     def shard(self):
         self.coterie("shard", "add", 2)
+
+    def let_work_get_stuck(self):
+        alerts = "ScheduleOverdue", "QueueUnattended", "DeadLetters", "ServiceDown"
+        scene = Scene(self.client)
+        scene.healthy()
+        wait_until(lambda: self.prometheus.values("count(coterie_breakers_open == 1)") == ["3"], "the healthy work to be counted")
+        self.assertEqual(self.prometheus.firing().keys() & set(alerts), set())
+        scene.stuck()
+        self.fires(*alerts)
+        scene.mend()
+        self.silent(*alerts)
 
     def lose_copies(self):
         self.silent("GroupNoLeader", "GroupShortOfCopies")
