@@ -51,6 +51,7 @@ class ClusterJudge {
     for (Finding& finding : judge_indexes(cluster_)) findings_.push_back(std::move(finding));
     run("eventual", &ClusterJudge::backlogs);
     run("import", &ClusterJudge::imports);
+    run("standby", &ClusterJudge::standby);
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
     for (Finding& finding : judge_work(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
@@ -421,6 +422,19 @@ class ClusterJudge {
                      has_lapsed ? "it cannot be resumed, and the data may be incomplete"
                                 : "expired keys are not removed or announced"),
          "Run `coterie import` again, or give it up with COTERIE IMPORT END");
+    return "";
+  }
+
+  std::string standby() {
+    const std::optional<Duration> lag =
+        (leader_ != nullptr ? *leader_ : *answered_.front()).standby_lag;
+    if (!lag) return "";
+    const std::string behind =
+        lag->ns < 0
+            ? "this standby cluster has not finished its first copy"
+            : fmt::format("this standby cluster is {} behind its primary", time_in_words(*lag));
+    if (lag->ns >= 0 && *lag <= seconds(60)) return behind;
+    warn(0, behind, "Start `coterie standby follow`, or read its output");
     return "";
   }
 

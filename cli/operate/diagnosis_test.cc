@@ -207,6 +207,15 @@ TEST_F(ClusterDiagnosis, AnImportThatIsSilent) {
   EXPECT_THAT(said(), HasSubstr("cannot be resumed"));
 }
 
+TEST_F(ClusterDiagnosis, AStandbyThatIsBehind) {
+  node(1).standby_lag = seconds(60);
+  EXPECT_THAT(found(), IsEmpty());
+  node(1).standby_lag = seconds(61);
+  EXPECT_THAT(found(), ElementsAre("warning standby"));
+  node(1).standby_lag = milliseconds(-1);
+  EXPECT_THAT(said(), HasSubstr("first copy"));
+}
+
 class ShardDiagnosis : public ClusterDiagnosis {
  protected:
   // Four groups on five machines.

@@ -236,6 +236,9 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
     node.import_silence =
         milliseconds(fields.time("import_silent_ms", 1'000).value_or(WallTime{}).ms);
   }
+  if (!fields.text("standby_of").empty())
+    node.standby_lag = milliseconds(
+        std::clamp<int64_t>(fields.number<int64_t>("standby_lag_ms"), -1, int64_t{1} << 40));
   node.clients = fields.number("connected_clients");
   node.clients_max = fields.number("maxclients");
   node.memory_level = fields.text("memory_level");

@@ -201,6 +201,14 @@ groups:
           summary: "No backup of {{ $labels.job }} from the last week has been verified"
           description: "Run `coterie backup verify` with `--url`, so that it records its result in the cluster."
 
+      - alert: CoterieStandbyBehind
+        expr: min by (job) (coterie_standby_lag_seconds > 0) > 60 or min by (job) (coterie_standby_consistent) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby cluster {{ $labels.job }} is behind its primary"
+          description: "Start `coterie standby follow`, or read its output. `coterie standby status` says how far it has come."
+
       - alert: CoterieEventualBacklog
         expr: coterie_eventual_backlog_age_seconds > 0.25 * 3600
         for: 1m

@@ -365,6 +365,15 @@ class Console(ClusterTest):
         self.shows("#protection", "Protection of node 1: lacks password, audit log. Protection of nodes 2 and 3: password, audit log.")
         self.look("unprotected")
 
+    def test_a_standby_cluster_shows_its_lag(self):
+        node = self.cluster(1)[1]
+        node.client().execute_command("COTERIE IMPORT BEGIN owner", MARKUP, "STANDBY")
+        self.open(node)
+        self.shows("#headline", "This standby cluster has not finished its first copy")
+        node.client().execute_command("COTERIE IMPORT STEP owner 1", f"{node.client().time()[0] * 1_000 - 600_000} 0 1 ")
+        self.shows("#headline", "behind its primary")
+        self.shows("#figures", "behind " + MARKUP[:8])
+
     def test_users_see_what_they_may(self):
         node = self.cluster(1, ["--requirepass", "secret"])[1]
         admin = node.client(password="secret")

@@ -109,6 +109,8 @@ class Following(StandbyTest):
         self.standby("create")
         self.assertIn("first copy has not ended", self.standby("status", code=1))
         self.assertEqual(west.info("persistence")["standby_lag_ms"], -1)
+        doctor = subprocess.run([BINARY, "doctor", "--url", self.west[1].url()], capture_output=True, text=True)
+        self.assertIn("has not finished its first copy", doctor.stdout)
         for command in ("SET k v", "EVENTUAL SET k v", "FT.CREATE i SCHEMA t TEXT", "XREADGROUP GROUP g c STREAMS s >", "ACL SETUSER extra",
                         "CONFIG SET maxmemory 1gb notify-keyspace-events K", "COTERIE SETQUOTA q 1000 PREFIX q:"):
             with self.assertRaises(redis.ReadOnlyError, msg=command):

@@ -75,7 +75,9 @@ Section cluster_and_http() {
        {"HTTP connections", count(pages.connections_max),
         "the oldest idle one is closed, or else the new one",
         "HttpServerTest.ConnectionsAreLimited"},
-       {"an HTTP request", bytes(pages.request_bytes_max), "status 431",
+       {"an HTTP request", bytes(pages.request_bytes_max),
+        "status 431. With the [key browser](../operate/key-browser.md#large-data), the limit is 32 "
+        "KiB",
         "HttpServerTest.MalformedAndOversizedRequestsAreRefused"},
        {"idle time of an HTTP connection; time for a request",
         fmt::format("{}; {}", time(pages.idle_max), time(pages.request_time_max)),

@@ -131,8 +131,8 @@ class Faults(ClusterTest):
         wait_until(lambda: self.prometheus.values("count(coterie_ready == 1)") == ["3"], "all nodes to be scraped")
         self.fires("NoBackup", "UpgradeUnfinished")
         self.silent(*ALERTS - {"NoBackup", "UpgradeUnfinished"} - (set() if self.mounted else {"DiskNearlyFull"}), node=self.victim)
-        for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.fill_a_disk,
-                     self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
+        for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.stand_by,
+                     self.fill_a_disk, self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
                      self.let_work_get_stuck, self.lose_copies, self.lose_all_nodes):
             step()
         made_up = {"ClusterMissing", "Divergence", "FilesDamaged", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck", "ValuesDamaged"}
@@ -190,6 +190,14 @@ class Faults(ClusterTest):
         self.fires("CertificateReloadFailed", node=self.victim)
         install(self.authority.issue("node"))
         self.silent("CertificateExpiring", "CertificateReloadFailed", node=self.victim)
+
+    def stand_by(self):
+        client = self.victim.client()
+        client.execute_command("COTERIE IMPORT BEGIN owner primary STANDBY")
+        client.execute_command("COTERIE", "IMPORT", "STEP", "owner", 1, "1 0 1 ")
+        self.fires("StandbyBehind")
+        client.execute_command("COTERIE IMPORT END owner")
+        self.silent("StandbyBehind")
 
     def drain(self):
         self.silent("NodeLeftDrained")

@@ -85,6 +85,14 @@ std::string console_protection(NodeId node, const server::Protections& all) {
                      json_text(lacking.empty() ? "" : server::gap_text(lacking)));
 }
 
+std::string console_standby(const Reading& reading) {
+  const std::optional<node::StandbyStatus>& standby = reading.status.standby;
+  if (!standby) return "null";
+  return fmt::format(R"({{"primary":{},"lag":{},"consistent":{}}})", json_text(standby->primary),
+                     standby->until ? std::to_string(standby->lag_ms(reading.now.wall)) : "null",
+                     standby->is_consistent);
+}
+
 std::string console_link(const LinkEnd& link) {
   return fmt::format("[{},{:d},{:d},{:d},{}]", link.peer.value, link.sends, link.hears,
                      link.is_slow, link.round_trip.ns / 1'000);
@@ -258,7 +266,7 @@ http::HttpReply console_data(const ConsoleSources& sources) {
       fmt::format(
           R"({{"id":{},"cluster":{},"now":{},"leader":{},"term":{},"featureLevel":{},"state":{},)"
           R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},"othersAreOlder":{},)"
-          R"("shards":{},"tasks":{},"events":{},"work":{{{}}},{}}})",
+          R"("shards":{},"tasks":{},"events":{},"standby":{},"work":{{{}}},{}}})",
           status.node.value, json_text(status.cluster), reading.now.wall.ms, status.leader.value,
           status.term.value, status.feature_level.in_force, console_state(own),
           json_text(sources.user), sources.with_arguments, sources.slow_microseconds,
@@ -267,7 +275,7 @@ http::HttpReply console_data(const ConsoleSources& sources) {
           sources.cluster.others_are_older(status, reading.now.monotonic),
           reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
           console_tasks(sources), json_list(sources.cluster.history().events(), event),
-          sources.work, console_past(sources)),
+          console_standby(reading), sources.work, console_past(sources)),
       "application/json", console_headers};
 }
 

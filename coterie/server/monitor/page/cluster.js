@@ -76,6 +76,8 @@ export function describe(answer) {
   };
 }
 
+export const isStandbyBehind = ({lag}) => lag === null || lag > 60000;  // as in `coterie doctor`
+
 // "node 2", "nodes 2, 3 and 5", "nodes 1, 2, 3, 4, 5, 6 and 9 more"
 export function named(noun, ids) {
   if (ids.length === 1) return `${noun} ${ids[0]}`;

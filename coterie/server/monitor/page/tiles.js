@@ -1,6 +1,6 @@
 // The row of figures on the cluster's page.
 
-import {named} from "./cluster.js";
+import {isStandbyBehind, named} from "./cluster.js";
 import {amount, byId, bytes, counted, fill, span, tile} from "./common.js";
 
 const SLOTS = 16384;
@@ -20,6 +20,8 @@ const TILES = [
   ({shards, voters, isCutOff}) => tile("Voters reachable", `${voters.reached} of ${voters.all}`, `${voters.majority} needed${shards ? " for control" : ""}`,
                                        isCutOff ? "error" : voters.reached < voters.all ? "warning" : ""),
   cluster => cluster.shards && groupsTile(cluster),
+  ({standby}) => standby && tile("Standby lag", standby.lag === null ? "No copy" : span(standby.lag), "behind " + standby.primary.slice(0, 8),
+                                 isStandbyBehind(standby) ? "warning" : ""),
   ({nodes}) => tile("Requests", amount(Math.round(sum(nodes, node => node.loadNow?.requests))) + "/s", counted(sum(nodes, node => node.state?.clients), "client")),
   ({data, lostGroups, isCutOff}) =>
     tile("Keys", data.keys < 1e7 ? data.keys.toLocaleString("en") : amount(data.keys), isCutOff || lostGroups.length > 0 ? "as last known" : "in all databases"),

@@ -1,6 +1,6 @@
 // The banner of the cluster's page: what is wrong, the worst first.
 
-import {isBehind, isFounded, named} from "./cluster.js";
+import {isBehind, isFounded, isStandbyBehind, named} from "./cluster.js";
 import {counted, span} from "./common.js";
 import {showVerdict} from "./frame.js";
 import {stuckWork} from "./stuck.js";
@@ -50,6 +50,8 @@ const CHECKS = [
   ["warning", ofLinks("cut", link => `The link between nodes ${link.from} and ${link.to} is cut`)],
   ["warning", ofLinks("one-way", link => `The link from node ${link.to} to node ${link.from} is cut, but the other direction works`)],
   ["warning", ofNodes(node => node.reachable && isBehind(node) && `is ${span(node.lag.ms)} behind`)],
+  ["warning", ({standby}) => standby && isStandbyBehind(standby) &&
+    (standby.lag === null ? "This standby cluster has not finished its first copy" : `This standby cluster is ${span(standby.lag)} behind its primary`)],
   ["warning", ({work}) => stuckWork(work)],
   ["warning", ofNodes(node => node.draining && "is drained for maintenance")],
   ["warning", ofNodes(node => node.reachable && node.slow && "has much slower links or a much slower disk than the others")],
