@@ -118,6 +118,7 @@ std::vector<Finding> judge_cluster(const ClusterFacts& cluster);
 std::vector<Finding> judge_shards(const ClusterFacts& cluster);   // a part of judge_cluster()
 std::vector<Finding> judge_indexes(const ClusterFacts& cluster);  // likewise
 std::vector<Finding> judge_work(const ClusterFacts& cluster);     // likewise
+std::vector<Finding> judge_imports(const NodeReport& node);  // likewise, by its leader or any node
 
 // For the texts of findings: "1.5 GiB", "12 ms", "3 days".
 std::string size_in_words(uint64_t bytes);

@@ -11,7 +11,6 @@
 #include "cli/operate/diagnosis.h"
 #include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
-#include "coterie/server/state/data/import_record.h"
 
 namespace coterie::cli {
 
@@ -50,8 +49,8 @@ class ClusterJudge {
     run("erasure", &ClusterJudge::erasure);
     for (Finding& finding : judge_indexes(cluster_)) findings_.push_back(std::move(finding));
     run("eventual", &ClusterJudge::backlogs);
-    run("import", &ClusterJudge::imports);
-    run("standby", &ClusterJudge::standby);
+    for (Finding& finding : judge_imports(leader_ != nullptr ? *leader_ : *answered_.front()))
+      findings_.push_back(std::move(finding));
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
     for (Finding& finding : judge_work(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
@@ -409,33 +408,6 @@ class ClusterJudge {
             "{}end COTERIE RESETTIME to any node{}",
             clocks_agree ? "S" : "Set the clocks right first. If it lasts, s",
             !level_has(level, Feature::time_resets) ? ", when feature level 10 is in force" : ""));
-  }
-
-  std::string imports() {
-    const NodeReport& any = leader_ != nullptr ? *leader_ : *answered_.front();
-    if (!any.import_silence) return "";
-    const Duration silence = *any.import_silence;
-    if (silence <= milliseconds(node::import_silence_ms_tolerated)) return "an import is under way";
-    const bool has_lapsed = silence >= milliseconds(state::ImportRecord::silence_ms_max);
-    warn(0,
-         fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(silence),
-                     has_lapsed ? "it cannot be resumed, and the data may be incomplete"
-                                : "expired keys are not removed or announced"),
-         "Run `coterie import` again, or give it up with COTERIE IMPORT END");
-    return "";
-  }
-
-  std::string standby() {
-    const std::optional<Duration> lag =
-        (leader_ != nullptr ? *leader_ : *answered_.front()).standby_lag;
-    if (!lag) return "";
-    const std::string behind =
-        lag->ns < 0
-            ? "this standby cluster has not finished its first copy"
-            : fmt::format("this standby cluster is {} behind its primary", time_in_words(*lag));
-    if (lag->ns >= 0 && *lag <= seconds(60)) return behind;
-    warn(0, behind, "Start `coterie standby follow`, or read its output");
-    return "";
   }
 
   std::string descriptors() {

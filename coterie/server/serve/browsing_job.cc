@@ -35,7 +35,7 @@ std::string BrowsingJob::connect() {
   ClientInfo& info = connection_->info();
   info.name = "key-browser";
   info.no_touch = true;
-  info.only_groups = order_.only_groups;
+  info.only_groups = &order_.only_groups;
   if (order_.db != 0) {
     is_selecting_ = true;
     send({{{"SELECT", std::to_string(order_.db)}}});

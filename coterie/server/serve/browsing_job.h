@@ -34,7 +34,7 @@ class BrowsingJob final : public http::HttpJob, StreamHost, monitor::browse::Rig
     std::shared_ptr<const state::Account> account;
     std::string remote;
     uint64_t db = 0;
-    std::vector<GroupId> only_groups;  // as in ClientInfo
+    std::vector<GroupId> only_groups;  // as in ClientInfo; empty: all
   };
 
   // `running` counts it until it has ended. All three outlive it.

@@ -71,8 +71,8 @@ struct ClientInfo {
   enum class Use : uint8_t { unknown, sentinel, server } use = Use::unknown;
   std::shared_ptr<const node::ReadBounds> bounded_reads;  // COTERIE READONLY; see bounded_reads.h
   std::shared_ptr<RdbTransfer> rdb_transfer;  // nullptr: it has not asked for an RDB file
-  // The groups that its commands about all keys concern, such as SCAN, ascending. Empty: all.
-  std::vector<GroupId> only_groups;
+  // The groups that its commands about all keys concern, such as SCAN, ascending. nullptr: all.
+  const std::vector<GroupId>* only_groups = nullptr;
   int64_t redirect_token = 0;  // Redirects::make_target; 0: it gets no other client's invalidations
   uint64_t token_queue_place = 0;  // TokenLogins::may_check; 0: it does not wait there
   const state::CommandDefinition* last_command = nullptr;  // nullptr: it has sent none

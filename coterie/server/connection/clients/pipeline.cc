@@ -24,9 +24,10 @@ RequestKind request_kind_of(const PendingReply& reply) {
 }
 
 node::Asker asker_of(const Primaries& primaries, const ClientInfo& client) {
-  return {client.id, client.direct || !client.only_groups.empty(), client.has_order_per_group(),
-          client.direct ? primaries.groups_here() : std::span<const GroupId>(client.only_groups),
-          &client.bounded_reads};
+  std::span<const GroupId> shown;
+  if (client.only_groups != nullptr) shown = *client.only_groups;
+  return {client.id, client.direct || !shown.empty(), client.has_order_per_group(),
+          client.direct ? primaries.groups_here() : shown, &client.bounded_reads};
 }
 
 }  // namespace

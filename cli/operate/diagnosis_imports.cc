@@ -1,0 +1,39 @@
+// Judges an unfinished import, and the lag of a standby cluster. See diagnosis.h.
+#include <fmt/format.h>
+
+#include "cli/operate/diagnosis.h"
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/state/data/import_record.h"
+
+namespace coterie::cli {
+
+namespace {
+
+Finding finding_of_import(Duration silence) {
+  if (silence <= milliseconds(node::import_silence_ms_tolerated))
+    return {Severity::ok, "import", "an import is under way"};
+  const bool has_lapsed = silence >= milliseconds(state::ImportRecord::silence_ms_max);
+  return {Severity::warning, "import",
+          fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(silence),
+                      has_lapsed ? "it cannot be resumed, and the data may be incomplete"
+                                 : "expired keys are not removed or announced"),
+          "Run `coterie import` again, or give it up with COTERIE IMPORT END"};
+}
+
+Finding finding_of_standby(Duration lag) {
+  const std::string text =
+      lag.ns < 0 ? "this standby cluster has not finished its first copy"
+                 : fmt::format("this standby cluster is {} behind its primary", time_in_words(lag));
+  if (lag.ns >= 0 && lag <= seconds(60)) return {Severity::ok, "standby", text};
+  return {Severity::warning, "standby", text, "Start `coterie standby follow`, or read its output"};
+}
+
+}  // namespace
+
+std::vector<Finding> judge_imports(const NodeReport& node) {
+  if (node.standby_lag) return {finding_of_standby(*node.standby_lag)};
+  if (node.import_silence) return {finding_of_import(*node.import_silence)};
+  return {};
+}
+
+}  // namespace coterie::cli
