@@ -72,7 +72,8 @@ def main() -> int:
     arguments = parser.parse_args()
     results = {name: measure(groups, arguments) for name, groups in GROUPS.items()}
     print_table("Medians over the rounds", [["", "first copy, s", "restart, s", "lag, ms", "longest lag", "follower's memory ÷ a node's", "switch, ms"]] + [
-        [name, *(f"{one[figure]:.2f}" for figure in ("first_copy_s", "start_s", "lag_ms", "lag_max_ms", "memory", "pause_ms"))] for name, one in results.items()])
+        [name, *(f"{one[figure]:.2f}" for figure in ("first_copy_s", "start_s", "lag_ms", "lag_max_ms", "memory", "pause_ms"))]
+        for name, one in results.items()])
     append("standby", command_line("standby"), rounds=arguments.rounds, seconds=arguments.seconds, layouts=results)
     return 0
 

@@ -132,8 +132,8 @@ class Faults(ClusterTest):
         self.fires("NoBackup", "UpgradeUnfinished")
         self.silent(*ALERTS - {"NoBackup", "UpgradeUnfinished"} - (set() if self.mounted else {"DiskNearlyFull"}), node=self.victim)
         for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.stand_by,
-                     self.fill_a_disk, self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
-                     self.let_work_get_stuck, self.lose_copies, self.lose_all_nodes):
+                     self.fill_a_disk, self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard,
+                     self.lint, self.let_work_get_stuck, self.lose_copies, self.lose_all_nodes):
             step()
         made_up = {"ClusterMissing", "Divergence", "FilesDamaged", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck", "ValuesDamaged"}
         self.assertEqual(ALERTS - self.fired, made_up | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
