@@ -81,8 +81,9 @@ bool mirror_users(StateData& state, const std::string& encoded) {
   const Result<Users> primary = encoded.empty() ? Users::initial() : Users::decode(encoded);
   const Users& own = state.users != nullptr ? *state.users : Users::initial();
   std::optional<Users> next = primary ? own.replaced_by(*primary) : std::nullopt;
-  if (next) state.users = std::make_shared<const Users>(*std::move(next));
-  return next.has_value();
+  if (!next) return false;
+  state.users = std::make_shared<const Users>(*std::move(next));
+  return true;
 }
 
 bool install_users(StateData& state, const std::string& encoded) {
