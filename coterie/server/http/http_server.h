@@ -24,7 +24,7 @@ class HttpJob;
 
 struct HttpReply {
   unsigned status = 200;
-  std::string body;
+  std::string body = {};
   std::string content_type = "text/plain; charset=utf-8";
   std::string headers = {};           // further ones, each with its CR LF
   std::shared_ptr<HttpJob> job = {};  // if there is one, it makes the reply, and the rest is unused
