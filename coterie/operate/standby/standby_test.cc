@@ -94,7 +94,7 @@ TEST_P(Standby, HoldsOneMomentOfThePrimaryWhateverFails) {
     if (chance.chance(0.05)) restart_a_node(chance.chance(0.5) ? east : west);
     const int64_t acknowledged = writer.acknowledged;
     const Result<void> done = program->round();
-    if (done) EXPECT_GE(pair_in(west), acknowledged);
+    EXPECT_TRUE(!done || pair_in(west) >= acknowledged) << "it lacks an acknowledged write";
     EXPECT_TRUE(done || done.error().fault == Fault::timed_out) << done.error().message;
   }
   writer.stop();
@@ -218,7 +218,7 @@ TEST_P(Standby, ASwitchThatAnotherRunOvertakesDoesNotOpenThePrimaryAgain) {
   int waits = 0;
   west.while_waiting = [&] {
     if (++waits == 1) east.wait(milliseconds(10)), catch_up(following);
-    if (waits == 2) EXPECT_TRUE(promote_standby(promoting.standby));
+    EXPECT_TRUE(waits != 2 || promote_standby(promoting.standby));
   };
   EXPECT_THAT(error_of(switch_roles(slow.primary, slow.standby)).message,
               HasSubstr("somebody else"));
