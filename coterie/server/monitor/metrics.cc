@@ -48,14 +48,14 @@ class Families {
  private:
   prometheus::ClientMetric& add(std::string_view name, std::string_view help, MetricType type,
                                 Labels labels) {
-    const auto [place, is_new] = places_.try_emplace(name, families_.size());
+    const auto [place, is_new] = places_.try_emplace(std::string(name), families_.size());
     if (is_new) families_.push_back({"coterie_" + std::string(name), std::string(help), type, {}});
     prometheus::ClientMetric& series = families_[place->second].metric.emplace_back();
     series.label = std::move(labels);
     return series;
   }
 
-  std::map<std::string_view, size_t> places_;
+  std::map<std::string, size_t> places_;
   std::vector<prometheus::MetricFamily> families_;
 };
 
