@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/entry.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/sharding/catalog.h"
 
