@@ -17,7 +17,7 @@ namespace coterie::monitor {
 enum class WorkKind : uint8_t { queue, schedule, lock, election, service, breaker };
 inline constexpr size_t work_kinds = 6;
 
-// So many objects of each kind are named, if their names are no longer. The others are only counted.
+// How many objects of each kind are named, and the longest such name. The others are only counted.
 inline constexpr size_t work_named_max = 100, work_name_bytes_max = 200;
 
 // Of one object, or of many. Durations are then the longest, and all others are sums.

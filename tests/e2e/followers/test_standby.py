@@ -15,7 +15,7 @@ from importing import contents, fill, raw
 from metrics_page import metrics
 from secured import use_tls
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/operate/standby.md"
+GUIDE = pathlib.Path(__file__).resolve().parents[3] / "docs/operate/standby.md"
 FOLLOWS = "the standby is up to date, and follows"
 
 
