@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/verbs.h"
 #include "cli/operate/certs_report.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_number.h"
 #include "coterie/operate/certs/folder.h"
@@ -213,25 +213,16 @@ int rotate_authorities(Arguments arguments) {
 }  // namespace
 
 int manage_certificates(Arguments arguments) {
-  constexpr std::pair<const char*, int (*)(Arguments)> verbs[] = {{"create", create_certificates},
-                                                                  {"client", certify_client},
-                                                                  {"list", show_certificates},
-                                                                  {"renew", renew_certificates},
-                                                                  {"rotate", rotate_authorities}};
-  const std::string given = arguments.empty() ? "" : arguments[0];
-  std::vector<std::string> names;
-  for (const auto& [name, run] : verbs) {
-    if (given == name) return run(arguments.subspan(1));
-    names.emplace_back(name);
-  }
-  if (given.empty() || given == "--help" || given == "-h") {
-    std::fputs(certs_usage, given.empty() ? stderr : stdout);
-    return given.empty() ? exit_usage : exit_done;
-  }
-  return refuse_certs(
-      {Fault::invalid, fmt::format("there is no verb '{}'{} (see coterie certs --help)",
-                                   readable(given), did_you_mean(given, names))},
-      exit_usage);
+  const Result<int> code = run_named_verb(arguments,
+                                          {{"create", create_certificates},
+                                           {"client", certify_client},
+                                           {"list", show_certificates},
+                                           {"renew", renew_certificates},
+                                           {"rotate", rotate_authorities}},
+                                          certs_usage);
+  if (code) return *code;
+  return refuse_certs({Fault::invalid, code.error().message + " (see coterie certs --help)"},
+                      exit_usage);
 }
 
 }  // namespace coterie::cli

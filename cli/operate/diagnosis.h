@@ -80,9 +80,8 @@ struct NodeReport {
   // Its clock minus ours, give or take `clock_error`.
   Duration clock_offset{}, clock_error{};
   std::optional<Duration> log_time_offset;  // its log time minus our clock
-  std::optional<Duration>
-      standby_lag;  // none: it is no standby cluster. Negative: no copy has ended
-  std::optional<Duration> import_silence;  // none: no import is unfinished
+  std::optional<Duration> standby_lag;      // none: no standby. Negative: no copy has ended
+  std::optional<Duration> import_silence;   // none: no import is unfinished
   uint64_t clients = 0, clients_max = 0;
   std::string memory_level;
   uint64_t data_bytes = 0, data_limit_bytes = 0;  // a limit of 0: none

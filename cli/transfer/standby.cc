@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/verbs.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/diagnosis.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
-#include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/warning.h"
 #include "coterie/operate/backup/cluster_source.h"
@@ -311,25 +311,16 @@ int promote_standby(Arguments arguments) {
 }  // namespace
 
 int manage_standby(Arguments arguments) {
-  constexpr std::pair<const char*, int (*)(Arguments)> verbs[] = {{"create", create_standby},
-                                                                  {"follow", follow_primary},
-                                                                  {"status", show_standby},
-                                                                  {"switch", switch_to_standby},
-                                                                  {"promote", promote_standby}};
-  const std::string given = arguments.empty() ? "" : arguments[0];
-  std::vector<std::string> names;
-  for (const auto& [name, run] : verbs) {
-    if (given == name) return run(arguments.subspan(1));
-    names.emplace_back(name);
-  }
-  if (given.empty() || given == "--help" || given == "-h") {
-    std::fputs(standby_usage, given.empty() ? stderr : stdout);
-    return given.empty() ? exit_usage : exit_done;
-  }
-  return wrong_backup_flags(
-      "coterie standby",
-      fmt::format("there is no verb '{}'{}", readable(given), did_you_mean(given, names)),
-      std::ranges::count(arguments, "--json") > 0);
+  const Result<int> code = run_named_verb(arguments,
+                                          {{"create", create_standby},
+                                           {"follow", follow_primary},
+                                           {"status", show_standby},
+                                           {"switch", switch_to_standby},
+                                           {"promote", promote_standby}},
+                                          standby_usage);
+  if (code) return *code;
+  return wrong_backup_flags("coterie standby", code.error().message,
+                            std::ranges::count(arguments, "--json") > 0);
 }
 
 }  // namespace coterie::cli

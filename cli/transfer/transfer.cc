@@ -17,8 +17,7 @@ int run_transfer(Arguments arguments) {
   if (name == "mapreduce") return run_mapreduce(arguments.subspan(1));
   std::fputs(
       "coterie-transfer is a part of coterie, which starts it: coterie backup, restore, standby, "
-      "import, "
-      "export, pipe, mapreduce\n",
+      "import, export, pipe, mapreduce\n",
       stderr);
   return exit_usage;
 }

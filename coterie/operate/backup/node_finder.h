@@ -37,9 +37,8 @@ class NodeFinder {
   void leave(RouteId route);
 
   std::vector<RouteId> routes() const { return router_.routes(); }
-  std::string address_of(RouteId route) const {
-    return router_.url(route).address();
-  }  // REQUIRES: it is in routes()
+  // REQUIRES: it is in routes()
+  std::string address_of(RouteId route) const { return router_.url(route).address(); }
   ClusterId cluster() const { return cluster_; }
 
  private:

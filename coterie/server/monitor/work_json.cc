@@ -124,8 +124,8 @@ std::string work_json_fields(const WorkView& view, const state::acl::User* reade
   text += '}';
   for (size_t kind = 0; kind < work_kinds; ++kind) {
     text += fmt::format(R"(,"{}":[)", lists[kind]);
-    size_t unattended = 0,
-           others = 0;  // queues can be stuck in two ways, and each gets its examples
+    // Queues can be stuck in two ways, and each gets its examples.
+    size_t unattended = 0, others = 0;
     for (const WorkItem& item : view.named[kind]) {
       size_t& shown = item.figures.unattended_queues > 0 ? unattended : others;
       if (detail == WorkDetail::stuck && (item.figures.stuck() == 0 || shown == stuck_named_max))

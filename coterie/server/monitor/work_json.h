@@ -11,10 +11,8 @@
 
 namespace coterie::monitor {
 
-enum class WorkDetail : uint8_t {
-  all,
-  stuck
-};  // the second names only the first few that are stuck
+// The second names only the first few objects that are stuck.
+enum class WorkDetail : uint8_t { all, stuck };
 
 // The fields of an object, without its braces. `reader` is nullptr if no name may be shown.
 std::string work_json_fields(const WorkView& view, const state::acl::User* reader,
