@@ -32,6 +32,7 @@ struct GrowthSetting {
   Shape shape;
   Pipeline preparation = {};
   const char* only_for = "";  // the families whose names contain this
+  Pipeline first_reads = {};  // they finish the work that the filling has put off
 };
 
 void PrintTo(const GrowthSetting& setting, std::ostream* out) { *out << setting.name; }
@@ -59,6 +60,7 @@ class FilledNode {
     cluster_.ask(client_, {{"COTERIE", "STATUS", "DIGEST"}});  // trees keep theirs for the next use
     // The first write in each second begins a comparison of the replicas, which must be over.
     cluster_.run_for(milliseconds(5'050 - cluster_.totals().time.ms() % 1'000));
+    if (!setting.first_reads.empty()) cluster_.ask(client_, setting.first_reads);
     cluster_.warm_up(client_);
     cluster_.run_for(milliseconds(300));
   }
@@ -181,11 +183,13 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(
         GrowthSetting{"plain", {.nodes = 1}}, GrowthSetting{"tiered", {.nodes = 1, .tiered = true}},
         GrowthSetting{"sharded", {.nodes = 1, .groups = 2}},
-        GrowthSetting{
-            "indexed",
-            {.nodes = 1},
-            {split("ft.create 1 SCHEMA 1 NUMERIC 2 TEXT 3 TAG"), split("ft.aliasadd alias 1")},
-            "hash"},
+        GrowthSetting{"indexed",
+                      {.nodes = 1},
+                      {split("ft.create 1 SCHEMA 1 NUMERIC 2 TEXT 3 TAG "
+                             "5 VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"),
+                       split("ft.aliasadd alias 1")},
+                      "hash",
+                      {split("ft.search 1 w2")}},
         GrowthSetting{"indexed_json",
                       {.nodes = 1},
                       {split("ft.create 1 ON JSON SCHEMA $.n AS n NUMERIC")},

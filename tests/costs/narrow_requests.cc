@@ -90,7 +90,8 @@ Pipeline many_hashes(const std::string& key, int elements) {
     return Words{"hset", name,
                  "1",    std::to_string(number),
                  "2",    fmt::format("common w{}", number),
-                 "3",    fmt::format("t{}", number)};
+                 "3",    fmt::format("t{}", number),
+                 "5",    "xy"};
   };
   Pipeline requests{page(key, 1)};
   for (int i = 2; i < elements && elements > 10; ++i) requests.push_back(page(element(i + 1), i));
@@ -127,6 +128,8 @@ std::multimap<std::string_view, std::string> written_forms() {
           {"ft.alter", "1 SCHEMA ADD 4 NUMERIC"},
           {"ft.search", "1 @1:[1,1]"},
           {"ft.search", "1 @3:{t1}"},
+          {"ft.tagvals", "1 3"},
+          {"ft.hybrid", "1 SEARCH w1 VSIM @5 $v FILTER @3:{t1} PARAMS 2 v ab"},
           {"ft.aliasadd ft.aliasupdate", "other 1"},
           {"ft.aliasdel", "alias"},
           {"feed|create", "other PREFIX none"},
