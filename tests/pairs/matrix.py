@@ -6,8 +6,9 @@ from backup_features import Backup, Restore
 from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade, Witness
 from data_features import Eviction, Feeds, Quotas, Search, Tiering
 from security_features import Encryption, Tls, Users
+from standby_feature import Standby
 
-FEATURES = [Upgrade, Witness, Users, Tls, Encryption, Quotas, Eviction, Feeds, Search, Tiering, Backup, Restore, Members, Shards]
+FEATURES = [Upgrade, Witness, Users, Tls, Encryption, Quotas, Eviction, Feeds, Search, Tiering, Backup, Restore, Members, Shards, Standby]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,7 +21,7 @@ class Gap:
 
 # The cluster must refuse a step with this message. Then `feature` gives way, and the step must succeed.
 REFUSALS = [
-    *(Gap(Upgrade, feature, "run this version|unknown command number",
+    *(Gap(Upgrade, feature, "run this version|unknown command number|needs feature level",
           "The feature is refused while a node is too old. The test then upgrades to the last level but one, if that has the feature.")
       for feature in FEATURES if feature.level > RELEASE_LEVEL),
 ]
