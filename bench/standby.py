@@ -10,12 +10,14 @@ import sys
 import time
 from typing import Any
 
+from delay_line import distant_port
 from harness import BINARY, Cluster, wait_until
 from loads import output_of
 from record import append, command_line
 from tables import print_table
 
-GROUPS = {"not sharded": 0, "two groups": 2}
+# The number of data groups, and the round trip between the follower and the primary in milliseconds.
+LAYOUTS = {"not sharded": (0, 0), "two groups": (2, 0), "not sharded, 80 ms apart": (0, 80), "two groups, 80 ms apart": (2, 80)}
 
 
 def resident_bytes(pid: int) -> int:
@@ -35,15 +37,15 @@ def lags_under_load(primary: Cluster, standby: Cluster, arguments: argparse.Name
     return lags
 
 
-def one_round(primary: Cluster, standby: Cluster, arguments: argparse.Namespace) -> dict[str, float]:
+def one_round(primary: Cluster, standby: Cluster, primary_url: str, arguments: argparse.Namespace) -> dict[str, float]:
     """Ends with the roles exchanged."""
-    clusters = ["--from", primary[1].url(), "--url", standby[1].url()]
+    clusters = ["--from", primary_url, "--url", standby[1].url()]
     old_until, began = standby[1].status()["standby"]["until_ms"], time.monotonic()
     with subprocess.Popen([BINARY, "standby", "follow", *clusters], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as follower:
         try:
             wait_until(lambda: standby[1].status()["standby"]["until_ms"] > old_until, "the follower to catch up", 600)
             start_s = time.monotonic() - began
-            wait_until(lambda: standby[1].client().info("persistence")["standby_lag_ms"] < 300, "the usual lag", 60)
+            wait_until(lambda: standby[1].client().info("persistence")["standby_lag_ms"] < 1_000, "the usual lag", 60)
             lags = lags_under_load(primary, standby, arguments)
             memory = resident_bytes(follower.pid) / resident_bytes(primary[1].process.pid)
             pause_ms = json.loads(output_of(BINARY, "standby", "switch", "--json", *clusters))["pause_ms"]
@@ -52,13 +54,16 @@ def one_round(primary: Cluster, standby: Cluster, arguments: argparse.Namespace)
     return {"start_s": start_s, "lag_ms": statistics.median(lags), "lag_max_ms": max(lags), "memory": memory, "pause_ms": pause_ms}
 
 
-def measure(groups: int, arguments: argparse.Namespace) -> dict[str, Any]:
-    with contextlib.closing(Cluster(3, shards=groups)) as east, contextlib.closing(Cluster(3, shards=groups)) as west:
+def measure(groups: int, round_trip_ms: int, arguments: argparse.Namespace) -> dict[str, Any]:
+    with contextlib.ExitStack() as stack:
+        east, west = (stack.enter_context(contextlib.closing(Cluster(3, shards=groups))) for _ in range(2))
         client = east.start()[1].client()
         for first in range(0, arguments.keys, 1_000):
             client.mset({f"key:{number:012}": "v" * 1_000 for number in range(first, first + 1_000)})
         output_of(BINARY, "standby", "create", "--from", east[1].url(), "--url", west.start()[1].url())
-        rounds = [one_round(*((west, east) if number % 2 else (east, west)), arguments) for number in range(arguments.rounds)]
+        urls = {one: f"redis://127.0.0.1:{distant_port(stack, one[1].resp_port, round_trip_ms)}" if round_trip_ms else one[1].url() for one in (east, west)}
+        roles = [(west, east) if number % 2 else (east, west) for number in range(arguments.rounds)]
+        rounds = [one_round(primary, standby, urls[primary], arguments) for primary, standby in roles]
     return {name: statistics.median(one[name] for one in rounds) for name in rounds[0]} | {
         "first_copy_s": rounds[0]["start_s"], "start_s": statistics.median(one["start_s"] for one in rounds[1:])}
 
@@ -70,7 +75,7 @@ def main() -> int:
     parser.add_argument("--keys", type=int, default=200_000, help="of 1 kB")
     parser.add_argument("--rate", type=int, default=5_000, help="writes a second")
     arguments = parser.parse_args()
-    results = {name: measure(groups, arguments) for name, groups in GROUPS.items()}
+    results = {name: measure(*layout, arguments) for name, layout in LAYOUTS.items()}
     print_table("Medians over the rounds", [["", "first copy, s", "restart, s", "lag, ms", "longest lag", "follower's memory ÷ a node's", "switch, ms"]] + [
         [name, *(f"{one[figure]:.2f}" for figure in ("first_copy_s", "start_s", "lag_ms", "lag_max_ms", "memory", "pause_ms"))]
         for name, one in results.items()])

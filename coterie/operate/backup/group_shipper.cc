@@ -54,14 +54,12 @@ Result<void> check_group_history(const node::GroupPosition& end, const node::Gro
   return {};
 }
 
-Result<Piece> read_group_piece(NodeReader& reader, const node::GroupPosition& end, Index last,
-                               LogPosition& reached) {
-  COTERIE_TRY(piece, reader.group_log(end.group, reached.index.next(), last));
+Result<void> check_group_piece(NodeReader& reader, const node::GroupPosition& end,
+                               const Piece& piece, LogPosition& reached) {
   if (!is_same_group(end, piece.about.cluster)) return other_history(end.group);
   if (piece.data.empty())
     return fail(Fault::timed_out, fmt::format("group {} has changed its leader", end.group));
-  COTERIE_CHECK(follow_on(reader, end.group, piece, reached));
-  return piece;
+  return follow_on(reader, end.group, piece, reached);
 }
 
 void UnwrittenLog::add(const Piece& piece, size_t skipped_bytes) {
@@ -123,7 +121,8 @@ Result<void> GroupShipper::ship(NodeReader& reader, const node::GroupPosition& g
   while (log.last.index < last) {
     if (log.bytes >= segment_bytes_) COTERIE_CHECK(write(log, end, {}));
     is_reading_ = true;
-    COTERIE_TRY(piece, read_group_piece(reader, end, last, log.last));
+    COTERIE_TRY(piece, reader.group_log(group, log.last.index.next(), last));
+    COTERIE_CHECK(check_group_piece(reader, end, piece, log.last));
     if (last == end_of_any_log) last = piece.about.position.index;
     log.add(piece);
     is_reading_ = false;

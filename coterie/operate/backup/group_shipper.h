@@ -27,10 +27,10 @@ struct UnwrittenLog {
 
 // Fault::not_found: `goal` is not in the history that leads to `end`.
 Result<void> check_group_history(const node::GroupPosition& end, const node::GroupPosition& goal);
-// Reads some of the entries after `reached`, up to `last`, and moves `reached` behind them. `end` names the
-// group. Fault::not_found: as above, or the group has dropped them.
-Result<Piece> read_group_piece(NodeReader& reader, const node::GroupPosition& end, Index last,
-                               LogPosition& reached);
+// Checks that the piece's entries follow `reached`, and moves `reached` behind them. `end` names the group.
+// Fault::not_found: as above. REQUIRES: no request of `reader` is under way
+Result<void> check_group_piece(NodeReader& reader, const node::GroupPosition& end,
+                               const Piece& piece, LogPosition& reached);
 
 class GroupShipper {
  public:

@@ -134,10 +134,18 @@ Result<Piece> NodeReader::point(bool is_new) {
   return receive();
 }
 
-// Trouble with one group is no reason to leave the node.
 Result<Piece> NodeReader::group_log(GroupId group, Index first, Index last) {
-  COTERIE_CHECK(send({"COTERIE", "BACKUP", "GROUPLOG", std::to_string(group.value),
-                      std::to_string(first.value), std::to_string(last.value)}));
+  COTERIE_CHECK(ask_group_log(group, first, last));
+  return receive_group_log();
+}
+
+Result<void> NodeReader::ask_group_log(GroupId group, Index first, Index last) {
+  return send({"COTERIE", "BACKUP", "GROUPLOG", std::to_string(group.value),
+               std::to_string(first.value), std::to_string(last.value)});
+}
+
+// Trouble with one group is no reason to leave the node.
+Result<Piece> NodeReader::receive_group_log() {
   COTERIE_TRY(any, any_reply(piece_patience));
   if (!client::is_error_with(any, "TRYAGAIN")) return piece_in(std::move(any));
   return fail(Fault::timed_out, fmt::format("{}: {}", address_, readable(any.text)));

@@ -63,9 +63,11 @@ class NodeReader {
   // Both REQUIRE: BackupPiece::has_points. Their arguments are those of node::BackupRequest.
   Result<Piece> point(bool is_new);
   Result<Piece> group_log(GroupId group, Index first, Index last);
-  // next() in two halves, so that several requests can be under way.
+  // next() and group_log() in two halves, so that several requests can be under way.
   Result<void> ask_next();
   Result<Piece> receive();
+  Result<void> ask_group_log(GroupId group, Index first, Index last);
+  Result<Piece> receive_group_log();
 
   Result<resp::Value> ask(std::span<const std::string_view> words);  // an error reply is a value
   // Stores the time in the cluster. Fault::refused also if is_below_feature_level().

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "coterie/operate/backup/group_shipper.h"
 #include "coterie/operate/backup/points.h"
@@ -20,7 +21,9 @@ namespace {
 using backup::NodeReader;
 using backup::Piece;
 
-constexpr int snapshot_pieces_under_way = 8;  // the link between two regions is long
+// The link between two regions is long.
+constexpr int snapshot_pieces_under_way = 8;
+constexpr size_t group_pieces_under_way = 32;
 
 struct KeptGroups final : backup::GroupTaker {
   Result<void> take(GroupId group, state::State state) override {
@@ -111,7 +114,21 @@ Result<void> Mirror::follow_groups(NodeReader& reader) {
   const node::Point& point = piece.about.point;
   if (backup::place_of(point, state::control_group) == nullptr)
     return fail(Fault::corrupt, reader.address() + ": its point lacks the control group");
-  for (const node::GroupPosition& goal : point) COTERIE_CHECK(follow_group(reader, goal));
+  for (const node::GroupPosition& goal : point) {
+    // The log of a new group begins with its first entry.
+    const node::GroupPosition& end =
+        ends_.try_emplace(goal.group, node::GroupPosition{goal.group, goal.identity}).first->second;
+    COTERIE_CHECK(backup::check_group_history(end, goal));
+    if (goal.position.index < end.position.index)
+      return fail(Fault::not_found, "a group has lost the end of its log");
+  }
+  const auto is_reached = [&](const node::GroupPosition& goal) {
+    return ends_.at(goal.group).position.index >= goal.position.index;
+  };
+  for (node::Point open = point; std::erase_if(open, is_reached), !open.empty();) {
+    const size_t count = std::min(open.size(), group_pieces_under_way);
+    COTERIE_CHECK(follow_one_piece_each(reader, std::span(open).first(count)));
+  }
   const auto has_left = [&](const auto& one) {
     return backup::place_of(point, one.first) == nullptr;
   };
@@ -121,18 +138,24 @@ Result<void> Mirror::follow_groups(NodeReader& reader) {
   return {};
 }
 
-// The log of a new group begins with its first entry.
-Result<void> Mirror::follow_group(NodeReader& reader, const node::GroupPosition& goal) {
-  node::GroupPosition& end =
-      ends_.try_emplace(goal.group, node::GroupPosition{goal.group, goal.identity}).first->second;
-  COTERIE_CHECK(backup::check_group_history(end, goal));
-  if (goal.position.index < end.position.index)
-    return fail(Fault::not_found, "a group has lost the end of its log");
-  while (end.position.index < goal.position.index) {
+// The requests share one round trip.
+Result<void> Mirror::follow_one_piece_each(NodeReader& reader,
+                                           std::span<const node::GroupPosition> goals) {
+  for (const node::GroupPosition& goal : goals) {
+    COTERIE_CHECK(reader.ask_group_log(goal.group, ends_.at(goal.group).position.index.next(),
+                                       goal.position.index));
+  }
+  std::vector<Piece> pieces;
+  while (pieces.size() < goals.size()) {
+    COTERIE_TRY(piece, reader.receive_group_log());
+    pieces.push_back(std::move(piece));
+  }
+  for (size_t i = 0; i < goals.size(); ++i) {
+    node::GroupPosition& end = ends_.at(goals[i].group);
     node::LogPosition reached = end.position;
-    COTERIE_TRY(piece, backup::read_group_piece(reader, end, goal.position.index, reached));
+    COTERIE_CHECK(backup::check_group_piece(reader, end, pieces[i], reached));
     COTERIE_CHECK(backup::each_entry(
-        piece.data, [&](const Entry& entry) { return apply(goal.group, entry), true; }));
+        pieces[i].data, [&](const Entry& entry) { return apply(end.group, entry), true; }));
     end.position = reached;
   }
   return {};

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 
 #include "coterie/operate/backup/node_reader.h"
 #include "coterie/server/state/state.h"
@@ -22,6 +23,7 @@ class Mirror {
                              const std::function<Result<void>(uint64_t)>& meanwhile);
 
   // Goes on to the present. Fault::not_found: the log is gone or has another history, so load a new mirror.
+  // After any error, replies may be under way.
   Result<void> advance(backup::NodeReader& reader, Instant now);
   void forget_connection() { is_linked_ = false; }  // the next advance() has another reader
 
@@ -33,7 +35,8 @@ class Mirror {
  private:
   Result<void> follow_log(backup::NodeReader& reader, Instant now);
   Result<void> follow_groups(backup::NodeReader& reader);
-  Result<void> follow_group(backup::NodeReader& reader, const node::GroupPosition& goal);
+  Result<void> follow_one_piece_each(backup::NodeReader& reader,
+                                     std::span<const node::GroupPosition> goals);
   void apply(GroupId group, const Entry& entry);
 
   Groups groups_;

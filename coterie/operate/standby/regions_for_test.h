@@ -80,7 +80,7 @@ class Region final : public backup::Source {
   Random chance;
   double loss = 0;
   bool is_cut_off = false;
-  uint64_t snapshots = 0, steps = 0, step_bytes = 0;
+  uint64_t round_trips = 0, snapshots = 0, steps = 0, step_bytes = 0;
   std::function<void()> while_waiting;
   std::function<void(const state::StandbyPosition&)> after_step;
 
@@ -97,6 +97,7 @@ class Region final : public backup::Source {
     Line(Region& region, std::unique_ptr<Link> backups)
         : region_(region), backups_(std::move(backups)) {}
     Result<void> send(std::span<const std::string_view> words) override {
+      has_sent_ = true;
       region_.snapshots += words.back() == "SNAPSHOT" ? 1 : 0;
       if (words[1] != "IMPORT") return backups_->send(words);
       import_.assign(words.begin() + 2, words.end());
@@ -104,6 +105,7 @@ class Region final : public backup::Source {
     }
     Result<resp::Value> receive(Duration patience) override {
       if (region_.is_cut_off) return fail(Fault::io, "no route");
+      region_.round_trips += std::exchange(has_sent_, false) ? 1 : 0;
       Result<resp::Value> reply = import_.empty() ? backups_->receive(patience) : run_import();
       if (region_.chance.chance(region_.loss)) return fail(Fault::io, "the reply is lost");
       return reply;
@@ -123,6 +125,7 @@ class Region final : public backup::Source {
     Region& region_;
     std::unique_ptr<Link> backups_;
     Words import_;
+    bool has_sent_ = false;
   };
 };
 

@@ -303,6 +303,18 @@ TEST_P(Standby, AForcedPromotionOutranksThePrimaryThatLivesOn) {
   EXPECT_EQ(east.run({"get", "lost"}).text, "1");
 }
 
+TEST(StandbyOfManyGroups, ReadsTheLogsOfAllGroupsTogether) {
+  Region east{1, 8}, west{2, 0};
+  Program program(east, west);
+  ASSERT_EQ(create_standby(program.primary, program.standby, false), true);
+  ASSERT_TRUE(program.round());
+  for (int i = 0; i < 50; ++i) east.run({"set", fmt::format("key{}", i), "v"});
+  east.round_trips = 0;
+  ASSERT_TRUE(program.round());
+  EXPECT_LE(east.round_trips, 3u);  // ten or more, if each group took its own
+  EXPECT_THAT(west.data(), ContainerEq(east.data()));
+}
+
 TEST(RevisionAfterSwitch, ExceedsWhatAPrimaryWithAFastClockCanHaveCounted) {
   constexpr int64_t now_ms = 1'800'000'000'000, ahead_ms = 3'600'000;
   const Revision seen = *state::revision_floor_at(now_ms + ahead_ms);
