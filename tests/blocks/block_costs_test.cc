@@ -121,6 +121,27 @@ TEST_F(BlockCosts, CommandsFetchAheadTheFewBlocksThatTheyUse) {
   }
 }
 
+TEST_F(BlockCosts, PopsFromManyQueuesReadAheadWithinTheLimit) {
+  constexpr int queues = 40;
+  for (int i = 0; i < queues; ++i) {
+    for (int job = 0; job < 12; ++job)
+      run({"rpush", name(i), std::to_string(job * queues + i) + std::string(100'000, 'j')});
+  }
+  sweep();
+  values->trim();
+  forget_counts();
+  values->read_ahead_bytes = 1u << 20;
+  WantedValues wanted;
+  std::vector<std::string_view> args;
+  for (int i = 0; i < queues; ++i) {
+    const std::string request = encoded({"lpop", name(i)});
+    want_values(log.state.data(), CommandView::trusted(request), wanted, args);
+  }
+  wanted.fetch();
+  EXPECT_GT(storage.read_bytes, values->read_ahead_bytes / 2);
+  EXPECT_LT(storage.read_bytes, 2 * values->read_ahead_bytes);
+}
+
 TEST_F(BlockCosts, OneFieldCostsOneBlockOnAverage) {
   constexpr int rounds = 200;
   for (int i = 0; i < 500; ++i)

@@ -257,7 +257,7 @@ class ElementForecast {
     if (!at.leaf->is_stored_leaf()) return;
     for (int i = 0; i < queue_blocks_ahead && (from_end ? at.first > 0 : at.end() < size_); ++i) {
       at = trees_.leaf_at(from_end ? at.first - 1 : at.end());
-      read_leaf_ahead(at.leaf);
+      read_leaf_ahead(at.leaf, wanted_);
     }
   }
 

@@ -23,14 +23,8 @@ void visit_leaves_of(const tree::Node* root, uint64_t first, uint64_t count,
 
 }  // namespace
 
-void read_leaf_ahead(const tree::Node* leaf) {
-  if (leaf == nullptr || !leaf->is_stored_leaf()) return;
-  StoredValue& block = *tree::stored_leaf(leaf).block;
-  if (block.cached != nullptr || block.is_missing || block.table->storage() == nullptr) return;
-  CachedValue& empty = ValueCache::hold(block);
-  empty.is_fetched = true;
-  empty.holds = 0;  // the read fills it all the same
-  block.table->storage()->fetch(block);
+void read_leaf_ahead(const tree::Node* leaf, WantedValues& wanted) {
+  if (leaf != nullptr && leaf->is_stored_leaf()) wanted.read_ahead(*tree::stored_leaf(leaf).block);
 }
 
 bool want_leaf(const tree::Node* leaf, WantedValues& wanted) {

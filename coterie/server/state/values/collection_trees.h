@@ -70,7 +70,7 @@ class CollectionTrees {
 
 // Of any leaf, or of nullptr. False: using it would wait for the disk now.
 bool want_leaf(const tree::Node* leaf, WantedValues& wanted);
-// Likewise. It begins to read the leaf into the cache, but nobody waits for it.
-void read_leaf_ahead(const tree::Node* leaf);
+// Likewise, for WantedValues::read_ahead().
+void read_leaf_ahead(const tree::Node* leaf, WantedValues& wanted);
 
 }  // namespace coterie::state

@@ -267,6 +267,19 @@ void WantedValues::add(StoredValue& value) {
   ValueCache::hold(value);
 }
 
+void WantedValues::read_ahead(StoredValue& value) {
+  ValueStorage* storage = value.table->storage();
+  const uint64_t own = value.heap + storable::overhead_bytes;
+  if (value.cached != nullptr || value.is_missing || storage == nullptr ||
+      bytes() + own > value.table->read_ahead_bytes)
+    return;
+  ahead_bytes_ += own;
+  CachedValue& empty = ValueCache::hold(value);
+  empty.is_fetched = true;
+  empty.holds = 0;  // the read fills it all the same
+  storage->fetch(value);
+}
+
 bool WantedValues::take_second_look() {
   constexpr uint8_t further_looks_max = 2;
   if (!wants_second_look_ || further_looks_ == further_looks_max || !are_ready()) return false;
@@ -318,7 +331,7 @@ void WantedValues::clear() {
   for (const StoredRef& value : values_) value->table->cache.let_go(*value);
   values_.clear();
   ready_ = 0;
-  bytes_ = 0;
+  bytes_ = ahead_bytes_ = 0;
   taken_.clear();
   wants_second_look_ = false;
   further_looks_ = 0;
@@ -328,6 +341,7 @@ void WantedValues::swap(WantedValues& other) {
   values_.swap(other.values_);
   std::swap(ready_, other.ready_);
   std::swap(bytes_, other.bytes_);
+  std::swap(ahead_bytes_, other.ahead_bytes_);
   std::swap(wants_second_look_, other.wants_second_look_);
   std::swap(further_looks_, other.further_looks_);
   taken_.swap(other.taken_);

@@ -139,6 +139,9 @@ class WantedValues {
   ~WantedValues() { clear(); }
 
   void add(StoredValue& value);  // without fetching it yet
+  // Begins to read a value that a later request is likely to use, as far as `read_ahead_bytes` allows. Nobody
+  // waits for it.
+  void read_ahead(StoredValue& value);
   // For a request whose further values follow from these. Once they are ready, take_second_look() is true once.
   // That look may ask for a last one.
   void ask_for_second_look() { wants_second_look_ = true; }
@@ -152,7 +155,7 @@ class WantedValues {
   bool is_full() const {
     return !values_.empty() && bytes_ >= values_.front()->table->read_ahead_bytes;
   }
-  uint64_t bytes() const { return bytes_; }
+  uint64_t bytes() const { return bytes_ + ahead_bytes_; }
   void clear();
 
  private:
@@ -160,7 +163,7 @@ class WantedValues {
 
   std::vector<StoredRef> values_;
   size_t ready_ = 0;  // at the front
-  uint64_t bytes_ = 0;
+  uint64_t bytes_ = 0, ahead_bytes_ = 0;
   std::vector<std::pair<const void*, uint64_t>> taken_;
   bool wants_second_look_ = false;
   uint8_t further_looks_ = 0;
