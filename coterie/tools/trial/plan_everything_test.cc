@@ -34,7 +34,7 @@ TEST(Everything, AShortCampaignHasEveryFeature) {
   for (options.draws_focus = true; options.seed <= 200; ++options.seed) {
     for (const std::string_view feature : features_of(draw_plan(options))) drawn.insert(feature);
   }
-  EXPECT_EQ(drawn.size(), 34u) << testing::PrintToString(drawn);
+  EXPECT_EQ(drawn.size(), 35u) << testing::PrintToString(drawn);
 }
 
 TEST(Everything, KeepsWhatWasAskedFor) {
