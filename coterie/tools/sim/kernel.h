@@ -76,6 +76,11 @@ class Kernel {
     if (frame_hook_) frame_hook_(from, parts);
   }
 
+  void on_last_turn(std::function<void(NodeId)> hook) { last_turn_hook_ = std::move(hook); }
+  void took_last_turn(NodeId node) {
+    if (last_turn_hook_) last_turn_hook_(node);
+  }
+
   // The nodes whose processes have run, begun or ended since the last forget_touched().
   void touch(NodeId node) { touched_.push_back(node); }
   void forget_touched() { touched_.clear(); }
@@ -94,6 +99,7 @@ class Kernel {
   std::vector<uint32_t> free_actions_;
   std::function<void(const TraceEvent&)> hook_;
   std::function<void(NodeId, const std::vector<Payload>&)> frame_hook_;
+  std::function<void(NodeId)> last_turn_hook_;
 };
 
 }  // namespace coterie::sim

@@ -117,7 +117,10 @@ void SimNode::finish_turn() {
                         turn_options_.cost_per_kib * static_cast<int64_t>(bytes_moved_ / 1024);
   busy_until_ = kernel_.now() + stretched(cost);
   carry_out(busy_until_);
-  if (doomed_) return end_process(CrashOptions(*doomed_), std::string(doomed_why_));
+  if (doomed_) {
+    kernel_.took_last_turn(id_);
+    return end_process(CrashOptions(*doomed_), std::string(doomed_why_));
+  }
   if (turn_wanted_ || !arrivals_.empty() || !completions_.empty()) schedule_turn();
   arm();
 }

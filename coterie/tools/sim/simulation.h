@@ -103,6 +103,8 @@ class Simulation {
   void on_frame(std::function<void(NodeId, const std::vector<Payload>&)> hook) {
     kernel_.on_frame(std::move(hook));
   }
+  // Called after a turn in which a process has stopped or crashed, while it can still be looked at.
+  void on_last_turn(std::function<void(NodeId)> hook) { kernel_.on_last_turn(std::move(hook)); }
   // The nodes whose processes ran, began or ended in the last event, perhaps one twice: nothing has
   // changed in the others.
   const std::vector<NodeId>& touched() const { return kernel_.touched(); }

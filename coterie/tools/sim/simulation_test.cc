@@ -320,6 +320,19 @@ TEST(Simulation, AStoppedNodeSaysWhy) {
   EXPECT_EQ(cluster.simulation.stop_reason(NodeId(1)), std::nullopt);
 }
 
+TEST(Simulation, ANodeCanBeLookedAtAfterItsLastTurn) {
+  TestCluster cluster({}, 2);
+  std::vector<NodeId> seen;
+  cluster.simulation.on_last_turn([&](NodeId node) {
+    EXPECT_NE(cluster.simulation.process(node), nullptr);
+    seen.push_back(node);
+  });
+  cluster.simulation.poke(NodeId(1), [] {});
+  cluster.simulation.poke(NodeId(2), [&] { cluster.process(2).world.stop("no more"); });
+  cluster.simulation.run_for(seconds(1));
+  EXPECT_EQ(seen, std::vector{NodeId(2)});
+}
+
 TEST(Simulation, ANodeThatStopsWhileItIsMadeIsDown) {
   Simulation simulation;
   simulation.add_node(NodeId(1), [](world::World& world) {

@@ -165,7 +165,7 @@ void Oracle::fail(std::string reason, bool states_differ) {
   if (!broken_) broken_ = {states_differ, std::move(reason)};
 }
 
-void Oracle::look(const raft::Raft& machine, const state::State& state) {
+void Oracle::follow_commit(const raft::Raft& machine) {
   for (Index at = machine.last_index(); at > judged_.state().applied(); at = at.previous()) {
     const Entry* entry = machine.entry_at(at);
     if (entry == nullptr || !proposed_.try_emplace({at, entry->term}, *entry).second) break;
@@ -177,6 +177,10 @@ void Oracle::look(const raft::Raft& machine, const state::State& state) {
     apply(entry->second);
     proposed_.erase(proposed_.begin(), std::next(entry));
   }
+}
+
+void Oracle::look(const raft::Raft& machine, const state::State& state) {
+  follow_commit(machine);
   if (machine.is_witness()) {
     if (state.keys() > 0 || state.revision()) fail("the witness holds data", true);
     return;

@@ -102,7 +102,9 @@ class Oracle {
   std::shared_ptr<TransactionReplay> begin_replay(NodeId coordinator);
   // After every event, for each replica that it may have changed.
   void look(const raft::Raft& machine, const state::State& state);
-  // Likewise for the session of its node.
+  // Only what it has committed: for a replica whose node is ending, and whose state may be unsound.
+  void follow_commit(const raft::Raft& machine);
+  // After every event, for the session of each replica's node.
   void look_at_clients(const node::Session& session);
   // At the end of the run.
   void finish();

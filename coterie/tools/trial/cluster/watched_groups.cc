@@ -48,6 +48,15 @@ WatchedGroups::WatchedGroups(sim::Simulation& simulation, const store::Keyring* 
     if (!node::is_bundle(parts.at(0))) return heard(from, parts);
     for (const std::vector<Payload>& frame : frames_in(parts)) heard(from, frame);
   });
+  simulation.on_last_turn([this](NodeId node) { follow_last_commits(node); });
+}
+
+// Its clients may have replies to entries that no other node knows to be committed.
+void WatchedGroups::follow_last_commits(NodeId node) {
+  const ServedNode* served = served_at(simulation_, node);
+  if (served == nullptr) return;
+  for (const GroupId id : served->groups())
+    of(id, *served->group(id)).oracle.follow_commit(node::inspect(*served->group(id))->raft());
 }
 
 void WatchedGroups::took_effect(NodeId node, const sim::DiskEffect& effect) {
@@ -98,7 +107,7 @@ const std::vector<WatchedGroups::Checks*>& WatchedGroups::find_touched() {
     if (served == nullptr) continue;
     for (const GroupId id : served->groups()) {
       const auto& held = *served->group(id);
-      Checks& group = id == state::control_group ? control_ : of({id, held.cluster()});
+      Checks& group = of(id, held);
       if (group.touched.empty() && &group != &control_) touched_.push_back(&group);
       const raft::Raft& raft = node::inspect(held)->raft();
       group.touched.push_back(&raft);

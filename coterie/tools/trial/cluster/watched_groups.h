@@ -65,6 +65,10 @@ class WatchedGroups {
 
  private:
   Checks& of(const GroupName& group) { return all_.try_emplace(group, *this, group).first->second; }
+  Checks& of(GroupId id, const node::Group& held) {
+    return id == state::control_group ? control_ : of({id, held.cluster()});
+  }
+  void follow_last_commits(NodeId node);
   void heard(NodeId from, const std::vector<Payload>& parts);
   std::optional<Broken> look_at(Checks& group);
 
