@@ -17,10 +17,14 @@ std::string own_program() {
   return runs_from_tarball() ? program_invocation_name : "/proc/self/exe";
 }
 
+// Outside a prefix the neighbouring folders may be anybody's, as in /tmp.
 std::vector<std::string> folders_of_own_files(const std::string& folder) {
-  const fs::path here(folder);
-  return {here.string(), (here.parent_path() / "libexec" / "coterie").string(),
-          (here.parent_path().parent_path() / "bin").string()};
+  const fs::path here(folder), above = here.parent_path();
+  if (here.filename() == "bin" || here.filename() == "sbin")
+    return {folder, (above / "libexec" / "coterie").string()};
+  if (here.filename() == "coterie" && above.filename() == "libexec")
+    return {folder, (above.parent_path() / "bin").string()};
+  return {folder};
 }
 
 std::string find_own_file(const std::string& name) {

@@ -8,13 +8,15 @@ trap 'rm -rf "$work"' EXIT
 fail() { echo "$*"; exit 1; }
 history='{"client":1,"op":"set","key":"x","value":"1","start_ns":0,"end_ns":10,"outcome":"ok","result":"OK"}'
 
-mkdir -p "$work/alone" "$work/prefix/bin" "$work/prefix/libexec/coterie"
-cp "$build/coterie" "$work/alone"
+mkdir -p "$work"/{bin,in/alone,in/libexec/coterie,prefix/bin,prefix/libexec/coterie}
+cp "$build/coterie" "$work/in/alone"
+# Outside a prefix, the programs in neighbouring folders are not its own.
+for folder in bin in/libexec/coterie; do ln -s "$build/coterie-tools" "$work/$folder"; done
 code=0
-said=$("$work/alone/coterie" check - 2>&1 <<<"$history") || code=$?
+said=$("$work/in/alone/coterie" check - 2>&1 <<<"$history") || code=$?
 [[ $code == 69 && $said == "coterie: \`coterie check\` needs the program coterie-tools"* ]] || fail "alone: $code, $said"
 code=0
-said=$("$work/alone/coterie" backup --to "$work/backup" 2>&1) || code=$?
+said=$("$work/in/alone/coterie" backup --to "$work/backup" 2>&1) || code=$?
 [[ $code == 69 && $said == *"./dev program coterie-transfer"* ]] || fail "backup, alone: $code, $said"
 cp "$build/coterie" "$work/prefix/bin"
 cp "$build"/coterie-{tools,transfer} "$work/prefix/libexec/coterie"
@@ -32,7 +34,7 @@ completed() {
   _coterie
   echo "${COMPREPLY[*]}"
 }
-[[ $(completed coterie s) == "serve status shard service sim" ]] || fail "subcommands: $(completed coterie s)"
+[[ $(completed coterie s) == "serve status shard standby service sim" ]] || fail "subcommands: $(completed coterie s)"
 [[ $(completed coterie serve --fs) == --fsync ]] || fail "flags: $(completed coterie serve --fs)"
 [[ $(completed coterie serve --fsync "") == "always interval never" ]] || fail "values: $(completed coterie serve --fsync "")"
 [[ $(completed coterie lab run lo) == *locks* ]] || fail "labs: $(completed coterie lab run lo)"
