@@ -50,7 +50,7 @@ class Subcommands(ImageTest):
         self.assertEqual(self.redis_cli(7379, "DBSIZE"), "200")
 
     def use_the_recipes(self):
-        for line in "lock a", "elect a", "barrier a --count 1", "limit a --rate 5/s", "cache a --ttl 1m":
+        for line in "lock a", "elect a", "barrier a --count 1", "limit a --rate 5/s", "cache a --ttl 1m", "breaker a":
             self.expect(f"{line} {CHILD}", "done")
         self.expect("quote SET a 'b c'", '"b c"')
         self.expect("recipes load")
@@ -74,6 +74,16 @@ class Subcommands(ImageTest):
         self.expect(f"{job} words", mounts=shell)
         self.assertEqual((self.volume / "words/part-00000").read_text().strip(), "word")
 
+    def keep_a_standby(self):
+        url = "--url redis://127.0.0.1:7401"
+        standby = self.start("serve --listen 127.0.0.1:7401 --http off --data standby")
+        wait_until(lambda: self.start(f"status --ready {url}").wait() == 0, "the standby to be ready", step_s=0.2)
+        self.expect(f"standby create --from redis://127.0.0.1:7379 {url}", "is a standby")
+        follower = self.start(f"standby follow --from redis://127.0.0.1:7379 {url}")
+        wait_until(lambda: "up to date" in follower.output(), "the first copy")
+        self.assertEqual(self.redis_cli(7401, "DBSIZE"), "200")
+        self.assertEqual((follower.stop(), standby.stop()), (0, 0))
+
     def operate_a_node(self):
         node = self.start("serve --data node --tiering yes --audit-log audit.log")
         wait_until(lambda: self.start("status --ready").wait() == 0, "the node to be ready", step_s=0.2)
@@ -83,6 +93,7 @@ class Subcommands(ImageTest):
         self.expect("backup list --from backup")
         self.expect("backup verify --from backup")
         self.expect("restore --from backup --data restored", "restored 200 keys")
+        self.keep_a_standby()
         self.use_the_recipes()
         self.process_data()
         self.expect("bench --clients 1 --duration 200ms")
