@@ -355,7 +355,9 @@ TEST_F(BlockCosts, ASlotMovesWithinTheLimitsAndItsLaterRoundsReadWhatHasChanged)
       ASSERT_LE(receiver.footprint().unstored, 1'500'000u);  // until it is large, a key stays whole
     }
     EXPECT_EQ(receiver.digest(), sender.digest());
-    if (round == 1) EXPECT_LT(storage.read_bytes, 300'000u);
+    if (round == 1) {
+      EXPECT_LT(storage.read_bytes, 300'000u);
+    }
     run({"lpop", "rpush", "300"});
     run({"hset", "hset", "5", "x"});
     sweep();

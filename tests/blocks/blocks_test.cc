@@ -105,7 +105,9 @@ TEST_P(RandomCollections, GiveTheSameRepliesAndDigestsInBlocks) {
     ASSERT_EQ(cold_.log.state.digest(), plain_.log.state.digest()) << i;
     ASSERT_EQ(cold_.footprint(), plain_.footprint()) << i;
     ASSERT_EQ(cold_.footprint().storable, plain_.footprint().storable) << i;
-    if (i % 300 == 0) ASSERT_NO_FATAL_FAILURE(move_slots()) << i;
+    if (i % 300 == 0) {
+      ASSERT_NO_FATAL_FAILURE(move_slots()) << i;
+    }
     cold_.values->visit([&](const StoredValue& one) {
       if (one.is_block) kinds.insert(LeafType::of(one).kind);
     });
