@@ -4,6 +4,7 @@
 #include <initializer_list>
 
 #include "cli/common/flags.h"
+#include "coterie/base/result.h"
 
 namespace coterie::cli {
 
