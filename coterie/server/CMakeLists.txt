@@ -22,7 +22,8 @@ coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_lo
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
 pkg_check_modules(RE2 REQUIRED re2)
-set_source_files_properties(state/search/dot_product.cc PROPERTIES COMPILE_OPTIONS -O3 SKIP_PRECOMPILE_HEADERS ON)  # for vectorization
+# For vectorization. Where a fuzzer's instrumentation prevents it, clang need not complain.
+set_source_files_properties(state/search/dot_product.cc PROPERTIES COMPILE_OPTIONS "-O3;$<$<CXX_COMPILER_ID:Clang>:-Wno-pass-failed>" SKIP_PRECOMPILE_HEADERS ON)
 set_source_files_properties(state/rdb/vector_graph.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)  # rare, but it can run for minutes
 coterie_module(state DIR server/state UNITY NO_CATCH HEADERS state WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script coterie_hashing)
 target_link_libraries(coterie_state PRIVATE ${RE2_LINK_LIBRARIES})  # without its -pthread, which the precompiled header lacks
