@@ -57,6 +57,9 @@ TEST(Tidy, EveryPromiseHasItsTests) {
 }
 
 TEST(Tidy, EverySourceIsBuilt) {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  GTEST_SKIP() << "a build with a sanitizer leaves some tests out";
+#endif
   std::string commands = read_text(build_path("compile_commands.json"));
   ASSERT_FALSE(commands.empty());
   // In a unity build, generated sources include ours, or come with a list of them.

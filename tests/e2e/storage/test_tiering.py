@@ -11,7 +11,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest, long_test, wait_until
+from harness import BINARY, PATIENCE_S, SANITIZER, ClusterTest, long_test, wait_until
 
 MIB = 1 << 20
 LIMITED = ["prlimit", f"--data={160 * MIB}"]
@@ -61,7 +61,8 @@ class Tiering(ClusterTest):
         self.assertEqual([key for key in keys if client.get(key) != value(key, size)], [])
 
     def coterie(self, *words):
-        done = subprocess.run([*LIMITED, BINARY, *map(str, words)], capture_output=True, text=True)
+        limit = [] if SANITIZER else LIMITED  # a sanitizer needs an unlimited address space
+        done = subprocess.run([*limit, BINARY, *map(str, words)], capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
 
     @long_test
