@@ -30,6 +30,7 @@ storage_bug(tiering-compressed-too-early Tiering.ValuesAreCompressedOnceOlderVer
 storage_bug(tiering-changed-blocks-stay StoredState.BlocksAreStoredWhileOneCommandChangesThem)
 storage_bug(tiering-journal-fills-memory StoredState.EarlierValuesWaitForTheirFeedOnTheDisk)
 storage_bug(tiering-load-evicts-nothing StoredState.ALoadEvictsWhatTheSameCommandHasRead)
+storage_bug(tiering-queues-read-ahead-unbounded BlockCosts.PopsFromManyQueuesReadAheadWithinTheLimit)
 storage_bug(tiering-rewrites-never-wait NearlyFullDisk.TrimmingWaitsUntilOldCopiesAreFreed)
 storage_bug(tiering-rewrites-unlimited NearlyFullDisk.WhatCannotFitIsRefusedAndKeysCanStillBeDeleted)
 storage_bug(tiering-trim-reads-backlog StoredState.TrimmingPassesOverTheBacklog)
