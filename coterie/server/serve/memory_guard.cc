@@ -33,7 +33,11 @@ void lower(Number& limit, uint64_t bytes) {
 // A ulimit counts all of a stack, usually 8 MiB, and on a slow disk each group gets a thread. Commands
 // and scripts run only on the first thread, whose stack stays as it is.
 void give_new_threads_small_stacks() {
+#ifdef __SANITIZE_THREAD__
+  constexpr size_t stack_bytes = 4u << 20;  // the sanitizer keeps its state for the thread there
+#else
   constexpr size_t stack_bytes = 512u << 10;  // thread-local variables take about 150 KiB of it
+#endif
   pthread_attr_t attributes;
   if (::pthread_getattr_default_np(&attributes) != 0) return;
   ::pthread_attr_setstacksize(&attributes, stack_bytes);
