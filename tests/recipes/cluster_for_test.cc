@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include "coterie/base/system_call.h"
+#include "coterie/base/test_golden.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/redis_link.h"
 #include "tests/main/ports.h"
@@ -94,7 +95,8 @@ void ClusterForTest::await_ready(int node) const {
     const auto view = client::ask_node(url(node), test_patience);
     return view ? view->ready : view.error().message.find("NOAUTH") != std::string::npos;
   })) << "node "
-      << node << " did not become ready";
+      << node << " did not become ready. Its log:\n"
+      << file_text(fmt::format("{}/{}.log", folder_, node));
 }
 
 void ClusterForTest::start(int node) {
