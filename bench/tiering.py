@@ -1,4 +1,4 @@
-"""One node that holds more data than its memory. All values differ, and the node's reads pass the page cache by.
+"""One node that holds more data than its memory. All values differ, none is compressed, and the node's reads bypass the page cache.
 
 cold: loads the data, kills the node and waits until it serves. Then it reads at random, in turn with Kvrocks and fio if they are installed, and
 measures p99 of hot reads beside that load, and beside as many hot reads. Use --limited-by with a cgroup, or Kvrocks reads from the page cache.
@@ -53,7 +53,7 @@ def limited(options: argparse.Namespace, name: str, mebibytes: int = 0) -> list[
 
 @contextlib.contextmanager
 def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: int = VALUE_BYTES) -> Iterator[Cluster]:
-    with contextlib.closing(Cluster(1, ["--tiering", tiering, *([] if size == VALUE_BYTES else ["--snapshot-compression", "no"])])) as cluster:
+    with contextlib.closing(Cluster(1, ["--tiering", tiering, "--snapshot-compression", "no"])) as cluster:
         cluster[1].started_by = limited(options, "coterie") if tiering == "yes" else limited(options, "plain", 16 << 10)  # a cgroup costs time, too
         try:
             fill(cluster.start()[1].resp_port, keys, size)
