@@ -8,8 +8,8 @@ import unittest
 from harness import ClusterTest
 
 RUNNER = os.environ.get("COTERIE_REDIS_SUITE")
-# Each has a test that compares the client's clock with log time, and so fails in some runs.
-RACING = {"unit/expire", "unit/type/stream-cgroups"}
+# Each has a test that fails in some runs. It compares the client's clock with log time, or publishes without waiting for the reply to UNSUBSCRIBE.
+RACING = {"unit/expire", "unit/type/stream-cgroups", "unit/pubsub"}
 
 
 def passed_by_file(table):
