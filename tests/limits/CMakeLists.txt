@@ -8,6 +8,7 @@ coterie_test_helper(synopsis)
 # They ask the server's allocator, which a sanitizer would replace.
 if(NOT COTERIE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  coterie_test(allocator_test HEADERS node SOURCES allocator_test.cc USES coterie_serve PkgConfig::JEMALLOC TIMEOUT 60)
   coterie_test(estimate_test HEADERS state SOURCES estimate_test.cc USES coterie_state PkgConfig::JEMALLOC)
   coterie_test(cold_sweep_test HEADERS state SOURCES cold_sweep_test.cc wide_requests.cc USES synopsis PkgConfig::JEMALLOC LABELS slow)
   add_executable(print_wide_requests print_wide_requests.cc wide_requests.cc)

@@ -57,6 +57,14 @@ bool unmap_run(extent_hooks_t* own, void* run, size_t bytes, bool committed, uns
   return !runs->give_back(run, bytes);
 }
 
+// False: the two runs may be joined. jemalloc 5.3.0 asks while it holds the lock of its free runs. Its own
+// hook answers the same, but first sets up the thread's cache, which needs that lock. So a thread that has
+// only ever freed memory would wait for itself, and all other threads for it.
+bool join_runs(extent_hooks_t* /*own*/, void* /*first*/, size_t /*first_bytes*/, void* /*second*/,
+               size_t /*second_bytes*/, bool /*committed*/, unsigned /*arena*/) {
+  return false;
+}
+
 void install_page_hooks() {
   static extent_hooks_t hooks;
   if (usual_hooks != nullptr) return;
@@ -65,6 +73,7 @@ void install_page_hooks() {
   hooks = *usual_hooks;
   hooks.alloc = map_run;
   hooks.dalloc = unmap_run;
+  hooks.merge = join_runs;
   // Unless it can read that the system overcommits, jemalloc would give each free run a mapping of its own.
   hooks.decommit = nullptr;
   for (unsigned arena = 0; arena < ask_jemalloc<unsigned>("opt.narenas"); ++arena)
