@@ -28,7 +28,10 @@ Words counting(const std::string& rounds, const std::string& second = "{a}second
 
 class ScriptCluster : public testing::ShardedProcesses {
  public:
-  explicit ScriptCluster(bool sharded, uint64_t seed = 1) : ShardedProcesses(3, seed) {
+  explicit ScriptCluster(bool sharded, uint64_t seed = 1, Duration request_timeout = seconds(3))
+      : ShardedProcesses(3, seed, nullptr, [&](node::NodeOptions& options) {
+          options.replica.request_timeout = request_timeout;
+        }) {
     configure("script-steps-at-once", "10000");
     configure("script-steps-max", "400000000");
     if (!sharded) return;
@@ -40,22 +43,22 @@ class ScriptCluster : public testing::ShardedProcesses {
     EXPECT_EQ(reply_to(send(*state::command_by_number(state::number::configure), {name, value})),
               "+OK\r\n");
   }
-  // Both go through node 1, on one connection, and return the number of the request.
-  size_t send(const state::CommandDefinition& command, const Words& words) {
+  // Both use one connection for each node, and return the number of the request.
+  size_t send(const state::CommandDefinition& command, const Words& words, uint64_t id = 1) {
     const size_t number = replies_.size();
     replies_.emplace_back();
-    simulation.poke(NodeId(1), [this, &command, words, number] {
+    simulation.poke(NodeId(id), [this, &command, words, number, id] {
       const std::vector<std::string_view> args(words.begin(), words.end());
-      Router& router = at(1).node->router();
+      Router& router = at(id).node->router();
       const node::Ticket ticket = command.kind == state::CommandClass::read
                                       ? router.read({2}, command, 0, args, false, {})
                                       : router.write({2}, command, 0, args, {});
-      at(1).waiting[ticket] = [this, number](const std::string& text) { replies_[number] = text; };
+      at(id).waiting[ticket] = [this, number](const std::string& text) { replies_[number] = text; };
     });
     return number;
   }
-  size_t send(const Words& words) {
-    return send(*state::find_command(words[0]), {words.begin() + 1, words.end()});
+  size_t send(const Words& words, uint64_t id = 1) {
+    return send(*state::find_command(words[0]), {words.begin() + 1, words.end()}, id);
   }
   size_t send_transaction(const std::vector<Words>& commands) {
     PayloadBuilder all;
@@ -133,6 +136,24 @@ TEST(ScriptKill, ALongScriptRunsOnceAndInItsPlace) {
     EXPECT_EQ(cluster.count("{a}first"), ":2\r\n");
     cluster.expect_calm();
   }
+}
+
+// The leader holds writes back during the dry run, which here outlasts the request timeout.
+TEST(ScriptKill, TransactionsAcrossGroupsWaitForALongScript) {
+  constexpr Duration request_timeout = milliseconds(250);
+  ScriptCluster cluster(true, 1, request_timeout);
+  const size_t script = cluster.send(counting("1e18"));
+  ASSERT_TRUE(cluster.until([&] { return cluster.at(1).scripts.obstacle() != nullptr; }));
+  std::vector<size_t> waiting;
+  for (const uint64_t id : {2, 3}) {
+    const std::string name = std::to_string(id);
+    waiting.push_back(cluster.send(
+        {"eval", "return redis.call('incr', KEYS[1])", "2", "{a}" + name, "{b}" + name}, id));
+  }
+  cluster.simulation.run_for(request_timeout + milliseconds(50));
+  cluster.kill_when_long();
+  EXPECT_THAT(cluster.reply_to(script), StartsWith("-ERR Script killed"));
+  for (const size_t request : waiting) EXPECT_EQ(cluster.reply_to(request), ":1\r\n");
 }
 
 TEST(ScriptKill, TheRestOfATransactionGoesOn) {

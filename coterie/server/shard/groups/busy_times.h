@@ -15,7 +15,7 @@ class BusyTimes {
   void on_sign(NodeId peer, Instant now, Duration gap_max) {
     for (const NodeId node : {peer, NodeId()}) count_for(node, now, gap_max);
   }
-  // Only for that node: its transactions are not given up, but requests get no more time.
+  // For a node, its transactions are not given up. For 0, requests get more time.
   void count_for(NodeId node, Instant now, Duration gap_max) {
     Tally& tally = tallies_.try_emplace(node, Tally{now}).first->second;
     if (now - tally.last_sign <= gap_max) tally.total = tally.total + (now - tally.last_sign);

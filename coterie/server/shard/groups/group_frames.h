@@ -70,7 +70,7 @@ struct TopicMessage {
   uint8_t topic = 0;
   Payload bytes = {};
 };
-// From a leader whose writes wait for a follower. Links take it as they take a node::Busy.
+// From a leader that holds writes back, as for a follower or a long script. It counts like a node::Busy.
 struct WritesHeld {};
 
 // Which states of a replica may answer a stale read.

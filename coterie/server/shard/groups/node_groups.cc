@@ -461,7 +461,7 @@ void NodeGroups::deliver_to_link(Received&& received, Now now) {
   } else if (auto* reply = std::get_if<FollowerReply>(&received.message)) {
     link->on_follower_reply(received.from, std::move(*reply), now);
   } else if (std::holds_alternative<WritesHeld>(received.message)) {
-    link->on_peer_busy(received.from, now);
+    excuses_.on_writes_held(*link, received.from, now);
   }
 }
 

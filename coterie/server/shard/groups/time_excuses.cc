@@ -54,6 +54,12 @@ void TimeExcuses::on_peer_busy(NodeId peer) {
   busy_.on_sign(peer, now.monotonic, control_.election_timeout());
 }
 
+// A transaction that waits for that group keeps its locks in others, so all requests get more time.
+void TimeExcuses::on_writes_held(GroupLink& link, NodeId leader, Now now) {
+  link.on_peer_busy(leader, now);
+  busy_.count_for(NodeId(), now.monotonic, control_.election_timeout());
+}
+
 void TimeExcuses::on_slow_link(NodeId peer) {
   const Now now = world_.now();
   for (const auto& [group, link] : links_) link->on_slow_link(peer, now);

@@ -25,6 +25,7 @@ class TimeExcuses {
   void tell_of_work();
 
   void on_peer_busy(NodeId peer);
+  void on_writes_held(GroupLink& link, NodeId leader, Now now);
   void on_slow_link(NodeId peer);
   void excuse_own_work(Now now);  // at both ends of each turn
   Duration work_of_turn() const { return world_.long_work() - own_work_; }  // not excused yet
