@@ -138,6 +138,19 @@ TEST(ScriptKill, ALongScriptRunsOnceAndInItsPlace) {
   }
 }
 
+// Apply passes over the write, since it stands behind the script in the node's session.
+TEST(ScriptKill, AWriteBehindALongScriptIsSentAgainAtOnce) {
+  for (const bool sharded : {false, true}) {
+    ScriptCluster cluster(sharded);
+    cluster.run(counting("1"));  // a new script would first wait for the control group
+    const Instant began = cluster.simulation.now();
+    const size_t script = cluster.send(counting("3e6"));
+    EXPECT_EQ(cluster.run({"incr", "{a}first"}), ":3\r\n");
+    EXPECT_EQ(cluster.reply_to(script), ":2\r\n");
+    EXPECT_LT(cluster.simulation.now() - began, node::SessionOptions().resend_interval / 2);
+  }
+}
+
 // The leader holds writes back during the dry run, which here outlasts the request timeout.
 TEST(ScriptKill, TransactionsAcrossGroupsWaitForALongScript) {
   constexpr Duration request_timeout = milliseconds(250);

@@ -144,6 +144,7 @@ bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& req
   std::vector<uint64_t> cancelled;
   for (LinkRequest& request : requests) {
     if (auto* blocks = std::get_if<Blocks>(&request)) {
+      stream.pass = blocks->pass;
       replica_->on_forward(from, {id_, blocks->pass, std::move(blocks->blocks)});
     } else if (auto* read = std::get_if<RemoteRead>(&request)) {
       if (!start_read(from, stream, std::move(*read))) return false;
@@ -386,8 +387,12 @@ void GroupService::applied(const state::State& state, const state::ApplyEffects&
       if (opened.session != stream.told.session) stream.told = {opened.session};
       add_event(stream, opened);
     }
-    if (const auto session = state.session(stream.told.session); session && session->replies_full)
-      tell_progress(stream);  // the next entry may hide that
+    const auto session = state.session(stream.told.session);
+    if (!session) continue;
+    if (session->replies_full) tell_progress(stream);  // the next entry may hide that
+    // Apply has passed over what stood behind the long script.
+    if (effects.verdict_for == stream.told.session)
+      add_event(stream, GapRefused{effects.verdict_for, stream.pass, session->last_applied + 1});
   }
 }
 

@@ -74,6 +74,7 @@ class GroupService final : public node::RemoteSessions {
     Instant heard_at;
     std::optional<ReplicaId> replica = {};  // none: it is not attached yet
     Advanced told = {};                     // also names the session
+    uint64_t pass = 0;                      // of its last blocks
     std::deque<LinkEvent> events = {};      // that are not in `end` yet
     uint64_t event_bytes = 0;
     uint64_t notice_bytes = 0;  // of those
