@@ -278,7 +278,7 @@ class Faults(ClusterTest):
         scene = Scene(self.client)
         scene.healthy()
         wait_until(lambda: self.prometheus.values("count(coterie_breakers_open == 1)") == ["3"], "the healthy work to be counted")
-        self.assertEqual(self.prometheus.firing().keys() & set(alerts), set())
+        self.silent(*alerts)  # an earlier count may have seen the old jobs before their worker
         scene.stuck()
         self.fires(*alerts)
         scene.mend()
