@@ -1,7 +1,7 @@
 # Coterie is three programs (cli/), built from modules. A module is a folder with one library target and, beside its sources, its
 # tests; which module may enter which is said in coterie/LAYERS and checked by a test.
 cmake_minimum_required(VERSION 3.25)
-project(coterie VERSION 0.5.0 LANGUAGES CXX C)
+project(coterie VERSION 0.6.0 LANGUAGES CXX C)
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "Coterie builds and runs only on Linux: use a virtual machine or a container with Debian")
 endif()

@@ -4,7 +4,7 @@
 name: coterie
 
 x-program: &program
-  image: ${COTERIE_IMAGE:-localhost/coterie:0.5.0}
+  image: ${COTERIE_IMAGE:-localhost/coterie:0.6.0}
   secrets: [password]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

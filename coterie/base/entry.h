@@ -33,7 +33,7 @@ enum class EntryKind : uint16_t {
 // is a new level. This program knows the levels up to feature_level_known and applies each as the
 // version did that brought it; what they are is listed in docs/formats/entry.md. An entry of a
 // higher level is refused.
-inline constexpr uint16_t feature_level_known = 18;
+inline constexpr uint16_t feature_level_known = 19;
 
 inline constexpr size_t entry_header_bytes = 40;
 inline constexpr size_t entry_bytes_max = 48u << 20;

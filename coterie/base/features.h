@@ -149,6 +149,24 @@ enum class Feature : uint16_t {
   standbys = 18,
   ordered_vector_sets =
       18,  // a script pays for what VRANGE and VINFO answer, not for the whole set
+
+  charged_indexing = 19,  // indexes draw on a request's memory, and on a script's steps
+  charged_work = 19,      // so does other work behind a command
+  exact_search = 19,      // corrections to queries, folding, sorting and scores
+  bounded_outboxes = 19,
+  bounded_locks = 19,
+  exact_watches = 19,  // EXEC is null only if somebody wrote a watched key
+  cluster_safeguards = 19,
+  configured_logins = 19,
+  guarded_imports = 19,
+  revoking_restores = 19,
+  automatic_time_resets = 19,
+  cluster_pauses = 19,
+  once_commands = 19,  // ONCE remembers which command had a number
+  stateless_libraries = 19,
+  redis_8_results = 19,
+  erased_names = 19,
+  lone_lost_values = 19,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

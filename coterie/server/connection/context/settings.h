@@ -149,7 +149,7 @@ struct Settings {
   std::string sentinel_name = "mymaster";
   // A node that has known no leader for this long says that the primary is down.
   Duration election_patience = seconds(2);
-  std::string version = "0.5.0";
+  std::string version = "0.6.0";
   std::string build{};                  // how the program was compiled, for INFO; empty: not known
   std::string redis_version = "7.4.0";  // that HELLO and INFO report
   std::string listen;               // the address that clients connect to, for CLIENT LIST and INFO
