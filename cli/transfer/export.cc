@@ -12,6 +12,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/target.h"
 
@@ -64,7 +65,8 @@ ExportFlags::ExportFlags(Flags& flags) {
   flags.choice("--modules", {"none", "json"}, modules,
                "json: that server has the JSON module. Other modules make no difference");
   flags.on("--dry-run", dry_run, "name what would be left out or changed, and write nothing");
-  flags.on("--force", force, "write the file even if data must be left out or changed");
+  flags.on("--accept-loss,--force", force,
+           "write the file even if data must be left out or changed");
   flags.on("--replace", replace, "replace the file if it exists");
   flags.number("--patience", "SECONDS", patience_s,
                "how long to keep trying when the cluster is busy or stops answering");
@@ -118,9 +120,9 @@ void print_export_text(const exporter::Report& report) {
   for (const RemarkHeading& heading : remark_headings) {
     for (const state::rdb::Remark& remark : report.manifest.remarks) {
       if (remark.kind != heading.kind) continue;
-      importer::Finding found{remark.count, remark.names};
-      found.examples.resize(std::min(remark.names.size(), importer::Finding::examples_max));
-      row(heading.text, importer::describe({remark.what, found}));
+      Finding found{remark.count, remark.names};
+      found.examples.resize(std::min(remark.names.size(), Finding::examples_max));
+      row(heading.text, describe({remark.what, found}));
     }
   }
 }
@@ -166,10 +168,9 @@ int export_data(Arguments arguments) {
   cluster.json() ? print_export_json(*report, result) : print_export_text(*report);
   if (!is_refused) return exit_done;
   std::fflush(stdout);
-  fmt::print(stderr,
-             "{}: {} cannot take all data as they are, so no file was written. To accept that, "
-             "add --force\n",
-             export_name, given.target);
+  fmt::print(
+      stderr, "{}: {}\n", export_name,
+      refusal_of_loss(given.target + " cannot take all data as they are, so no file was written"));
   return exit_no;
 }
 

@@ -77,7 +77,7 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.on("--replace", replace, "delete all keys and functions of the target first");
   flags.on("--merge", merge, "keep the target's keys, except those whose names the source has");
   flags.on(
-      "--force", force,
+      "--accept-loss,--force", force,
       "leave out what cannot be imported, and go on when a command fails or the data may not fit");
   flags.choice("--compare", {"end", "early", "never"}, compare,
                "when both sides are compared; early: before following, for a short switch");
@@ -160,7 +160,7 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
   return options;
 }
 
-boost::json::array findings_as_json(const importer::Findings& findings) {
+boost::json::array findings_as_json(const Findings& findings) {
   boost::json::array all;
   for (const auto& [what, found] : findings) {
     all.push_back(boost::json::object{{"what", what},
@@ -226,7 +226,7 @@ void print_import_text(const importer::Report& report, bool dry_run) {
   }
   if (report.expired > 0) row("skipped", fmt::format("{} keys that had expired", report.expired));
   for (const auto& finding : report.left_out)
-    row(written ? "left out" : "cannot take", importer::describe(finding));
+    row(written ? "left out" : "cannot take", describe(finding));
   if (written && report.method == "psync")
     row("followed", fmt::format("{} commands", report.commands));
   if (report.method == "aof")
@@ -242,13 +242,13 @@ void print_import_text(const importer::Report& report, bool dry_run) {
   if (!written) return;
   if (!report.comparison && report.method == "aof") return;  // only a snapshot can be compared
   if (!report.comparison) return row("not compared", "because of --compare never");
-  if (const importer::Finding& again = report.comparison->copied_again; again.count > 0)
-    row("copied again", importer::describe({"keys that differed at first", again}));
-  const importer::Findings& differences = report.comparison->differences;
+  if (const Finding& again = report.comparison->copied_again; again.count > 0)
+    row("copied again", describe({"keys that differed at first", again}));
+  const Findings& differences = report.comparison->differences;
   row("compared", fmt::format("{} keys{}: {}", report.comparison->keys,
                               report.method == "aof" ? " before the replay" : "",
                               differences.empty() ? "no differences" : "THE TWO SIDES DIFFER"));
-  for (const auto& finding : differences) row("different", importer::describe(finding));
+  for (const auto& finding : differences) row("different", describe(finding));
 }
 
 }  // namespace

@@ -108,11 +108,7 @@ void add_to_report(std::span<const FullCopy> copies, Report& report) {
     report.estimated_bytes += survey.bytes;
     report.storable_bytes += survey.storable_bytes;
     modules.insert(survey.modules.begin(), survey.modules.end());
-    for (const auto& [what, found] : survey.obstacles) {
-      Finding& all = report.left_out[what];
-      all.count += found.count;
-      if (all.examples.empty()) all.examples = found.examples;
-    }
+    for (const auto& [what, found] : survey.obstacles) report.left_out[what].add(found);
   }
   if (modules.empty() || report.full_copies > 0) return;
   report.notes.push_back(fmt::format(

@@ -6,13 +6,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "coterie/base/result.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/base/time.h"
 #include "coterie/client/redis_url.h"
 
@@ -39,18 +39,6 @@ struct Options {
   std::function<void(const std::string&)> say = [](const std::string&) {};
   std::function<void(const std::function<std::string()>&)> progress = [](const auto&) {};
 };
-
-// Things of one kind, such as keys of a type that Coterie lacks.
-struct Finding {
-  static constexpr size_t examples_max = 5;
-
-  void add(std::string_view key, uint64_t db);
-
-  uint64_t count = 0;
-  std::vector<std::string> examples;  // fit to be shown
-};
-using Findings = std::map<std::string, Finding>;  // by what they are
-std::string describe(const Findings::value_type& finding);
 
 struct Comparison {
   uint64_t keys = 0;

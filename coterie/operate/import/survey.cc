@@ -5,9 +5,7 @@
 #include <optional>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include "coterie/base/text/readable.h"
 #include "coterie/operate/import/values.h"
 #include "coterie/server/state/data/scripts.h"
 
@@ -38,20 +36,6 @@ bool survey_key(const RdbItem& item, const Examination& found, int64_t expired_m
 }
 
 }  // namespace
-
-void Finding::add(std::string_view key, uint64_t db) {
-  ++count;
-  if (examples.size() == examples_max) return;
-  examples.push_back(fmt::format("'{}'", readable(key, 80)));
-  if (db != 0) examples.back() += fmt::format(" in database {}", db);
-}
-
-std::string describe(const Findings::value_type& finding) {
-  const auto& [what, found] = finding;
-  if (found.examples.empty()) return fmt::format("{}: {}", what, found.count);
-  return fmt::format("{}: {} ({}{})", what, found.count, fmt::join(found.examples, ", "),
-                     found.count > found.examples.size() ? ", ..." : "");
-}
 
 std::string mebibytes(uint64_t bytes) {
   return fmt::format("{:.1f} MiB", static_cast<double>(bytes) / (1 << 20));
