@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/secret_arguments.h"
 #include "coterie/os/child.h"
 #include "coterie/os/own_files.h"
 
@@ -21,6 +22,10 @@ namespace {
 int replace_process(const std::string& program, std::vector<std::string> words,
                     Arguments arguments) {
   words.insert(words.end(), arguments.begin(), arguments.end());
+  for (const std::string& variable : move_secrets_to_environment(words)) {
+    const size_t sign = variable.find('=');
+    ::setenv(variable.substr(0, sign).c_str(), &variable[sign + 1], 1);
+  }
   ::execv(program.c_str(), os::exec_pointers(words).data());
   fmt::print(stderr, "coterie: {} cannot be started: {}\n", program, std::strerror(errno));
   return exit_software;

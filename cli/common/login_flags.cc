@@ -44,7 +44,7 @@ Result<void> add_tls_files(client::RedisUrl& url, const GivenLogin& given) {
 LoginFlags::LoginFlags(Flags& flags) {
   flags.text("--user", "NAME", user, "log in as this user");
   flags.text("--password-file", "FILE", password_file,
-             "a file whose first line is the password; unlike a URL, it is not visible in ps");
+             "a file whose first line is the password; unlike a URL, ps never shows it");
   flags.text("--cacert", "FILE", ca_file,
              "for TLS: the authorities to trust, instead of those of the system");
   flags.text("--cert", "FILE", cert_file, "for TLS: the certificate to show to the server");

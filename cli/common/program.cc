@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/secret_arguments.h"
 #include "coterie/os/own_files.h"
 
 namespace coterie::cli {
@@ -50,10 +51,10 @@ void end_at_once_on_signals() {
 }
 
 int run_program(int count, char** words, int (*run)(Arguments)) {
+  const std::vector<std::string> arguments = take_arguments(count, words);
   fill_standard_streams();
   // The system's other name services are modules for its own C library, not for the bundled one.
   if (os::runs_from_tarball()) ::__nss_configure_lookup("hosts", "files dns");
-  const std::vector<std::string> arguments(words + 1, words + count);
   return with_output_written(run(arguments));
 }
 

@@ -14,6 +14,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/login_flags.h"
+#include "cli/common/secret_arguments.h"
 #include "cli/common/terminal.h"
 #include "cli/local/link_journal.h"
 #include "cli/local/up_security.h"
@@ -156,9 +157,12 @@ void Supervisor::start(size_t child) {
   one.start_at = Instant::never();
   one.started = os::monotonic_now();
   one.answered = false;
+  std::vector<std::string> arguments = arguments_of(child);
+  const std::vector<std::string> secrets = move_secrets_to_environment(arguments);
   const Result<os::ProcessId> process = os::spawn({.program = options_.program,
-                                                   .arguments = arguments_of(child),
+                                                   .arguments = arguments,
                                                    .output = folder_.log_of(child + 1),
+                                                   .environment = secrets,
                                                    .dies_with_parent = options_.nodes_die_with_us});
   if (process) {
     one.process = *process;

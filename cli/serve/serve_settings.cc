@@ -127,7 +127,7 @@ constexpr ServeSetting serve_setting_rows[] = {
      "serve many clients with one system call, where the kernel allows io_uring"},
 
     {"requirepass", &ServeSettings::requirepass, "PASSWORD",
-     "the password that clients must send with AUTH (visible in ps: prefer a file)",
+     "the password that clients must send with AUTH (ps shows it for a moment: prefer a file)",
      "Passwords and users"},
     {"requirepass-file", &ServeSettings::requirepass_file, "FILE",
      "a file whose first line is that password"},
@@ -162,7 +162,7 @@ constexpr ServeSetting serve_setting_rows[] = {
      "the certificate and its chain (PEM); with it, --listen and --http speak TLS"},
     {"tls-key-file", &ServeSettings::tls_key_file, "FILE", "the private key of that certificate"},
     {"tls-key-file-pass", &ServeSettings::tls_key_file_pass, "PASSWORD",
-     "the password of that key, if it is encrypted (visible in ps: prefer --config)"},
+     "the password of that key, if it is encrypted (ps shows it for a moment: prefer --config)"},
     {"tls-ca-cert-file", &ServeSettings::tls_ca_cert_file, "FILE",
      "the authorities that sign the clients' certificates"},
     {"tls-auth-clients", &ServeSettings::tls_auth_clients, "yes|no|optional",
