@@ -147,7 +147,7 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"jwt-clock-leeway", &ServeSettings::jwt_clock_leeway, "TIME",
      "how long before its start time (nbf) a token is accepted"},
     {"http-auth", &ServeSettings::http_auth, "auto|yes",
-     "whether /status.json needs a login: once ACL closes it to the default user, or always"},
+     "whether /status.json needs a login: when clients need one for COTERIE STATUS, or always"},
     {"key-browser", &ServeSettings::key_browser, "no|local|yes",
      "who may read keys in the console: nobody, browsers on this machine, or users who log in"},
     {"failed-login-rate-per-address", &ServeSettings::failed_login_rate_per_address, "N",

@@ -129,7 +129,7 @@ Result<void> parse_tls(const ServeSettings& settings, server::ServeOptions& opti
 
 bool http_is_protected(const server::ServeOptions& options) {
   if (!options.tls_port || options.tls_port->accepts_plaintext) return false;
-  return options.http_auth ||
+  return options.http_auth || !options.password.empty() ||
          options.tls_port->client_certificates == tls::ClientCertificates::required;
 }
 

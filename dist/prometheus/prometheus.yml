@@ -11,10 +11,11 @@ scrape_configs:
   - job_name: coterie
     static_configs:
       - targets: ["127.0.0.1:7479", "127.0.0.1:7480", "127.0.0.1:7481"]
-    # For nodes with TLS and users:
+    # For nodes with TLS:
     #scheme: https
     #tls_config:
     #  ca_file: ca.crt
+    # For nodes with a password or users:
     #basic_auth:
     #  username: prometheus
     #  password_file: password

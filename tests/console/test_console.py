@@ -375,14 +375,16 @@ class Console(ClusterTest):
         self.shows("#figures", "behind " + MARKUP[:8])
 
     def test_users_see_what_they_may(self):
-        node = self.cluster(1, ["--requirepass", "secret"])[1]
-        admin = node.client(password="secret")
+        node = self.cluster(1)[1]
+        node.client().execute_command("ACL SETUSER admin on >secret ~* +@all")
+        admin = node.client(username="admin", password="secret")
+        admin.execute_command("ACL SETUSER default -slowlog")
         admin.config_set("slowlog-log-slower-than", 0)
         admin.set("private-key", "v")
         self.open(node)
         self.shows("#slow-note", "Arguments are shown only to users who may run SLOWLOG GET. Log in")
         self.assertNotIn("private-key", self.text("body"))
-        self.open(node, "default:secret@", "/console-login")
+        self.open(node, "admin:secret@", "/console-login")
         self.shows("#slow", "SET private-key v")
 
         for rules in ("watcher on >w +coterie|status", "default resetpass >secret"):

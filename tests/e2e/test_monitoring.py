@@ -106,9 +106,9 @@ class Logins(ClusterTest):
         self.assertFalse(self.shows_arguments(get(node, "/console.json", basic("watcher", "w"))[1]))
         self.assertTrue(self.shows_arguments(get(node, "/console.json", basic("expert", "e"))[1]))
 
-    def test_with_requirepass_the_status_is_open_and_the_arguments_are_not(self):
+    def test_with_requirepass_the_console_needs_the_password(self):
         node = self.start("--requirepass", "secret")
-        self.assertFalse(self.shows_arguments(get(node, "/console.json")[1]))
+        self.assertEqual(get(node, "/console.json")[0], 401)
         self.assertEqual(request(node, "GET", "/console-login")[0], 401)
         self.assertEqual(request(node, "GET", "/console-login", Authorization=basic("default", "secret"))[0], 303)
         self.assertEqual(get(node, "/console.json", basic("default", "wrong"))[0], 401)

@@ -42,11 +42,10 @@ bool HttpLogins::may_run(const state::Account& account, std::string_view command
       .allowed();
 }
 
-// The password of --requirepass is not among the user's rules, and does not protect the status.
 bool HttpLogins::is_open(std::string_view remote) const {
   if (always_ || logins_.users_pending()) return false;
   const state::Account& anybody = *logins_.users().default_user();
-  if (!anybody.rules.on || !anybody.rules.nopass) return false;
+  if (!anybody.rules.on || !logins_.default_has_no_password()) return false;
   if (!tenants_.allows_source(remote, anybody.name)) return false;
   return anybody.unrestricted() || may_run(anybody, status_command);
 }

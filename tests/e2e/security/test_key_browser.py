@@ -63,7 +63,6 @@ class Access(BrowserTest):
         cluster = self.cluster(1, [*LOCAL, "--requirepass", "password"], start=False)
         self.node = wait_for_users(cluster.start()[1], login=basic("default", "password"))
         self.node.client(password="password").set("a:1", SECRET)
-        self.assertEqual(get(self.node, "/status.json")[0], 200)
         self.assertEqual(self.statuses() + self.statuses(login=basic("default", "wrong")), [401] * 6)
         self.assertEqual(self.statuses(login=basic("default", "password")), [200] * 3)
 

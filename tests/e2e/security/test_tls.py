@@ -114,7 +114,7 @@ class TlsTest(ClusterTest):
     def test_http_may_be_exposed_if_it_is_encrypted_and_asks_who_calls(self):
         exposed = ["--http", "0.0.0.0:7479", *self.server.flags()]  # only checked: nothing listens
         self.assertEqual(self.check_config(*exposed, *self.trusting), (0, ""))
-        self.assertEqual(self.check_config(*exposed, "--http-auth", "yes", "--requirepass", "secret"), (0, ""))
+        self.assertEqual(self.check_config(*exposed, "--requirepass", "secret"), (0, ""))
         self.assertIn("--insecure-network", self.check_config(*exposed)[1])
         self.assertIn("--insecure-network", self.check_config(*exposed, *self.trusting, "--tls-mode", "optional")[1])
 

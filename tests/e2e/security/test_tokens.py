@@ -257,15 +257,11 @@ class Http(TokenTest):
         self.assertEqual(get(node, "/status.json", "Bearer " + token("alice"))[:2], (401, "this user may not connect from this address\n"))
         self.assertIn(429, [get(node, "/status.json", basic("alice", "guess"))[0] for _ in range(20)])
 
-    def test_requirepass_leaves_the_status_open_unless_asked(self):
-        cluster = self.cluster(1, ["--requirepass", "secret"])
-        cluster[1].client(password="secret").execute_command("ACL SETUSER default -flushall")
-        self.assertEqual([get(cluster[1], "/status.json", given)[0] for given in (None, basic("proxy", "its own"))], [200, 200])
-        cluster[1].kill()
-        cluster[1].start("--http-auth", "yes")
-        cluster.wait_ready()
-        wait_until(lambda: get(cluster[1], "/status.json")[0] != 503, "the node to catch up")
-        self.assertEqual([get(cluster[1], "/status.json", given)[0] for given in (None, basic("default", "secret"))], [401, 200])
+    def test_requirepass_closes_all_pages_but_the_health_checks(self):
+        node = self.cluster(1, ["--requirepass", "secret"])[1]
+        for path in ("/status.json", "/metrics", "/console/work.json"):
+            self.assertEqual([get(node, path, given)[0] for given in (None, basic("proxy", "its own"), basic("default", "secret"))], [401, 401, 200])
+        self.assertEqual([get(node, path)[0] for path in ("/healthz", "/readyz")], [200, 200])
 
     def test_strangers_are_not_told_why_a_node_is_not_ready(self):
         node, *others = self.cluster(3, ["--http-auth", "yes", "--requirepass", "secret"]).nodes
@@ -281,7 +277,7 @@ class Http(TokenTest):
         self.assertEqual(wait_until(lambda: get(node, "/status.json", basic("default", "secret")), "an answer")[0], 503)
         node.kill()
         node = cluster[2].start()
-        self.assertEqual(wait_until(lambda: get(node, "/status.json"), "an answer")[0], 200)
+        self.assertEqual(wait_until(lambda: get(node, "/status.json", basic("default", "secret")), "an answer")[0], 200)
 
     def test_a_client_certificate_logs_in(self):
         cluster = self.cluster(1, start=False)
