@@ -111,6 +111,7 @@ TEST(Serve, AnEmptyFileIsTold) {
   const Typed typed = type({"serve", "--config", path, "--check-config"});
   EXPECT_EQ(typed.code, exit_config);
   EXPECT_THAT(typed.error, HasSubstr("empty.toml sets nothing, expected settings such as"));
+  EXPECT_THAT(type({"serve", "--config", path, "--node", "0"}).error, HasSubstr("give --data"));
   std::ofstream{path} << "node = 1\n[cluster]\n#1 = '127.0.0.1:7579'\n";
   const Typed cut_short = type({"serve", "--config", path, "--check-config"});
   EXPECT_EQ(cut_short.code, exit_config);

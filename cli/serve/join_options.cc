@@ -80,8 +80,10 @@ Result<std::vector<client::RedisUrl>> parse_join_urls(const ServeSettings& setti
   COTERIE_TRY(urls, listed_join_urls(settings));
   if (!(settings.join_ca_cert_file + settings.join_cert_file + settings.join_key_file).empty() &&
       !urls.empty() && !urls.front().use_tls)
-    client::warn("the certificates for --join have no effect: write rediss://" +
-                 urls.front().address());
+    return fail(Fault::invalid,
+                "--join would send the password without TLS, although it has certificates: write "
+                "rediss://" +
+                    urls.front().address() + ", or leave out the certificates");
   if (urls.empty()) return urls;
   COTERIE_TRY(path, parse_path("--join-password-file", settings.join_password_file));
   const Result<Password> password = path.empty() ? Password{} : read_password_file(path);

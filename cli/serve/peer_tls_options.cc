@@ -74,6 +74,15 @@ Result<void> parse_peer_tls(const ServeSettings& settings, server::ServeOptions&
     return fail(credentials.error().fault, "TLS between nodes: " + credentials.error().message);
   options.peer_credentials = *std::move(credentials);
   options.peer_tls_optional = mode == "optional";
+  if (options.tls_credentials && settings.insecure_network != "true" &&
+      shares_an_authority(options.peer_credentials->credentials(),
+                          options.tls_credentials->credentials())) {
+    return fail(
+        Fault::invalid,
+        "--tls-ca-cert-file and --tls-peer-ca-cert-file share an authority, so a client whose "
+        "certificate names a node's host could join as that node. Give the nodes an authority of "
+        "their own, or accept that with --insecure-network");
+  }
   return {};
 }
 
@@ -81,12 +90,6 @@ std::vector<std::string> peer_tls_warnings(const server::ServeOptions& options) 
   if (!options.peer_credentials) return {};
   const tls::Credentials& own = options.peer_credentials->credentials();
   std::vector<std::string> warnings;
-  if (options.tls_credentials && shares_an_authority(own, options.tls_credentials->credentials())) {
-    warnings.emplace_back(
-        "--tls-ca-cert-file and --tls-peer-ca-cert-file share an authority, so a client whose "
-        "certificate names a node's host can join as that node. Give the nodes an authority of "
-        "their own");
-  }
   if (!world::node_names(own.chain.front()).empty()) return warnings;
   for (const auto& [node, address] : options.cluster) {
     if (node == options.node || !world::check_member(own.chain.front(), node, address.host))

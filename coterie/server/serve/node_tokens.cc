@@ -72,9 +72,12 @@ void NodeTokens::log_keys() const {
 void NodeTokens::on_reloaded(const Result<void>& reloaded) {
   if (audit_ != nullptr)
     audit_->reloaded("jwt-keys-file", reloaded ? "" : reloaded.error().message);
+  // The change that cannot be read may be the removal of a key.
+  keys_are_in_doubt_ = !reloaded;
   if (!reloaded) {
-    return world_.log(world::LogLevel::warning,
-                      "the old keys for tokens stay in use: " + reloaded.error().message);
+    return world_.log(
+        world::LogLevel::warning,
+        "no token logs in until the file of keys is repaired: " + reloaded.error().message);
   }
   log_keys();
   std::vector<ClientId> revoked;
@@ -119,6 +122,8 @@ void NodeTokens::call_waiting() {
 Result<token::Verified> NodeTokens::verify(std::optional<std::string_view> user,
                                            std::string_view token, TokenBucket& time) const {
   constexpr int64_t debt_max = 20'000;
+  if (keys_are_in_doubt_)
+    return fail(Fault::refused, "this node's --jwt-keys-file is invalid: see its log");
   const int64_t began = thread_microseconds();
   auto verified = token::verify(token, keys_.keys(), expected_, world_.now().wall);
   time.borrow(thread_microseconds() - began, debt_max, world::monotonic_now());

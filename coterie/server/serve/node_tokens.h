@@ -62,6 +62,7 @@ class NodeTokens final : public TokenLogins {
   NodeAudit* audit_;
   Services* services_ = nullptr;
   token::KeyFile keys_;
+  bool keys_are_in_doubt_ = false;  // the file has changed, and cannot be used
   // A quarter of the time, and a millisecond without a break.
   TokenBucket check_time_{{.tokens = 250'000, .per = seconds(1), .burst = 1'000},
                           world::monotonic_now()};

@@ -224,7 +224,8 @@ class PeerTlsTest(ClusterTest):
             (check(of_node(self.other_authority, 1)), 64, "authority that is not trusted"),
             (check(of_node(self.authority, 1, usage="serverAuth")), 64, "lacks clientAuth"),
             (check(by_host, cluster="1=10.0.0.1:7579,2=10.0.0.1:7580"), 0, "also valid for node 2"),
-            (check(by_host, *clients, self.authority.certificate), 0, "share an authority"),
+            (check(by_host, *clients, self.authority.certificate), 64, "share an authority"),
+            (check(by_host, *clients, self.authority.certificate, "--insecure-network"), 0, ""),
         ]:
             self.assertIn(cause, message)
             self.assertEqual(code, expected_code, message)
