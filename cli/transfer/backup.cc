@@ -11,6 +11,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/backup/cluster_source.h"
 #include "coterie/operate/backup/shipper.h"
@@ -25,6 +26,7 @@ constexpr std::string_view backup_command = "coterie backup";
 struct BackupWishes {
   std::string to, without_groups, retain, new_chain_after = "7d", interval = "1s", patience = "30s";
   bool continuous = false, full = false, fast = false, verify = false, change_key = false;
+  bool plaintext = false, accepts_loss = false;
 };
 
 void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
@@ -47,6 +49,10 @@ void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
   flags.on("--verify", wishes.verify, "afterwards restore the chain into memory, to verify it");
   flags.on("--change-key", wishes.change_key,
            "go on with another key, or with none, although that of the last chain is not given");
+  flags.on("--plaintext", wishes.plaintext,
+           "take a backup without a key, although the nodes encrypt their disks");
+  flags.on(accept_loss_flag, wishes.accepts_loss,
+           "begin to back up to the place of another cluster, whose data this one does not have");
   flags.epilogue(
       "Also: coterie backup verify --from PLACE [OPTIONS]   restore into memory, and name what is "
       "damaged\n"
@@ -99,6 +105,8 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
   options.full = wishes.full;
   options.fast = wishes.fast;
   options.may_change_key = wishes.change_key;
+  options.may_be_plaintext = wishes.plaintext;
+  options.may_share_place = wishes.accepts_loss;
   COTERIE_TRY(interval, positive_duration("--interval", wishes.interval));
   COTERIE_TRY(age, positive_duration("--new-chain-after", wishes.new_chain_after));
   COTERIE_TRY(patience, positive_duration("--patience", wishes.patience));

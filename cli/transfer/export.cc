@@ -55,7 +55,7 @@ struct ExportFlags {
 
   std::string to, target, modules = "none";
   uint64_t patience_s = 60;
-  bool dry_run = false, force = false, replace = false;
+  bool dry_run = false, force = false, replace = false, plaintext = false;
 };
 
 ExportFlags::ExportFlags(Flags& flags) {
@@ -67,6 +67,8 @@ ExportFlags::ExportFlags(Flags& flags) {
   flags.on("--dry-run", dry_run, "name what would be left out or changed, and write nothing");
   flags.on("--accept-loss,--force", force,
            "write the file even if data must be left out or changed");
+  flags.on("--plaintext", plaintext,
+           "write the file, which is not encrypted, although the nodes encrypt their disks");
   flags.on("--replace", replace, "replace the file if it exists");
   flags.number("--patience", "SECONDS", patience_s,
                "how long to keep trying when the cluster is busy or stops answering");
@@ -158,6 +160,7 @@ int export_data(Arguments arguments) {
                              .path = given.dry_run ? "" : given.to,
                              .replace = given.replace,
                              .force = given.force,
+                             .may_be_plaintext = given.plaintext,
                              .patience = seconds(static_cast<int64_t>(given.patience_s)),
                              .is_interrupted = [] { return export_is_interrupted != 0; },
                              .progress = show_progress});

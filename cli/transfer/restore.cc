@@ -14,24 +14,26 @@
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
-#include "cli/transfer/restore_warnings.h"
+#include "cli/transfer/restore_losses.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
-#include "coterie/operate/backup/merged_groups.h"
+#include "coterie/operate/backup/later_users.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/os/shell_word.h"
-#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/acl/users.h"
 
 namespace coterie::cli {
 
 namespace {
 
 constexpr std::string_view restore_command = "coterie restore";
-constexpr int64_t restore_clock_tolerance_ms = 5'000;
+constexpr size_t changed_users_shown_max = 20;
 
 struct RestoreWishes {
-  std::string from, data, chain;
+  std::string from, data, chain, users = "both";
+  bool accepts_loss = false, plaintext = false;
   backup::Moment moment;
   uint64_t node = 1;
   std::set<NodeId> nodes;  // empty: the cluster is restored as one group
@@ -39,136 +41,162 @@ struct RestoreWishes {
   std::shared_ptr<const store::Keyring> backup_keys, directory_keys;
 
   bool is_of_the_end() const { return chain.empty() && moment == backup::Moment{}; }
+  bool has_control_group() const { return nodes.empty() || *nodes.begin() == NodeId(node); }
+  backup::UsersFrom users_from() const {
+    using enum backup::UsersFrom;
+    return users == "latest" ? latest : users == "restored" ? restored : both;
+  }
   bool encrypts() const { return directory_keys && directory_keys->current() != 0; }
 };
 
-// Without the state, whose memory may be needed for a later snapshot.
 struct Restored {
   ClusterId cluster;  // the new one; zero: another node has its control group
-  backup::RestoredPoint point;
+  backup::PartHeader snapshot;
+  Index index;
   int64_t until_ms = 0;
   uint64_t keys = 0, digests_compared = 0, tokens_above = 0;
   store::KeyId master_key = 0;
   std::shared_ptr<const state::ShardMap> shards;
-  std::vector<std::string> warnings = {};
-  std::vector<uint64_t> groups = {};  // in this directory, with --nodes
+  std::shared_ptr<const state::Users> users;  // null: no user was ever changed
+  std::vector<backup::ChangedUser> changed_users;
+  std::vector<std::string> warnings;  // the losses that were accepted
+  std::vector<uint64_t> groups;       // in this directory, with --nodes
   bool tiering = false;
 };
-
-Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
-  const state::State& state = replayed.state;
-  return {.cluster = cluster,
-          .point = {replayed.snapshot.cluster,
-                    replayed.snapshot.chain,
-                    {state.applied(), state.applied_term(), 0, state.now_ms()},
-                    state.users()},
-          .until_ms = replayed.until_ms,
-          .keys = replayed.keys(),
-          .digests_compared = replayed.digests_compared,
-          .tokens_above = state.revision().value,
-          .master_key = replayed.master_key,
-          .shards = replayed.shards,
-          .tiering = state.settings().tiering};
-}
 
 WallTime restore_clock() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
 }
 
-void warn_of_slow_clock(WallTime now, int64_t end_ms, Progress& progress) {
-  if (end_ms - now.ms > restore_clock_tolerance_ms) {
-    progress.clear();
-    fmt::print(
-        stderr,
-        "{}: warning: this machine's clock is {} s behind the end of the backup. If it is wrong, "
-        "set it before the node starts: new fencing tokens are derived from it\n",
-        restore_command, (end_ms - now.ms) / 1'000);
-  }
-}
-
-void warn_of_moment(const backup::Replayed& replayed, const RestoreWishes& wishes,
-                    Restored& restored) {
-  if (!replayed.snapshot.left_out.empty())
-    restored.warnings.push_back("this backup was taken " + left_out_text(replayed.snapshot));
-  if (replayed.shards != nullptr && replayed.state.data().feeds != nullptr &&
-      backup::lacks_an_outbox(*replayed.shards, replayed.snapshot)) {
-    restored.warnings.emplace_back(
-        "feeds are restored without their entries, because a group was left out or had no slots. "
-        "Their readers must start again from a view");
-  }
-  if (wishes.moment.time_ms > replayed.until_ms + restore_clock_tolerance_ms) {
-    restored.warnings.push_back(
-        "a sharded cluster is restored to the last round of its backup before --at. Any writes "
-        "after " +
-        backup::time_text(replayed.until_ms) + " are left out");
-  }
-  if (wishes.moment.time_ms == restored.point.position.stamp_ms) {
-    restored.warnings.emplace_back(
-        "--at includes the writes of that very millisecond. To leave out a command that `coterie "
-        "backup list --find` shows, give the index:N with which its line begins");
-  }
-}
-
 // What can be refused without reading the data is refused before the directory is touched.
-Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) {
-  COTERIE_CHECK(backup::NewDirectory::check(wishes.data));
-  std::vector<const backup::Chain*> chains;
-  if (!backup::is_stream(wishes.from)) {
-    COTERIE_TRY(opened, open_backup(wishes.from, wishes.chain));
-    stored = std::move(opened);
-    COTERIE_TRY(chosen, backup::chains_for(stored.chains, wishes.moment));
-    chains = std::move(chosen);
-    COTERIE_CHECK(
-        backup::check_key(chains.front()->manifest->master_key, wishes.backup_keys.get()));
+class Restore {
+ public:
+  explicit Restore(const RestoreWishes& wishes) : wishes_(wishes) {}
+
+  Result<Restored> run();
+
+ private:
+  Result<void> choose_chains();
+  Result<void> accept(const std::vector<std::string>& losses);
+  Result<state::State> with_later_users(const state::State& state,
+                                        const backup::Replayed& replayed);
+  void summarize(const backup::Replayed& replayed, const state::State& control);
+
+  const RestoreWishes& wishes_;
+  Progress progress_{std::string(restore_command)};
+  const backup::Reading reading_ = reading_with(wishes_.backup_keys.get(), progress_);
+  StoredBackup stored_;
+  std::vector<const backup::Chain*> chains_;  // empty: the backup is a stream
+  std::optional<backup::LaterUsers> later_users_;
+  Restored restored_;
+};
+
+Result<void> Restore::accept(const std::vector<std::string>& losses) {
+  if (!losses.empty() && !wishes_.accepts_loss)
+    return fail(Fault::refused, refusal_of_loss(fmt::to_string(fmt::join(losses, "; and "))));
+  restored_.warnings.insert(restored_.warnings.end(), losses.begin(), losses.end());
+  return {};
+}
+
+// A stream that is given a key counts as encrypted, since it can be read only once.
+Result<void> Restore::choose_chains() {
+  bool is_encrypted = wishes_.backup_keys != nullptr;
+  if (!backup::is_stream(wishes_.from)) {
+    COTERIE_TRY(opened, open_backup(wishes_.from, wishes_.chain));
+    stored_ = std::move(opened);
+    COTERIE_TRY(chosen, backup::chains_for(stored_.chains, wishes_.moment));
+    chains_ = std::move(chosen);
+    const store::KeyId key = chains_.front()->manifest->master_key;
+    COTERIE_CHECK(backup::check_key(key, wishes_.backup_keys.get()));
+    is_encrypted = key != 0;
   }
-  COTERIE_TRY(directory, backup::NewDirectory::claim(wishes.data));
-  Progress progress{std::string(restore_command)};
-  backup::Reading reading = reading_with(wishes.backup_keys.get(), progress);
-  const auto show = [&progress](uint64_t bytes) {
-    if (progress.due()) progress.show("wrote " + backup_size_text(bytes));
+  if (is_encrypted && !wishes_.encrypts() && !wishes_.plaintext) {
+    return fail(Fault::refused,
+                "the backup is encrypted, and the directory would not be: give its key with "
+                "--encryption-key-file. To store the data unencrypted, add --plaintext");
+  }
+  if (chains_.empty()) return {};
+  if (wishes_.is_of_the_end()) return accept(losses_of_newer_chains(stored_, *chains_.front()));
+  if (wishes_.has_control_group())
+    later_users_.emplace(*stored_.store, stored_.ends, chains_, reading_);
+  return {};
+}
+
+// Data groups get the users from the control group, before their first request.
+Result<state::State> Restore::with_later_users(const state::State& state,
+                                               const backup::Replayed& replayed) {
+  if (!later_users_) return state;
+  state::StateData data = state.data();
+  COTERIE_TRY(changed, later_users_->carry_into(data, replayed, wishes_.users_from()));
+  restored_.changed_users = std::move(changed);
+  if (!later_users_->problem().empty() && wishes_.users_from() != backup::UsersFrom::restored) {
+    COTERIE_CHECK(accept({fmt::format(
+        "not all later changes of users can be read ({}), so a revoked login may work again",
+        later_users_->problem())}));
+  }
+  return state::State(std::move(data));
+}
+
+void Restore::summarize(const backup::Replayed& replayed, const state::State& control) {
+  restored_.snapshot = replayed.snapshot;
+  restored_.index = replayed.state.applied();
+  restored_.until_ms = replayed.until_ms;
+  restored_.keys = replayed.keys() - (wishes_.has_control_group() ? 0 : control.keys());
+  restored_.digests_compared = replayed.digests_compared;
+  restored_.tokens_above = control.revision().value;
+  restored_.master_key = replayed.master_key;
+  restored_.shards = replayed.shards;
+  restored_.users = control.users();
+  restored_.tiering = control.settings().tiering;
+  std::ranges::sort(restored_.groups);
+  if (wishes_.moment.time_ms != replayed.state.now_ms()) return;
+  restored_.warnings.emplace_back(
+      "--at includes the writes of that very millisecond. To leave out a command that `coterie "
+      "backup list --find` shows, give the index:N with which its line begins");
+}
+
+Result<Restored> Restore::run() {
+  COTERIE_CHECK(backup::NewDirectory::check(wishes_.data));
+  COTERIE_CHECK(choose_chains());
+  COTERIE_TRY(directory, backup::NewDirectory::claim(wishes_.data));
+  backup::Reading reading = reading_;
+  const auto show = [this](uint64_t bytes) {
+    if (progress_.due()) progress_.show("wrote " + backup_size_text(bytes));
   };
-  const NodeId node(wishes.node);
-  std::vector<uint64_t> written;
+  const NodeId node(wishes_.node);
   std::optional<backup::RestoredGroups> groups;
-  const WallTime began =
-      std::max(restore_clock(), WallTime{chains.empty() ? 0 : chains.front()->end_ms()});
-  if (!wishes.nodes.empty()) {
+  if (!wishes_.nodes.empty()) {
     reading.needs_keys = false;
     reading.each_group = &groups.emplace(
-        wishes.nodes, node, began, [&](const state::GroupRecord& group, const state::State& state) {
-          written.push_back(group.id.value);
-          return directory.add_group(group.id, group.identity, state, node, wishes.directory_keys,
+        wishes_.nodes, node,
+        std::max(restore_clock(), WallTime{chains_.empty() ? 0 : chains_.front()->end_ms()}),
+        [&](const state::GroupRecord& group, const state::State& state) {
+          restored_.groups.push_back(group.id.value);
+          return directory.add_group(group.id, group.identity, state, node, wishes_.directory_keys,
                                      show);
         });
   }
-  COTERIE_TRY(replayed, chains.empty()
-                            ? load_stream(wishes.from, reading)
-                            : backup::replay(*stored.store, chains, wishes.moment, reading));
+  COTERIE_TRY(replayed, chains_.empty()
+                            ? load_stream(wishes_.from, reading)
+                            : backup::replay(*stored_.store, chains_, wishes_.moment, reading));
   const WallTime now = restore_clock();
-  const int64_t end_ms = chains.empty() ? replayed.until_ms : chains.front()->end_ms();
-  warn_of_slow_clock(now, end_ms, progress);
-  COTERIE_TRY(state, backup::for_new_cluster(replayed.state,
-                                             groups ? began : std::max(now, WallTime{end_ms})));
-  replayed.state = std::move(state);
-  Result<ClusterId> cluster = ClusterId();
-  if (groups && !groups->has_control_group()) {
-    COTERIE_CHECK(directory.finish());
-    replayed.keys_of_shards -= groups->control().keys();
+  const int64_t end_ms = chains_.empty() ? replayed.until_ms : chains_.front()->end_ms();
+  COTERIE_CHECK(accept(losses_of_replay(replayed, wishes_.moment, end_ms, now)));
+  COTERIE_TRY(renewed,
+              groups ? Result<state::State>(groups->control())
+                     : backup::for_new_cluster(replayed.state, std::max(now, WallTime{end_ms})));
+  COTERIE_TRY(control, with_later_users(renewed, replayed));
+  if (wishes_.has_control_group()) {
+    COTERIE_TRY(cluster, directory.fill(replayed.snapshot.cluster, control, node,
+                                        wishes_.directory_keys, show));
+    restored_.cluster = cluster;
+    restored_.groups.push_back(state::control_group.value);
   } else {
-    cluster = directory.fill(groups ? groups->control() : replayed.state, node,
-                             wishes.directory_keys, show);
-    written.push_back(state::control_group.value);
+    COTERIE_CHECK(directory.finish());
   }
-  if (!cluster) return tl::unexpected(cluster.error());
-  Restored restored = summary_of(replayed, *cluster);
-  std::ranges::sort(written);
-  restored.groups = std::move(written);
-  if (groups) restored.tokens_above = groups->control().revision().value;
-  if (!chains.empty() && wishes.is_of_the_end())
-    restored.warnings = warnings_about_chains(stored, *chains.front());
-  warn_of_moment(replayed, wishes, restored);
-  return restored;
+  summarize(replayed, control);
+  return std::move(restored_);
 }
 
 // A tag may hold any bytes, and an escaped one would pin another slot.
@@ -219,18 +247,19 @@ std::string command_to_start(const Restored& restored, const RestoreWishes& wish
 
 // --requirepass guards the default user only on its own node, and is in no backup.
 bool needs_no_password(const Restored& restored) {
-  if (restored.point.users == nullptr) return true;
-  const state::acl::User& user = restored.point.users->default_user()->rules;
+  if (restored.users == nullptr) return true;
+  const state::acl::User& user = restored.users->default_user()->rules;
   return user.on && user.nopass;
 }
 
 // All directories must be of the same point, also if the backup has gone on meanwhile.
 std::string flags_of_other_nodes(const Restored& restored, const RestoreWishes& wishes) {
-  const std::string nodes = fmt::format("--nodes {}", fmt::join(wishes.nodes, ","));
-  return backup::is_stream(wishes.from)
-             ? nodes
-             : fmt::format("{} --chain {} --at index:{}", nodes, restored.point.chain,
-                           restored.point.position.index);
+  std::string nodes = fmt::format("--nodes {}", fmt::join(wishes.nodes, ","));
+  if (wishes.users != "both") nodes += " --users " + wishes.users;
+  if (wishes.accepts_loss) nodes += std::string(" ") + accept_loss_flag;
+  return backup::is_stream(wishes.from) ? nodes
+                                        : fmt::format("{} --chain {} --at index:{}", nodes,
+                                                      restored.snapshot.chain, restored.index);
 }
 
 void print_steps_for_groups(const Restored& restored, const RestoreWishes& wishes) {
@@ -258,10 +287,28 @@ void print_steps_for_one_group(const Restored& restored, const RestoreWishes& wi
       command_to_start(restored, wishes));
 }
 
+std::string_view fate_of_user(const Restored& restored, const std::string& name) {
+  const state::SharedAccount account =
+      (restored.users != nullptr ? *restored.users : state::Users::initial()).named(name);
+  return account == nullptr ? "absent" : account->rules.on ? "on" : "off";
+}
+
+void print_changed_users(const Restored& restored) {
+  const std::vector<backup::ChangedUser>& users = restored.changed_users;
+  const size_t shown = std::min(users.size(), changed_users_shown_max);
+  for (const auto& [name, change] : std::span(users).first(shown)) {
+    fmt::print("user {} {} after that moment, and is {} now\n", readable(name), change,
+               fate_of_user(restored, name));
+  }
+  if (shown < users.size())
+    fmt::print("--json lists {} more users that were changed\n", users.size() - shown);
+}
+
 void print_restored(const Restored& restored, const RestoreWishes& wishes) {
   fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", restored.keys,
-             restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms),
-             restored.point.position.index, restored.point.cluster.text());
+             restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms), restored.index,
+             restored.snapshot.cluster.text());
+  print_changed_users(restored);
   wishes.nodes.empty() ? print_steps_for_one_group(restored, wishes)
                        : print_steps_for_groups(restored, wishes);
   fmt::print(
@@ -276,16 +323,17 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes) {
       fmt::join(commands_to_shard(*restored.shards), "\n    "));
 }
 
-boost::json::object restored_json(const Restored& restored, const backup::UndoneUsers& undone,
-                                  const RestoreWishes& wishes) {
+boost::json::object restored_json(const Restored& restored, const RestoreWishes& wishes) {
   boost::json::array users;
-  for (const auto& [name, change] : undone.users)
-    users.push_back(boost::json::object{{"user", readable(name)}, {"change", change}});
+  for (const auto& [name, change] : restored.changed_users) {
+    users.push_back(boost::json::object{
+        {"user", readable(name)}, {"change", change}, {"restored", fate_of_user(restored, name)}});
+  }
   boost::json::object out{{"cluster", restored.cluster.text()},
                           {"node", wishes.node},
-                          {"from_cluster", restored.point.cluster.text()},
-                          {"chain", restored.point.chain},
-                          {"index", restored.point.position.index.value},
+                          {"from_cluster", restored.snapshot.cluster.text()},
+                          {"chain", restored.snapshot.chain},
+                          {"index", restored.index.value},
                           {"until", backup::time_text(restored.until_ms)},
                           {"until_ms", restored.until_ms},
                           {"keys", restored.keys},
@@ -306,29 +354,13 @@ boost::json::object restored_json(const Restored& restored, const backup::Undone
   return out;
 }
 
-// The directory is ready before the rest of the backup is searched for changes of users.
-void report_restored(Restored restored, const StoredBackup& stored, const RestoreWishes& wishes,
-                     bool json) {
-  if (restored.master_key != 0 && !wishes.encrypts()) {
-    fmt::print(stderr,
-               "{}: the backup is encrypted, but the directory is not: see --encryption-key-file\n",
-               restore_command);
-  } else if (restored.master_key == 0 && wishes.backup_keys) {
+void report_restored(const Restored& restored, const RestoreWishes& wishes, bool json) {
+  if (restored.master_key == 0 && wishes.backup_keys)
     fmt::print(stderr, "{}: a key was given, but this backup is not encrypted\n", restore_command);
-  }
-  if (!json) print_restored(restored, wishes);
-  std::fflush(stdout);
-  backup::UndoneUsers undone;
-  if (!wishes.is_of_the_end() && restored.cluster) {
-    Progress progress{fmt::format("{}: looking for later changes of users", restore_command)};
-    undone = backup::find_undone_users(*stored.store, stored.ends, restored.point,
-                                       reading_with(wishes.backup_keys.get(), progress));
-  }
-  for (std::string& warning : warnings_about_users(undone))
-    restored.warnings.push_back(std::move(warning));
   for (const std::string& warning : restored.warnings)
     fmt::print(stderr, "{}: warning: {}\n", restore_command, warning);
-  if (json) fmt::print("{}\n", boost::json::serialize(restored_json(restored, undone, wishes)));
+  json ? fmt::print("{}\n", boost::json::serialize(restored_json(restored, wishes)))
+       : print_restored(restored, wishes);
 }
 
 Result<std::shared_ptr<const store::Keyring>> keys_of_directory(const ServeSettings& settings) {
@@ -337,17 +369,9 @@ Result<std::shared_ptr<const store::Keyring>> keys_of_directory(const ServeSetti
   return encryption::read_keys(*source);
 }
 
-}  // namespace
-
-int restore(Arguments arguments) {
-  Flags flags(
-      std::string(restore_command),
-      "Builds the data directory of a new cluster's first node from a backup. Further nodes "
-      "start empty and copy from it.");
-  RestoreWishes wishes;
+void declare_restore_flags(Flags& flags, RestoreWishes& wishes, std::string& at,
+                           std::string& nodes) {
   ServeSettings& settings = wishes.settings;
-  std::string at, nodes;
-  bool json = false;
   flags.text("--from", "PLACE", wishes.from,
              "a directory, s3://BUCKET/PREFIX, a file, or - for standard input");
   flags.text("--data", "FOLDER", wishes.data, "the data directory to write: an empty or a new one");
@@ -359,10 +383,30 @@ int restore(Arguments arguments) {
   flags.text("--nodes", "N,...", nodes,
              "keep a sharded cluster's groups, and divide them among these nodes. Run the restore "
              "once for each");
-  const BackupKeyFlags key_flags(flags);
   flags.text("--encryption-key-file", "FILE", settings.encryption_key_file,
              "encrypt the directory, as for `coterie serve`");
   flags.text("--encryption-key-command", "COMMAND", settings.encryption_key_command, "the same");
+  flags.on("--plaintext", wishes.plaintext,
+           "restore an encrypted backup without encrypting the directory");
+  flags.choice("--users", {"both", "latest", "restored"}, wishes.users,
+               "with --at or --chain: users keep what they have both then and at the end of the "
+               "backup, or are those of the end, or those of the restored moment");
+  flags.on(accept_loss_flag, wishes.accepts_loss,
+           "restore although the result lacks something, such as a group or a newer chain");
+}
+
+}  // namespace
+
+int restore(Arguments arguments) {
+  Flags flags(
+      std::string(restore_command),
+      "Builds the data directory of a new cluster's first node from a backup. Further nodes "
+      "start empty and copy from it.");
+  RestoreWishes wishes;
+  std::string at, nodes;
+  bool json = false;
+  declare_restore_flags(flags, wishes, at, nodes);
+  const BackupKeyFlags key_flags(flags);
   flags.on("--json", json, "print the result as JSON");
   if (const auto code = flags.parse(arguments)) return *code;
   const auto wrong = [json](const std::string& mistake) {
@@ -389,15 +433,14 @@ int restore(Arguments arguments) {
         "--at and --chain need a directory or a bucket: a file or a pipe holds one snapshot");
   const auto backup_keys = key_flags.read();
   if (!backup_keys) return report_failure(restore_command, backup_keys.error(), json);
-  const auto directory_keys = keys_of_directory(settings);
+  const auto directory_keys = keys_of_directory(wishes.settings);
   if (!directory_keys) return report_failure(restore_command, directory_keys.error(), json);
   wishes.backup_keys = *backup_keys;
   wishes.directory_keys = *directory_keys;
   std::signal(SIGXFSZ, SIG_IGN);
-  StoredBackup stored;
-  auto restored = run_restore(wishes, stored);
+  const Result<Restored> restored = Restore(wishes).run();
   if (!restored) return report_failure(restore_command, restored.error(), json);
-  report_restored(*std::move(restored), stored, wishes, json);
+  report_restored(*restored, wishes, json);
   return exit_done;
 }
 

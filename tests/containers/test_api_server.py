@@ -67,6 +67,14 @@ class Rendering(WithFolder):
         self.assertEqual(pod["containers"][0]["env"], [{"name": "AWS_ENDPOINT_URL_S3", "value": "http://store"}])
         self.assertIn({"name": "scratch", **scratch}, pod["volumes"])
 
+    def test_the_key_of_the_volumes_encrypts_the_backups_unless_they_have_their_own(self):
+        for backup, secret in ({}, "disks"), ({"keySecret": "own", "acceptLoss": True}, "own"):
+            objects = render(self.folder, {"encryptionSecret": "disks", "backup": {"enabled": True, **backup}})
+            pod = only(objects, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+            self.assertIn("--key-file=/etc/coterie/backup/key", pod["containers"][0]["args"])
+            self.assertEqual("--accept-loss" in pod["containers"][0]["args"], bool(backup))
+            self.assertIn({"name": "key", "secret": {"secretName": secret, "defaultMode": 288}}, pod["volumes"])
+
     def test_shards_bring_a_hook_and_restart_no_pod(self):
         plain, sharded = render(self.folder, {}), render(self.folder, {"replicas": 12, "shards": 8})
         self.assertEqual(hooks(plain, "post-install"), [])

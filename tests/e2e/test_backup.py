@@ -237,13 +237,21 @@ class Backups(ClusterTest):
         first = self.node
         older, newer = self.back_up()["chain"], self.back_up("--full")["chain"]
         self.node = self.cluster(1)[1]
-        self.back_up("--retain", "1ms", says=f"is of cluster {first.status()['cluster']}")
+        self.back_up(code=1, says=f"has the backup of cluster {first.status()['cluster']}")
+        self.assertEqual(self.restore("--json")["keys"], 20)
+        self.back_up("--accept-loss")
+        empty = self.back_up("--retain", "1ms")["chain"]
         self.assertEqual([chain["chain"] for chain in self.chains()[:2]], [older, newer])
-        self.assertEqual(self.restore("--json", says=f"--chain {newer}")["keys"], 0)
-        self.node = first
-        self.back_up()
-        self.restore(code=65, says="two clusters were being backed up")
+        self.assertRegex(self.restore("--json", code=65)["error"], f"--chain {empty} .* or --chain {newer} ")
         self.assertEqual(self.restore("--chain", newer, "--json")["keys"], 20)
+
+    def test_a_recovered_cluster_keeps_its_place(self):
+        self.begin()
+        before = self.back_up()["cluster"]
+        self.node.kill()
+        self.coterie("recover", "--data", self.node.data, "--accept-loss")
+        self.old.start()
+        self.assertNotEqual(self.back_up()["cluster"], before)
 
     def test_a_removal_that_fails_is_no_success(self):
         self.begin()
@@ -329,7 +337,7 @@ class Backups(ClusterTest):
         oldest.unlink()
         self.coterie("backup", "list", "--from", self.place, "--find", "DEL key2")
 
-    def test_a_mistake_is_found_and_the_undone_changes_of_users_are_named(self):
+    def test_a_mistake_is_found_and_the_later_changes_of_users_are_named(self):
         self.begin()
         for name in "leaked", "app", "same":
             self.client.execute_command("ACL", "SETUSER", name, "on", ">old", "~*", "+@all")
@@ -347,24 +355,27 @@ class Backups(ClusterTest):
         self.assertIn("ACL SETUSER app at ", find("ACL SETUSER app"))
         moment, time = re.match(r"(index:\d+) .* at (\S+Z): ", find("DEL key1")).groups()
         self.restore("--at", time, says="includes the writes of that very millisecond")
-        undone = [{"user": "app", "change": "got other passwords"}, {"user": "leaked", "change": "was deleted"}]
-        restored = self.restore("--at", moment, "--json", says="user leaked was deleted")
+        undone = [{"user": "app", "change": "got other passwords", "restored": "off"}, {"user": "leaked", "change": "was deleted", "restored": "absent"}]
+        self.restore("--at", moment, says="user leaked was deleted")
+        restored = self.restore("--at", moment, "--json")
         self.assertEqual((restored["keys"], restored["undone_users"]), (20, undone))
         self.assertEqual(self.restore("--json")["warnings"], [])
 
         self.client.execute_command("ACL", "SETUSER", "same", "off")  # only the next snapshot shows it
         self.back_up("--key-file", self.key_file("key"))
-        self.restore("--at", moment, says="not all later changes of users could be read")
-        undone.append({"user": "same", "change": "was switched off"})
+        self.restore("--at", moment, code=1, says="not all later changes of users can be read")
+        self.assertEqual(self.restore("--at", moment, "--accept-loss", "--json")["undone_users"], undone)
+        undone.append({"user": "same", "change": "was switched off", "restored": "off"})
         self.assertEqual(self.restore("--at", moment, "--key-file", self.folder / "key", "--json")["undone_users"], undone)
 
-    def test_a_restore_names_an_incomplete_chain_and_the_flags_that_protect_a_node(self):
+    def test_a_restore_refuses_an_incomplete_chain_and_names_the_flags_that_protect_a_node(self):
         self.begin()
         self.back_up()
         newer = self.back_up("--full")["chain"]
         for part in [self.place / newer / "manifest", *self.place.glob(f"{newer}/log-*")]:
             part.unlink()
-        said = self.restore("--encryption-key-file", self.key_file("key"), says=f"{newer} is incomplete").decode()
+        self.restore(code=1, says=f"{newer} is incomplete")
+        said = self.restore("--accept-loss", "--encryption-key-file", self.key_file("key"), says=f"{newer} is incomplete").decode()
         self.assertIn(f" --encryption-key-file {self.folder / 'key'}`", said)
         self.assertIn("without --requirepass-file", said)
 
@@ -433,7 +444,7 @@ class Backups(ClusterTest):
         [chain] = self.verify(code=65, says=f"{segment.name} is damaged")["chains"]
         self.assertEqual(chain["restorable"]["index"], indexes[1])
         self.coterie(*restore, code=65, says=f"--at index:{indexes[1]}")
-        self.assertEqual(self.restored("--at", f"index:{indexes[1]}")[1].client().get("round"), "1")
+        self.assertEqual(self.restored("--at", f"index:{indexes[1]}", "--accept-loss")[1].client().get("round"), "1")
         self.coterie("backup", "list", "--from", self.place, says="has found damage")
         (segment.parent / "damaged").unlink()
         self.back_up("--verify", code=65, says="The next backup begins a new chain")

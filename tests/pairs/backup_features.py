@@ -38,7 +38,8 @@ class Backup(Feature):
         """the backup passes `verify`, and a node that is restored from it has all acknowledged writes"""
         self._finish()
         self.stage.coterie("backup", "verify", "--from", self.place, *self.stage.access())
-        copy, _ = restored_cluster(self.stage, 1, self.place)
+        newest = max(self.place.glob("*/manifest")).parent.name  # the place may also have the cluster from which this one was restored
+        copy, _ = restored_cluster(self.stage, 1, self.place, "--chain", newest)
         copy.flags = ["--peer-listen", copy[1].peer_address()]  # or it would refuse certificates for peers
         copy.wait_ready([self.stage.start(copy[1])])
         self.stage.check_acknowledged(self.stage.app(copy[1]))

@@ -154,8 +154,11 @@ TEST(Backups, KeepAnOldChainWhileTheLogOfTheNewOneIsDamaged) {
 
 // The chain that `source` begins now is restored, continued and kept, though `store` has later times.
 void expect_new_chain_to_count_as_newest(SimulatedSource& source, MemoryStore& store) {
-  const std::string newer = source.back_up(store, {.full = true})->head.chain;
-  const auto restored = [&] { return chains_for(*read_chains(store), {})->front()->name; };
+  const std::string newer =
+      source.back_up(store, {.may_share_place = true, .full = true})->head.chain;
+  const auto restored = [&] {
+    return last_chain_of_each_cluster(*read_chains(store)).front()->name;
+  };
   EXPECT_EQ(restored(), newer);
   source.cluster.fill(source.given, 1, "later");
   EXPECT_EQ(source.back_up(store)->head.chain, newer);

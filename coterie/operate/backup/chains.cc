@@ -199,31 +199,30 @@ Error not_covered(const std::vector<const Chain*>& chains, const Moment& moment)
   return {Fault::invalid, text + ". `coterie backup list` shows all spans"};
 }
 
-// Whether another backup has continued `older` after `later` began, and beyond the end of that. Only
-// between two clusters does this depend on clocks.
+// Whether another backup has continued `older` after `later` began, and beyond the end of that.
+// REQUIRES: they are of one cluster
 bool outlasts(const Chain& older, const Chain& later) {
   const PartHeader& manifest = *later.manifest;
-  if (older.manifest->cluster != manifest.cluster)
-    return older.end_ms() > std::max(later.end_ms(), manifest.earlier_until_ms);
   const Index end = older.head.position.index;
   // A snapshot that leaves out groups has no point, so the next point may have the same index.
   const bool follows_at_same_index = !manifest.left_out.empty() && end == later.head.position.index;
   return end > manifest.earlier_index && (end > later.head.position.index || follows_at_same_index);
 }
 
-// Whether `other` was begun or continued after `chain` began.
-bool has_run_beside(const Chain& other, const Chain& chain) {
-  const int64_t earlier_until_ms = chain.manifest->earlier_until_ms;
-  return other.name > chain.name || (earlier_until_ms > 0 && other.end_ms() > earlier_until_ms);
-}
-
-// The end of the backup is not taken from an older chain without a word.
-Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains,
-                                            const std::vector<const Chain*>& usable) {
-  const Chain* latest = usable.back();
-  for (auto chain = usable.rbegin(); chain != usable.rend(); ++chain) {
-    if (usable.back()->has_head && outlasts(**chain, *latest)) latest = *chain;
+// The end of the backup is not taken from an older chain without a word, nor from one of several clusters.
+Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains) {
+  const std::vector<const Chain*> of_clusters = last_chain_of_each_cluster(chains);
+  if (of_clusters.size() > 1) {
+    std::string text = "this place has the backups of several clusters. Choose one with";
+    for (const Chain* chain : of_clusters) {
+      text += fmt::format("{} --chain {} (cluster {}, until {}, keys in its snapshot: {})",
+                          chain == of_clusters.front() ? "" : " or", chain->name,
+                          chain->manifest->cluster.text(), time_text(chain->end_ms()),
+                          chain->manifest->keys);
+    }
+    return fail(Fault::invalid, text);
   }
+  const Chain* latest = of_clusters.front();
   for (const Chain& chain : chains) {
     if (chain.manifest || chain.name < latest->name) continue;
     // Of an interrupted backup nobody was told that it had succeeded.
@@ -231,15 +230,6 @@ Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains,
     if (chain.segments.empty() && std::ranges::count(chain.objects, manifest) == 0) continue;
     return fail(Fault::corrupt, fmt::format("{}. To restore the chain before it, add --chain {}",
                                             chain.problems.front(), latest->name));
-  }
-  for (auto other = usable.rbegin(); other != usable.rend(); ++other) {
-    const ClusterId cluster = (*other)->manifest->cluster;
-    if (cluster == latest->manifest->cluster || !has_run_beside(**other, *latest)) continue;
-    return fail(Fault::invalid,
-                fmt::format("two clusters were being backed up to this place: choose one with "
-                            "--chain {} (cluster {}) or --chain {} (cluster {})",
-                            latest->name, latest->manifest->cluster.text(), (*other)->name,
-                            cluster.text()));
   }
   return std::vector{latest};
 }
@@ -372,6 +362,21 @@ Result<std::vector<Chain>> read_chains(ObjectStore& store) {
   return list_chains(store, std::move(chains));
 }
 
+std::vector<const Chain*> last_chain_of_each_cluster(const std::vector<Chain>& chains) {
+  std::vector<const Chain*> all;
+  for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
+    if (!chain->manifest) continue;
+    const auto last = std::ranges::find(all, chain->manifest->cluster,
+                                        [](const Chain* one) { return one->manifest->cluster; });
+    if (last == all.end()) {
+      all.push_back(&*chain);
+    } else if ((*last)->has_head && outlasts(*chain, **last)) {
+      *last = &*chain;
+    }
+  }
+  return all;
+}
+
 Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,
                                              const Moment& moment) {
   std::vector<const Chain*> usable;
@@ -381,7 +386,7 @@ Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,
   if (chains.empty()) return fail(Fault::not_found, "there is no backup");
   if (usable.empty())
     return fail(Fault::corrupt, "no chain can be restored: " + chains.back().problems.front());
-  if (!moment.time_ms && !moment.index) return latest_of(chains, usable);
+  if (!moment.time_ms && !moment.index) return latest_of(chains);
   std::vector<const Chain*> covering;
   std::copy_if(usable.rbegin(), usable.rend(), std::back_inserter(covering),
                [&](const Chain* chain) { return covers(*chain, moment); });

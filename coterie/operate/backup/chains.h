@@ -88,9 +88,12 @@ bool is_damage(const Error& error);
 // "NAME is damaged: ...", or "NAME is missing". REQUIRES: is_damage(error)
 std::string damage_text(const std::string& name, const Error& error);
 
+// For each cluster, the chain that has the end of its backup. The cluster with the newest chain comes first.
+std::vector<const Chain*> last_chain_of_each_cluster(const std::vector<Chain>& chains);
+
 // The chains from which `moment` can be restored, the best first. There is at least one. Errors say
 // which spans there are, or that `moment` exists in the histories of several clusters. So does the end
-// of the backup, if two clusters were being backed up side by side.
+// of the backup, if it has chains of several clusters.
 Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,
                                              const Moment& moment);
 

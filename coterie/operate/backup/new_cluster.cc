@@ -15,6 +15,7 @@
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/net/net_world.h"
+#include "coterie/server/node/group/ancestry.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/shard/groups/group_files.h"
@@ -244,12 +245,13 @@ Result<void> NewDirectory::add_group(GroupId group, ClusterId identity, const st
   return impl_->write_replica(files, identity, state, node, keys, progress);
 }
 
-Result<ClusterId> NewDirectory::fill(const state::State& state, NodeId node,
+Result<ClusterId> NewDirectory::fill(ClusterId ancestor, const state::State& state, NodeId node,
                                      const std::shared_ptr<const store::Keyring>& keys,
                                      const std::function<void(uint64_t)>& progress) {
   ClusterId cluster;
   cluster.high = impl_->world->entropy();
   cluster.low = impl_->world->entropy();
+  cluster = node::descendant_of(ancestor, cluster);
   COTERIE_CHECK(impl_->write_replica(impl_->world->disk(), cluster, state, node, keys, progress));
   COTERIE_CHECK(finish());
   return cluster;

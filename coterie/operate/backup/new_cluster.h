@@ -36,9 +36,9 @@ class NewDirectory {
                          const std::function<void(uint64_t)>& progress);
   // In place of fill(), for a node that gets the control group from another.
   Result<void> finish();
-  // Returns the new cluster's identity. The files are encrypted if `keys` has a current key. After a
+  // Returns the new cluster's identity, which descends from `ancestor`. The files are encrypted if `keys` has a current key. After a
   // failure they are removed. `progress` is told the bytes written. Once.
-  Result<ClusterId> fill(const state::State& state, NodeId node,
+  Result<ClusterId> fill(ClusterId ancestor, const state::State& state, NodeId node,
                          const std::shared_ptr<const store::Keyring>& keys,
                          const std::function<void(uint64_t)>& progress);
 

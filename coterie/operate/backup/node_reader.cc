@@ -98,6 +98,14 @@ Result<void> NodeReader::announce_continuous() {
   return {};
 }
 
+Result<bool> NodeReader::encrypts() {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "ENCRYPTED"}));
+  COTERIE_TRY(any, any_reply(piece_patience));
+  if (any.is_error() && any.text.starts_with("ERR syntax")) return false;
+  COTERIE_TRY(value, unless_error(std::move(any)));
+  return value.integer != 0;
+}
+
 Result<resp::Value> NodeReader::ask(std::span<const std::string_view> words) {
   COTERIE_CHECK(send({words.begin(), words.end()}));
   return any_reply(piece_patience);

@@ -57,6 +57,7 @@ class NodeReader {
   Result<client::NodeView> status();
   // Tells the node that sharding would end this backup. An older node does not understand it.
   Result<void> announce_continuous();
+  Result<bool> encrypts();  // its disk. False also if it is too old to tell
   Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();

@@ -6,8 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/losses.h"
 #include "coterie/operate/backup/key_change.h"
 #include "coterie/operate/backup/retention.h"
+#include "coterie/server/node/group/ancestry.h"
 
 namespace coterie::backup {
 
@@ -93,6 +95,16 @@ tl::unexpected<Error> no_continuous_backup() {
               "nodes, or run `coterie backup` at intervals, without --continuous");
 }
 
+Result<void> check_plaintext(NodeReader& reader, const BackupOptions& options) {
+  if (options.may_be_plaintext) return {};
+  COTERIE_TRY(encrypts, reader.encrypts());
+  if (!encrypts) return {};
+  return fail(Fault::refused,
+              reader.address() +
+                  " encrypts its disk, and this backup has no key: give one with --key-file or "
+                  "--key-command. To store the data unencrypted, add --plaintext");
+}
+
 // A backup is of use without the record, so a failure is only noted.
 bool record_time(NodeReader& reader, int64_t until_ms, const BackupOptions& options) {
   if (!options.left_out.empty()) return false;  // the cluster as a whole is not backed up
@@ -129,6 +141,10 @@ Result<void> Shipper::work() {
   reload_if_requested();
   COTERIE_CHECK(connect());
   if (!resumed_) COTERIE_CHECK(resume());
+  if (current_key(options_.keys.get()) == 0 && !may_store_plaintext_) {
+    COTERIE_CHECK(check_plaintext(*reader_, options_));
+    may_store_plaintext_ = true;
+  }
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   COTERIE_CHECK(connect());
@@ -219,7 +235,7 @@ Result<void> Shipper::read_from(Result<ReachedNode> node) {
   has_points_ = node->about.has_points;
   reader_ = std::move(node->reader);
   node_ = node->route;
-  linked_ = false;
+  linked_ = may_store_plaintext_ = false;
   following_until_ = {INT64_MIN};
   learn_at_ = source_.now() + learn_interval;
   return {};
@@ -256,10 +272,12 @@ Result<void> Shipper::resume() {
     const store::KeyId last_key = (own != nullptr ? own : last)->master_key;
     COTERIE_CHECK(check_change_of_key(last_key, options_.keys.get()));
   }
+  COTERIE_CHECK(check_ancestry(chains));
   COTERIE_CHECK(store_.remove_abandoned());
   if (last != own) {
     options_.note(fmt::format(
-        "warning: {} is a node of cluster {}, but the newest chain in {} is of cluster {}",
+        "{} is a node of cluster {}, and the newest chain in {} is of cluster {}, so a restore "
+        "will ask for --chain",
         reader_->address(), nodes_.cluster().text(), store_.location(), last->cluster.text()));
   }
   reason_ = "there was no backup of this cluster";
@@ -272,6 +290,23 @@ Result<void> Shipper::resume() {
   }
   resumed_ = true;
   return {};
+}
+
+// As when a node has lost its disk, and has come back as an empty cluster.
+Result<void> Shipper::check_ancestry(const std::vector<Chain>& chains) const {
+  const PartHeader* last = last_manifest(chains);
+  const auto is_related = [this](const Chain& chain) {
+    return chain.manifest && node::are_related(chain.manifest->cluster, nodes_.cluster());
+  };
+  if (last == nullptr || options_.may_share_place || std::ranges::any_of(chains, is_related))
+    return {};
+  return fail(
+      Fault::refused,
+      refusal_of_loss(fmt::format(
+          "{} has the backup of cluster {}, but {} is a node of cluster {}, which was not "
+          "restored or recovered from it. If the node has lost its data, restore them. "
+          "Otherwise choose another place, or this one will hold both clusters",
+          store_.location(), last->cluster.text(), reader_->address(), nodes_.cluster().text())));
 }
 
 // The address of a node that was removed may have gone to another cluster, such as a trial restore.
@@ -451,6 +486,7 @@ Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& 
                                     const BackupOptions& options) {
   COTERIE_TRY(node, NodeFinder(source).connect());
   NodeReader& reader = node.reader;
+  if (current_key(options.keys.get()) == 0) COTERIE_CHECK(check_plaintext(reader, options));
   COTERIE_TRY(first, reader.snapshot(options.left_out));
   BackupReport report;
   report.head = header_of_snapshot(first.about, source, options);

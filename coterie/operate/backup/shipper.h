@@ -21,6 +21,8 @@ struct BackupOptions {
   // Reads them again: on request, after a new connection, and before a new chain. Null: they stay.
   std::function<Result<SharedKeys>()> read_keys = {};
   bool may_change_key = false;          // also if `keys` lacks that of the last chain
+  bool may_be_plaintext = false;        // also if the node encrypts its disk
+  bool may_share_place = false;         // with clusters from which this one does not descend
   bool full = false;                    // the first round begins a new chain
   bool fast = false;                    // a snapshot is copied without a rest after each piece
   std::optional<Duration> retain = {};  // none: nothing is removed
@@ -57,7 +59,8 @@ class Shipper {
 
   // Afterwards the storage holds every write that was acknowledged before the call. After an error,
   // or a crash at any point, it holds what it held before or more, and the call can be repeated.
-  // Errors are those of the NodeFinder, of check_change_of_key() and of the storage.
+  // Errors are those of the NodeFinder, of check_change_of_key() and of the storage. Fault::refused
+  // also for what `may_be_plaintext` and `may_share_place` would allow.
   // A snapshot that a node drops for lack of memory is begun again, a few times.
   Result<void> round();
   // Rounds until the source says to stop, and then a last one. Any error of the first or the last
@@ -89,6 +92,7 @@ class Shipper {
   void reload_if_requested();
   void reload_keys();
   Result<void> resume();
+  Result<void> check_ancestry(const std::vector<Chain>& chains) const;
   void prefer_cluster(ClusterId cluster);
   void resume_chain(const Chain& newest);
   // In shipper_log.cc, up to write_head().
@@ -127,9 +131,10 @@ class Shipper {
   std::optional<NodeReader> reader_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
   bool sharded_ = false, has_points_ = false;
-  bool has_last_snapshot_ = false;  // of a cluster that is sharded and has no points
-  bool lacks_point_ = false;        // the last one could not be taken
-  bool linked_ = false;             // the reader's node is known to have the chain's history
+  bool has_last_snapshot_ = false;    // of a cluster that is sharded and has no points
+  bool lacks_point_ = false;          // the last one could not be taken
+  bool may_store_plaintext_ = false;  // of the reader's node
+  bool linked_ = false;               // the reader's node is known to have the chain's history
   // Until then the node keeps the reader's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
 

@@ -108,8 +108,15 @@ class Download {
 
   // Returns the mark that follows the file.
   Result<std::string> request() {
+    const bool takes_any = options_.may_be_plaintext || options_.path.empty();
     COTERIE_TRY(agreed,
-                ask({"REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-for", options_.target}));
+                ask({"REPLCONF", "capa", "eof", "capa", takes_any ? "eof" : "no-encrypted-data",
+                     "rdb-only", "1", "rdb-for", options_.target}));
+    if (agreed.starts_with("-ENCRYPTED")) {
+      return failure(Fault::refused,
+                     "it encrypts its disk, and an RDB file cannot be encrypted. To write the data "
+                     "unencrypted, add --plaintext");
+    }
     if (agreed != "+OK") return refusal(agreed);
     COTERIE_TRY(line, ask({"SYNC"}));
     if (!line.starts_with(announcement) || line.size() != announcement.size() + mark_bytes)

@@ -20,6 +20,7 @@ struct Options {
   std::string path;                     // empty: only the manifest is fetched
   bool replace = false;                 // a file that exists
   bool force = false;                   // write the file even if the manifest has losses
+  bool may_be_plaintext = false;        // write it even if the node encrypts its disk
   Duration patience = seconds(60);      // with a silent node, and for new attempts
   std::function<bool()> is_interrupted = [] { return false; };
   std::function<void(uint64_t bytes)> progress = [](uint64_t) {};
@@ -30,7 +31,7 @@ struct Report {
   uint64_t bytes = 0;  // 0: no file was written
 };
 
-// Fault::io: no node answers. Fault::refused: the login or the user's rights. Fault::invalid: the server
+// Fault::io: no node answers. Fault::refused: the login, the user's rights, or encryption. Fault::invalid: the server
 // cannot export. Fault::corrupt: it has sent a damaged file. Fault::no_space: the file cannot be written.
 // Fault::timed_out: it was interrupted, or its patience ran out.
 Result<Report> export_file(const Options& options);

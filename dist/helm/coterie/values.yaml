@@ -117,8 +117,10 @@ backup:
   schedule: "17 * * * *"
   retain: 7d
   deadlineSeconds: 3300
-  # A Secret with the key `key`, which encrypts the backups.
+  # A Secret with the key `key`, which encrypts the backups. Empty: encryptionSecret does, if there is one.
   keySecret: ""
+  # Set it for one backup, if a new cluster is to use the place of an earlier one whose data it does not have.
+  acceptLoss: false
   s3:
     # s3://BUCKET/PREFIX. Empty: the backups go to a volume.
     url: ""

@@ -57,7 +57,7 @@ class ShardedOperations(ClusterTest):
         self.assertEqual([chain.name for chain in place.iterdir()], [report["chain"]])
 
         new = self.cluster(3, ["--fsync", "never"], start=False)
-        restored = json.loads(self.coterie("restore", "--from", place, "--key-file", key, "--data", new[1].data, "--json"))
+        restored = json.loads(self.coterie("restore", "--from", place, "--key-file", key, "--plaintext", "--data", new[1].data, "--json"))
         self.assertEqual(restored["index"], report["index"])
         new.start()
         wait_until(lambda: new[1].status()["feature_level"] >= 9, "the feature level")

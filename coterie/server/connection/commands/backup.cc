@@ -57,6 +57,11 @@ Outcome record_backup_time(LocalCall& call) {
 
 }  // namespace
 
+bool encrypts_its_disk(Services& services) {
+  const auto encryption = services.view().status().encryption;
+  return encryption && encryption->key_id != 0;
+}
+
 Outcome run_coterie_backup(LocalCall& call) {
   Client& client = call.client;
   if (!may_read_everything(client.info())) {
@@ -70,6 +75,10 @@ Outcome run_coterie_backup(LocalCall& call) {
   if (args.size() == 1 && same_word(args[0], "continuous")) {
     use = ClientInfo::BackupUse::continuous;
     return call.ok();
+  }
+  if (args.size() == 1 && same_word(args[0], "encrypted")) {
+    call.reply.integer(encrypts_its_disk(call.services) ? 1 : 0);
+    return Outcome::done;
   }
   const auto request = parse_backup_request(args);
   if (!request) return call.refuse(syntax_error);

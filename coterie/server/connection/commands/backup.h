@@ -7,4 +7,7 @@ namespace coterie::server {
 
 Outcome run_coterie_backup(LocalCall& call);
 
+// Backups and exports ask before they store its data in plaintext.
+bool encrypts_its_disk(Services& services);
+
 }  // namespace coterie::server

@@ -8,6 +8,7 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
+#include "coterie/server/connection/commands/backup.h"
 #include "coterie/server/connection/commands/following.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
@@ -116,6 +117,8 @@ Outcome run_replconf(LocalCall& call) {
   for (Words rest = call.words.subspan(1); !rest.empty(); rest = rest.subspan(2)) {
     const bool is_of_follower = take_option_of_follower(call, rest[0], rest[1]);
     if (same_word(rest[0], "capa")) {
+      if (same_word(rest[1], "no-encrypted-data") && encrypts_its_disk(call.services))
+        return call.refuse("ENCRYPTED this node encrypts its disk");
       asked.takes_mark |= same_word(rest[1], "eof");
     } else if (same_word(rest[0], "rdb-only") && rest[1] == "1") {
       asked.wants_only_file = true;

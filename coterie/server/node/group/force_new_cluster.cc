@@ -9,6 +9,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/features.h"
+#include "coterie/server/node/group/ancestry.h"
 #include "coterie/server/node/group/skip_entry.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/snapshots/snapshots.h"
@@ -148,6 +149,7 @@ void ForceNewCluster::write_identity() {
   BootstrapRecord record;
   record.cluster.high = world_.entropy();
   record.cluster.low = world_.entropy();
+  record.cluster = descendant_of(identity_.cluster, record.cluster);
   record.membership.members = {{identity_.node, identity_.replica, true}};
   if (is_sharded_) {
     const auto former = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap))

@@ -1,6 +1,7 @@
 {{- if .Values.backup.enabled }}
 {{- $name := printf "%s-backup" (include "coterie.name" .) }}
 {{- $place := .Values.backup.s3.url | default "/var/backups/coterie/data" }}
+{{- $keySecret := .Values.backup.keySecret | default .Values.encryptionSecret }}
 {{- $account := .Values.backup.serviceAccount | default dict }}
 {{- $accountName := $account.name | default ($account.create | default false | ternary $name "") }}
 {{- $variables := dict "AWS_REGION" .Values.backup.s3.region "AWS_ENDPOINT_URL_S3" .Values.backup.s3.endpoint }}
@@ -50,8 +51,11 @@ spec:
                 - {{ printf "--to=%s" $place | quote }}
                 - --retain={{ .Values.backup.retain }}
                 - --verify
+                {{- if .Values.backup.acceptLoss }}
+                - --accept-loss
+                {{- end }}
                 {{- include "coterie.clientArguments" . | nindent 16 }}
-                {{- if .Values.backup.keySecret }}
+                {{- if $keySecret }}
                 - --key-file=/etc/coterie/backup/key
                 {{- end }}
               {{- if and .Values.backup.s3.url .Values.backup.s3.secret }}
@@ -76,7 +80,7 @@ spec:
                 {{- if .Values.backup.s3.caSecret }}
                 - {name: s3, mountPath: /etc/coterie/s3, readOnly: true}
                 {{- end }}
-                {{- if .Values.backup.keySecret }}
+                {{- if $keySecret }}
                 - {name: key, mountPath: /etc/coterie/backup, readOnly: true}
                 {{- end }}
           volumes:
@@ -93,7 +97,7 @@ spec:
                 secretName: {{ quote . }}
                 items: [{key: ca.crt, path: ca.crt}]
             {{- end }}
-            {{- with .Values.backup.keySecret }}
+            {{- with $keySecret }}
             - name: key
               secret: {secretName: {{ quote . }}, defaultMode: 288}
             {{- end }}

@@ -1,0 +1,98 @@
+"""Backups, restores and exports bring back no revoked login, and store no encrypted data in plaintext unless they are told to."""
+
+import json
+import secrets
+import subprocess
+import unittest
+
+import redis
+
+from harness import BINARY, PATIENCE_S, ClusterTest
+
+
+class RestoredSecrets(ClusterTest):
+    def coterie(self, *words, code=0, says="", **how):
+        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, timeout=PATIENCE_S, **how)
+        self.assertEqual(done.returncode, code, done)
+        self.assertIn(says.encode(), done.stdout + done.stderr)
+        return done.stdout
+
+    def back_up(self, node, place, *flags):
+        return json.loads(self.coterie("backup", "--url", node.url(), "--to", place, "--json", *flags))
+
+    def restored(self, place, *flags):
+        new = self.cluster(1, start=False)
+        self.coterie("restore", "--from", place, "--data", new[1].data, *flags)
+        return new.start()[1]
+
+    def reads(self, node, user, password):
+        try:
+            return node.client(username=user, password=password).get("orders") == "secret"
+        except (redis.AuthenticationError, redis.ResponseError):
+            return False
+
+    def check_revocations(self, shards, *flags):
+        node = self.cluster(1, shards=shards)[1]
+        client, place = node.client(), node.cluster.directory / "backup"
+        later = {"same": "on", "rotated": "resetpass >new", "off": "off", "narrowed": "resetkeys ~other", "second": ">new"}
+        users = [*later, "deleted", "moved"]
+        for name in users:
+            client.execute_command("ACL", "SETUSER", name, "on", ">old", "~*", "+@all")
+        client.set("orders", "secret")
+        moment = ["--at", f"index:{self.back_up(node, place)['index']}", *flags]
+        for name, rules in {**later, "intruder": "on >new ~* +@all"}.items():
+            client.execute_command("ACL", "SETUSER", name, *rules.split())
+        client.execute_command("ACL", "DELUSER", "deleted")
+        client.execute_command("COTERIE", "SETLIMITS", "moved", "FROM", "192.0.2.0/24")
+        client.flushall()
+        self.back_up(node, place)
+
+        def logins(new):
+            return {f"{name}:{word}" for name in [*users, "intruder"] for word in ("old", "new") if self.reads(new, name, word)}
+
+        new = self.restored(place, *moment)
+        self.assertEqual(logins(new), {"same:old", "second:old"})
+        for name in "rotated", "narrowed", "moved":
+            new.client().execute_command("ACL", "SETUSER", name, "on")
+        self.assertEqual(logins(new), {"same:old", "second:old"})
+        self.assertEqual(logins(self.restored(place, *moment, "--users", "latest")), {"same:old", "second:old", "second:new", "rotated:new", "intruder:new"})
+        self.assertEqual(logins(self.restored(place, *moment, "--users", "restored")), {f"{name}:old" for name in users})
+
+    def test_what_was_revoked_later_stays_revoked(self):
+        self.check_revocations(0)
+
+    def test_what_was_revoked_later_stays_revoked_in_all_groups(self):
+        self.check_revocations(2, "--nodes", 1)
+
+    def test_a_restored_cluster_revokes_too_and_nobody_is_locked_out_unasked(self):
+        node = self.cluster(1)[1]
+        place = node.cluster.directory / "backup"
+        node.client().set("orders", "secret")
+        first = ["--chain", self.back_up(node, place)["chain"]]
+        new = self.restored(place)
+        new.client().execute_command("ACL", "SETUSER", "default", ">new")
+        self.coterie("backup", "--url", new.url().replace("://", "://:new@"), "--to", place)
+        self.coterie("restore", "--from", place, "--data", place.parent / "refused", *first, code=1, says="--users latest")
+        report = json.loads(self.coterie("restore", "--from", place, "--data", place.parent / "refused", *first, "--users", "latest", "--json"))
+        self.assertFalse(report["needs_requirepass"])
+
+    def test_encrypted_data_leave_in_plaintext_only_with_a_flag(self):
+        cluster = self.cluster(1, start=False)
+        key, place, file = (cluster.directory / name for name in ("key", "backup", "dump.rdb"))
+        key.write_text(secrets.token_hex(32))
+        cluster.flags = ["--encryption-key-file", str(key)]
+        node = cluster.start()[1]
+        node.client().execute_command("ACL", "SETUSER", "least", "on", ">pw", "%R~*", "&*", "+coterie|backup", "+dump", "+sync", "+replconf")
+        url = ["--url", node.url().replace("://", "://least:pw@")]
+        piped = self.coterie("backup", *url, "--to", "-", "--key-file", key)
+        self.back_up(node, place, "--key-file", key)
+        for words, code in ((["backup", *url, "--to", place.parent / "plain"], 1), (["backup", *url, "--to", "-"], 1),
+                            (["export", *url, "--to", file, "--for", "redis-7.0"], 77),
+                            (["restore", "--from", place, "--key-file", key, "--data", place.parent / "one"], 1),
+                            (["restore", "--from", "-", "--key-file", key, "--data", place.parent / "two"], 1)):
+            self.assertEqual(self.coterie(*words, code=code, says="--plaintext", input=piped), b"")
+            self.coterie(*words, "--plaintext", input=piped)
+
+
+if __name__ == "__main__":
+    unittest.main()
