@@ -1,6 +1,7 @@
 // See data_directory.h.
 #include "cli/common/data_directory.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
@@ -10,8 +11,10 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/common/redis_files.h"
 #include "coterie/os/utc_text.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/node/group/force_new_cluster.h"
@@ -35,6 +38,17 @@ bool is_written_by_node(const std::filesystem::path& file) {
   std::string start(3, '\0');
   return std::filesystem::is_regular_file(file, error) &&
          std::ifstream(file, std::ios::binary).read(start.data(), 3) && start == "COT";
+}
+
+struct FileTimes {
+  int64_t written_ns = 0, changed_s = 0;
+};
+
+FileTimes times_of_file(const std::filesystem::path& file) {
+  struct stat status {};
+  if (::stat(file.c_str(), &status) != 0) return {};
+  return {status.st_mtim.tv_sec * int64_t{1'000'000'000} + status.st_mtim.tv_nsec,
+          status.st_ctim.tv_sec};
 }
 
 }  // namespace
@@ -68,6 +82,29 @@ Result<void> check_node_replaces_nothing(const std::filesystem::path& folder) {
               fmt::format("{} is not a node's file, and a node would replace it: give "
                           "--data a folder of its own",
                           foreign.string()));
+}
+
+// `mv` and `cp -p` keep the time of the last write, but not that of the last change. `chown -R` changes all files.
+Result<void> check_no_redis_data(const std::filesystem::path& folder,
+                                 const std::filesystem::path& data) {
+  constexpr int64_t chown_s_max = 2;
+  FileTimes last_run;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(data, error), end; !error && entry != end;
+       entry.increment(error)) {
+    if (!is_written_by_node(entry->path())) continue;
+    const FileTimes times = times_of_file(entry->path());
+    last_run = {std::max(last_run.written_ns, times.written_ns),
+                std::max(last_run.changed_s, times.changed_s)};
+  }
+  std::vector<std::string> files = redis_files_in(folder);
+  std::erase_if(files, [&](const std::string& file) {
+    const FileTimes times = times_of_file(file);
+    return times.written_ns < last_run.written_ns &&
+           times.changed_s <= last_run.changed_s + chown_s_max;
+  });
+  if (files.empty()) return {};
+  return fail(Fault::invalid, redis_files_text(files) + ". " + redis_files_advice);
 }
 
 Result<std::string> set_aside(const std::filesystem::path& folder) {

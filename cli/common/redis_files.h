@@ -1,4 +1,4 @@
-// Finds Redis' data files in a folder that is given to a node, which neither reads nor updates them.
+// Finds Redis' data files in a folder, under whatever names Redis was given for them.
 #pragma once
 
 #include <filesystem>
@@ -7,11 +7,14 @@
 
 namespace coterie::cli {
 
-// What `coterie import --from` takes. Append-only data come first, since they are usually newer.
+// Each is a whole source for `coterie import --from`: a manifest, also in a subfolder, a single append-only
+// file, or an RDB file. Manifests come first.
 std::vector<std::string> redis_files_in(const std::filesystem::path& folder);
 
-// REQUIRES: `files` is not empty
+// For a folder that is given to a node. REQUIRES: `files` is not empty
 std::string redis_files_text(const std::vector<std::string>& files);
-std::string redis_files_advice(const std::vector<std::string>& files);
+inline constexpr const char* redis_files_advice =
+    "Move them to another folder, and load them into the running node with `coterie import --from "
+    "FOLDER`";
 
 }  // namespace coterie::cli

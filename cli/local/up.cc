@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/common/cluster_folder.h"
+#include "cli/common/data_directory.h"
 #include "cli/common/exit_codes.h"
 #include "cli/local/kept_flags.h"
 #include "cli/local/supervisor.h"
@@ -244,6 +245,8 @@ int up(Arguments arguments) {
   }
 
   ClusterFolder folder(options.data);
+  if (const Result<void> own = check_no_redis_data(options.data, folder.data_of(1)); !own)
+    return refuse(own.error().message, exit_data);
   if (const Result<void> opened = folder.open(); !opened) {
     return refuse(opened.error().message,
                   opened.error().fault == Fault::refused ? exit_try_later : exit_cannot_create);

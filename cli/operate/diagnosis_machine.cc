@@ -118,7 +118,7 @@ std::vector<Finding> judge_machine(const MachineFacts& machine) {
   findings.push_back(judge_own_memory(machine));
   if (!machine.redis_files.empty()) {
     findings.push_back({Severity::warning, "redis-files", redis_files_text(machine.redis_files),
-                        redis_files_advice(machine.redis_files)});
+                        redis_files_advice});
   }
   return findings;
 }

@@ -8,7 +8,6 @@
 #include "cli/common/data_directory.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/program.h"
-#include "cli/common/redis_files.h"
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
@@ -149,10 +148,8 @@ int serve(Arguments arguments) {
     fmt::print(stderr, "coterie serve: warning: {}\n", warning);
   if (const Result<void> own = check_node_replaces_nothing(options->data); !own)
     return refuse_to_serve(own.error(), exit_data);
-  if (const auto files = redis_files_in(options->data); !files.empty()) {
-    fmt::print(stderr, "coterie serve: warning: {}. {}\n", redis_files_text(files),
-               redis_files_advice(files));
-  }
+  if (const Result<void> own = check_no_redis_data(options->data, options->data); !own)
+    return refuse_to_serve(own.error(), exit_data);
   if (check_only) return finish_check(*options);
   options->node_parameters.build = build_name();
   if (!config_path.empty()) {

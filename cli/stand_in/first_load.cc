@@ -62,12 +62,13 @@ pid_t start_loading_node(server::ServeOptions options) {
 
 bool imports_everything(const std::string& source, const std::string& socket) {
   const client::RedisUrl url{.host = socket, .port = 0, .password = ""};
-  const pid_t child = os::start_child({.command = {os::own_program(), "import", "--from", source,
-                                                   "--url", url.text_with_password()},
-                                       .name = "coterie",
-                                       .output = STDOUT_FILENO,
-                                       .errors = STDERR_FILENO,
-                                       .death_signal = SIGKILL});
+  const pid_t child =
+      os::start_child({.command = {os::own_program(), "import", "--from", source, "--url",
+                                   url.text_with_password(), "--accept-torn-end"},
+                       .name = "coterie",
+                       .output = STDOUT_FILENO,
+                       .errors = STDERR_FILENO,
+                       .death_signal = SIGKILL});
   return child > 0 && os::reap(child) == 0;
 }
 
@@ -112,7 +113,7 @@ Result<void> load_redis_data(const std::string& source, const server::ServeOptio
       Fault::corrupt,
       fmt::format(
           "{} could not be loaded completely, for the reason above, and is unchanged. To load what "
-          "can be loaded, move it away, start again, and use `coterie import --force`",
+          "can be loaded, move it away, start again, and use `coterie import --accept-loss`",
           readable(source)));
 }
 

@@ -186,7 +186,7 @@ class StandInNode {
                                      "back this node up with `coterie backup`",
                                      readable(source_)));
     } else if (const auto files = redis_files_in("."); !files.empty()) {
-      world.log(warning, redis_files_text(files) + ". " + redis_files_advice(files));
+      world.log(warning, redis_files_text(files) + ". " + redis_files_advice);
     }
   }
 

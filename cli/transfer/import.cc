@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <system_error>
 
 #include <boost/json.hpp>
@@ -12,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/common/exit_codes.h"
+#include "cli/common/redis_files.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
@@ -62,7 +64,7 @@ struct ImportFlags {
   std::string compare = "end", spool = "/var/tmp";
   uint64_t patience_s = 60;
   bool follow = false, scan = false, replace = false, merge = false, force = false, dry_run = false;
-  bool copy_settings = false, copy_users = false;
+  bool copy_settings = false, copy_users = false, accepts_torn_end = false;
 };
 
 ImportFlags::ImportFlags(Flags& flags) {
@@ -78,7 +80,10 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.on("--merge", merge, "keep the target's keys, except those whose names the source has");
   flags.on(
       "--accept-loss,--force", force,
-      "leave out what cannot be imported, and go on when a command fails or the data may not fit");
+      "leave out what cannot be imported, and go on when a command fails, the data may not fit, "
+      "or the source is still being written");
+  flags.on("--accept-torn-end", accepts_torn_end,
+           "leave out the incomplete last command of an append-only file, as Redis does");
   flags.choice("--compare", {"end", "early", "never"}, compare,
                "when both sides are compared; early: before following, for a short switch");
   flags.on("--copy-settings", copy_settings,
@@ -97,7 +102,8 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.text("--from-key", "FILE", key_file, "the private key of that certificate");
   flags.epilogue(
       "An interrupted import resumes when it is run again.\n"
-      "Exit codes: 0 imported, and no difference found; 1 refused, or the two sides differ; 65 the "
+      "Exit codes: 0 imported, and no difference found; 1 refused, unfinished, or the two sides "
+      "differ; 65 the "
       "file is damaged; 69 no answer; 73 the spool is full; 75 interrupted, run it again.");
 }
 
@@ -142,6 +148,7 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
   if (given.compare == "early") options.compare = importer::Options::Compare::early;
   if (given.compare == "never") options.compare = importer::Options::Compare::never;
   options.force = given.force;
+  options.accepts_torn_end = given.accepts_torn_end;
   options.dry_run = given.dry_run;
   options.patience = seconds(static_cast<int64_t>(given.patience_s));
   options.copy_settings = given.copy_settings;
@@ -158,6 +165,28 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
     if (progress.due()) progress.show(text());
   };
   return options;
+}
+
+// Which of its files Redis would load depends on its configuration, and copying changes their times.
+Result<importer::Report> import_files(const std::string& path, const importer::Options& options) {
+  if (std::error_code ignored; !std::filesystem::is_directory(path, ignored))
+    return importer::import_file(path, options);
+  const std::vector<std::string> found = redis_files_in(path);
+  if (found.empty()) {
+    return fail(Fault::invalid, readable(path) +
+                                    " has no readable RDB file, append-only file or manifest: "
+                                    "name the file itself");
+  }
+  if (found.size() > 1) {
+    return fail(
+        Fault::invalid,
+        fmt::format("{} has several sources, which may differ: name one of them ({}). With "
+                    "'appendonly yes' Redis loads the append-only data, and otherwise the "
+                    "RDB file",
+                    readable(path), readable(fmt::to_string(fmt::join(found, ", ")), 1'000)));
+  }
+  options.say("reading " + readable(found[0]));
+  return importer::import_file(found[0], options);
 }
 
 boost::json::array findings_as_json(const Findings& findings) {
@@ -181,6 +210,7 @@ boost::json::array mismatches_as_json(const std::vector<importer::Mismatch>& mis
 std::string_view import_result(const importer::Report& report, bool dry_run) {
   if (!report.refusals.empty()) return "refused";
   if (dry_run) return "possible";
+  if (!report.unfinished.empty()) return "unfinished";
   return report.comparison && !report.comparison->differences.empty() ? "different" : "imported";
 }
 
@@ -201,6 +231,7 @@ void print_import_json(const importer::Report& report, bool dry_run) {
   json["torn_bytes"] = report.torn_bytes;
   json["left_out"] = findings_as_json(report.left_out);
   json["refusals"] = boost::json::value_from(report.refusals);
+  json["unfinished"] = report.unfinished;
   json["notes"] = boost::json::value_from(report.notes);
   json["settings"] = mismatches_as_json(report.settings);
   json["users"] = mismatches_as_json(report.users);
@@ -287,7 +318,7 @@ int import_data(Arguments arguments) {
   const importer::Options options = import_options(given, *target, progress);
   const Result<importer::Report> report = given.is_server()
                                               ? importer::import_server(*source, options)
-                                              : importer::import_file(given.from, options);
+                                              : import_files(given.from, options);
   progress.clear();
   if (!report) {
     Error error = report.error();
@@ -301,7 +332,11 @@ int import_data(Arguments arguments) {
   for (const std::string& refusal : report->refusals) options.say("refused: " + refusal);
   const std::string_view result = import_result(*report, given.dry_run);
   if (result == "possible") options.say("the import can go ahead. Nothing was written");
-  return result == "refused" || result == "different" ? exit_no : exit_done;
+  if (result == "unfinished") {
+    options.say(refusal_of_loss("not finished: " + report->unfinished) +
+                ". Otherwise remove the cause, and run the import again: it resumes");
+  }
+  return result == "imported" || result == "possible" ? exit_done : exit_no;
 }
 
 }  // namespace coterie::cli

@@ -142,11 +142,11 @@ Section transfers() {
         "old values in memory",
         "BackupReaders.AreBoundedAndLoseTheirPlaceWhenIdle"},
        {"[importing](../operate/migration.md) databases above 15, or types that Coterie lacks",
-        "not possible", "`--force` leaves them out",
+        "not possible", "`--accept-loss` leaves them out",
         "Files.test_what_does_not_fit_is_named_first_and_a_full_target_is_resumed "
         "EngineRedis8.test_arrays_are_named_and_left_out"},
        {"[exporting](../operate/export.md) Bloom filters to Redis", "not possible",
-        "the hash functions differ. `--force` leaves them out, as a follower does",
+        "the hash functions differ. `--accept-loss` leaves them out, as a follower does",
         "Exports.test_losses_need_force_and_an_old_file_needs_replace "
         "AnyServer.test_what_it_cannot_hold_is_named_until_it_is_deleted"},
        {"`rename-command`, `replicaof` and [some other directives](../operate/stand-in.md) in "

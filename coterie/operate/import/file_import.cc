@@ -61,6 +61,11 @@ Result<Report> FileImport::run() {
   inherit_merge(status, source, options_);
   const bool has_only_this_import = can_resume(status, source, options_) && !status.shared;
   COTERIE_CHECK(survey_commands(status.keys + status.libraries > 0 && !has_only_this_import));
+  if (source_.torn_bytes > 0 && !options_.force && !options_.accepts_torn_end) {
+    report_.refusals.emplace_back(
+        "the last file has a torn end. If it is a copy, copy it again. If Redis has crashed, add "
+        "--accept-torn-end");
+  }
   COTERIE_TRY(begun, begin(status, source));
   if (!begun) return std::move(report_);
   target_.position = [this] { return position(); };
@@ -118,7 +123,8 @@ Result<void> FileImport::survey_commands(bool among_others) {
   } else if (!options_.force) {
     report_.refusals.emplace_back(
         "the files' commands would add to keys of the same names in the target, instead of "
-        "replacing them. If the two sides share no names, add --force. Otherwise let Redis load "
+        "replacing them. If the two sides share no names, add --accept-loss. Otherwise let Redis "
+        "load "
         "the files, and import from that server");
   }
   return {};

@@ -34,11 +34,12 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
   if (options.existing == Existing::merge) {
     if (origin.is_later) {
       return "the source must be copied again, which would overwrite what others have written to "
-             "its keys in the target. To accept that, run the import again with --merge --force";
+             "its keys in the target. To accept that, run the import again with --merge "
+             "--accept-loss";
     }
     if (!repeats || options.force || origin.primaries == 0) return {};
     return "an earlier copy of this source is mixed with other keys, so keys that the source has "
-           "deleted since would stay: add --force to accept that";
+           "deleted since would stay: add --accept-loss to accept that";
   }
   // The target may have the only copy. No flag overrides this, because an interrupted import is run
   // again with the flags that it had.
@@ -76,7 +77,8 @@ std::string refusal_of_size(const TargetStatus& status, const std::optional<Tier
   if (const uint64_t limit = tiered ? tiered->limit_bytes : status.limit_bytes;
       limit > 0 && all > limit) {
     return fmt::format(
-        "the data need {}, and the target's memory limit is {}. {}. With --force keys are evicted, "
+        "the data need {}, and the target's memory limit is {}. {}. With --accept-loss keys are "
+        "evicted, "
         "or the import stops at the limit",
         mebibytes(all), mebibytes(limit),
         tiered ? "Raise maxmemory, which also counts values on the disk"
@@ -88,7 +90,8 @@ std::string refusal_of_size(const TargetStatus& status, const std::optional<Tier
   if (in_memory <= tiered->memory_limit_bytes) return {};
   return fmt::format(
       "the keys, and the values that tiering cannot keep on the disk, need {}, and the target has "
-      "memory for {}. Give its nodes more memory. With --force a cache evicts keys, and otherwise "
+      "memory for {}. Give its nodes more memory. With --accept-loss a cache evicts keys, and "
+      "otherwise "
       "the import stops at the limit",
       mebibytes(in_memory), mebibytes(tiered->memory_limit_bytes));
 }
@@ -139,7 +142,8 @@ Result<bool> begin_full_copy(const Origin& origin, Target& target, const Options
   COTERIE_TRY(status, target.status());
   COTERIE_TRY(tiered, target.tiered_room(status));
   if (!report.left_out.empty() && !options.force)
-    report.refusals.emplace_back("some data cannot be imported: add --force to leave them out");
+    report.refusals.emplace_back(
+        "some data cannot be imported: add --accept-loss to leave them out");
   for (const std::string& why : {refusal_of_existing(status, origin, options, report),
                                  refusal_of_size(status, tiered, options, report)}) {
     if (!why.empty()) report.refusals.push_back(why);

@@ -26,6 +26,7 @@ struct Options {
   Existing existing = Existing::refuse;
   Compare compare = Compare::at_end;
   bool force = false;               // go on in spite of obstacles and failed commands
+  bool accepts_torn_end = false;    // of the last append-only file; `force` does too
   bool dry_run = false;             // stop before the first write
   Duration patience = seconds(60);  // with a source or a target that does not answer
 
@@ -53,6 +54,7 @@ struct Mismatch {
   std::string name;  // empty: none could be compared
   std::string text;  // how it differs, and what was done or can be done
   bool copied = false;
+  bool has_failed = false;  // it was to be copied
 };
 
 struct Report {
@@ -73,6 +75,8 @@ struct Report {
   uint64_t failed_commands = 0;    // with `force`
 
   std::vector<std::string> refusals;  // why it has not begun, each with what to do. Empty: it has
+  // What has not arrived, if that keeps the import from ending. It can be resumed.
+  std::string unfinished;
   std::vector<std::string> notes;
   std::vector<Mismatch> settings, users;
   std::optional<Comparison> comparison;

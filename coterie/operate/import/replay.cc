@@ -148,7 +148,7 @@ Result<void> Replay::pass_on(Words words) {
     if (role_.force) return ++report_.commands_left_out, Result<void>();
     return fail(Fault::refused,
                 fmt::format("the source writes to database {}, and Coterie has only 0 to 15. With "
-                            "--force such writes are left out",
+                            "--accept-loss such writes are left out",
                             db_));
   }
   const bool empties = is_one_of(name, {"flushall", "flushdb", "swapdb"});
@@ -168,7 +168,7 @@ Result<void> Replay::pass_on(Words words) {
                                                       : "is too large for one request"));
   }
   ++report_.commands;
-  if (removal_by(words) != Removal::named) ++writes_;
+  if (removal_by(words) != Removal::named && !is_one_of(name, {"publish", "spublish"})) ++writes_;
   if (is_long_string(words)) return pass_on_long_string(words);
   if (is_one_of(name, {"xadd", "xtrim"}) && words.size() > 2) return pass_on_stream_write(words);
   return is_one_of(name, {"function"}) && words.size() > 1 ? pass_on_function(words) : emit(words);

@@ -1,11 +1,13 @@
 // The import of a running server (import.h). Each attempt begins from what the target has stored, so a
 // broken connection is handled in the same way as a restart of this program.
+#include <algorithm>
 #include <memory>
 #include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "coterie/client/client.h"
 #include "coterie/operate/import/compare.h"
 #include "coterie/operate/import/full_copy.h"
 #include "coterie/operate/import/import.h"
@@ -35,6 +37,11 @@ std::vector<Bookmark> bookmarks_in(const std::string& position, const Source& so
   return marks;
 }
 
+bool opens_protected_data(const client::RedisUrl& source, const client::RedisUrl& target) {
+  return !source.login().empty() && target.login().empty() && target.cert_file.empty() &&
+         !target.is_unix();
+}
+
 class ServerImport {
  public:
   ServerImport(const client::RedisUrl& source, const Options& options)
@@ -59,7 +66,9 @@ class ServerImport {
   Result<void> follow();
   Result<void> compare();
   Result<void> compare_configuration(bool may_write);
+  Result<void> copy_configuration();
   Result<void> follow_and_compare();
+  void note_loss(const std::string& what);
   uint64_t writes() const;
 
   Options options_;
@@ -128,6 +137,7 @@ Result<void> ServerImport::discover() {
 }
 
 Result<void> ServerImport::attempt() {
+  report_.unfinished.clear();
   COTERIE_CHECK(discover());
   COTERIE_TRY(replicates, options_.scan ? Result<bool>(false) : open_replications());
   report_.method = replicates ? "psync" : "scan";
@@ -142,8 +152,14 @@ Result<void> ServerImport::attempt() {
     COTERIE_CHECK(compare());
   }
   COTERIE_CHECK(source_.check_layout());
-  COTERIE_CHECK(compare_configuration(true));  // last, so that the copy raises no notifications
-  return finish_import(target_, report_);
+  // Last, so that the copy raises no notifications.
+  if (report_.unfinished.empty()) COTERIE_CHECK(copy_configuration());
+  return report_.unfinished.empty() ? finish_import(target_, report_) : target_.suspend();
+}
+
+void ServerImport::note_loss(const std::string& what) {
+  if (options_.force) return report_.notes.push_back(what);
+  report_.unfinished = what;
 }
 
 // A replication that has a full copy is kept.
@@ -231,6 +247,11 @@ Result<bool> ServerImport::write_copies() {
     copies.push_back({file, *std::move(survey)});
   }
   add_to_report(copies, report_);
+  if (!options_.force && !has_begun_ && opens_protected_data(known_[0], options_.target[0])) {
+    report_.refusals.push_back(refusal_of_loss(
+        "the source needs a password, and the target does not. Give the target one first, or the "
+        "data lose that protection"));
+  }
   COTERIE_TRY(origin, origin_of_copies());
   COTERIE_TRY(begun, begin_full_copy(origin, target_, options_, report_));
   if (!begun) return false;
@@ -374,6 +395,15 @@ Result<void> ServerImport::compare_configuration(bool may_write) {
   return {};
 }
 
+Result<void> ServerImport::copy_configuration() {
+  COTERIE_CHECK(compare_configuration(true));
+  const auto is_missing = [](const Mismatch& one) { return one.has_failed || one.name.empty(); };
+  if ((options_.copy_settings && std::ranges::any_of(report_.settings, is_missing)) ||
+      (options_.copy_users && std::ranges::any_of(report_.users, is_missing)))
+    note_loss("some settings or users could not be copied");
+  return {};
+}
+
 uint64_t ServerImport::writes() const {
   uint64_t sum = 0;
   for (const Replay& replay : replays_) sum += replay.writes();
@@ -392,10 +422,13 @@ Result<void> ServerImport::follow_and_compare() {
     COTERIE_CHECK(catch_up());
   }
   const uint64_t writes_before = writes();
+  // A comparison of few keys is over before a writer would show.
+  const Instant quiet_until = client::after(milliseconds(writes_before > 0 ? 1'000 : 200));
   if (!early) COTERIE_CHECK(compare());
+  pause_for(std::max(quiet_until - client::Stream::now(), Duration()));
   COTERIE_CHECK(catch_up());
   if (writes() > writes_before)
-    report_.notes.emplace_back("the source is still being written: later writes are not copied");
+    note_loss("the source is still being written, and its later writes are not copied");
   return {};
 }
 

@@ -72,7 +72,8 @@ Result<std::vector<Mismatch>> compare_settings(Primary& source, Target& target,
     if (serves_as_well(names[i], theirs, ours)) continue;
     std::string outcome = advice_for_setting(names[i], theirs, ours);
     bool copied = false;
-    if (outcome.empty() && options.copy_settings && may_write) {
+    const bool is_to_be_copied = outcome.empty() && options.copy_settings && may_write;
+    if (is_to_be_copied) {
       Requests change;
       change.add({"CONFIG", "SET", names[i], theirs});
       COTERIE_TRY(replies, target.ask(change));
@@ -84,7 +85,7 @@ Result<std::vector<Mismatch>> compare_settings(Primary& source, Target& target,
     found.push_back({std::string(names[i]),
                      fmt::format("'{}' in the source, '{}' in the target. {}", readable(theirs),
                                  readable(ours), outcome),
-                     copied});
+                     copied, is_to_be_copied && !copied});
   }
   return found;
 }

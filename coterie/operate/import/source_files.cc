@@ -1,13 +1,11 @@
 // See source_files.h.
 #include "coterie/operate/import/source_files.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "coterie/base/text/readable.h"
 #include "coterie/operate/import/aof_manifest.h"
@@ -19,67 +17,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using Paths = std::vector<std::string>;
-
-// Without the files that Redis has not finished, and without hidden ones.
-Result<Paths> paths_in(const fs::path& folder) {
-  Paths paths;
-  std::error_code error;
-  for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
-    const std::string name = at->path().filename();
-    if (!name.starts_with("temp-") && !name.starts_with('.')) paths.push_back(at->path());
-  }
-  if (error) {
-    return fail(Fault::not_found,
-                fmt::format("cannot read {}: {}", readable(folder.string()), error.message()));
-  }
-  std::ranges::sort(paths);
-  return paths;
-}
-
-Paths ending_in(std::string_view end, Paths paths) {
-  std::erase_if(paths, [&](const std::string& path) { return !path.ends_with(end); });
-  return paths;
-}
-
-std::string list_of(const Paths& paths) {
-  return readable(fmt::format("{}", fmt::join(paths, ", ")), 1'000);
-}
-
-// Redis prefers append-only data as well, since they hold the writes after the last snapshot.
-Result<std::string> choose_in_folder(const fs::path& folder, const Options& options) {
-  COTERIE_TRY(own, paths_in(folder));
-  const fs::path usual = folder / "appendonlydir";
-  COTERIE_TRY(below, std::ranges::count(own, usual.string()) > 0 ? paths_in(usual) : Paths());
-  Paths found = ending_in(".manifest", own), snapshots = ending_in(".rdb", own);
-  std::erase_if(snapshots, [](const std::string& path) { return path.ends_with(".base.rdb"); });
-  if (found.empty()) found = ending_in(".manifest", below);
-  if (found.empty()) found = ending_in(".aof", own);
-  if (found.empty()) found = ending_in(".aof", below);
-  if (found.empty()) {
-    // A folder of another name may be Redis' appenddirname or an old copy, so it is not preferred.
-    found = std::exchange(snapshots, {});
-    for (const std::string& other : own) {
-      const Paths manifests = ending_in(".manifest", paths_in(other).value_or(Paths()));
-      found.insert(found.end(), manifests.begin(), manifests.end());
-    }
-  }
-  const std::string name = readable(folder.string());
-  if (found.empty()) {
-    return fail(Fault::invalid,
-                name + " has no file that ends in .manifest, .aof or .rdb: name the file itself");
-  }
-  if (found.size() > 1) {
-    return fail(Fault::invalid,
-                fmt::format("{} has several sources: name one of them ({})", name, list_of(found)));
-  }
-  options.say("reading " + readable(found[0]));
-  if (!snapshots.empty()) {
-    options.say(
-        fmt::format("not reading {}. If Redis ran with 'appendonly no', import that instead",
-                    list_of(snapshots)));
-  }
-  return found[0];
-}
 
 Result<SourceFile> open_source_file(const std::string& path) {
   COTERIE_TRY(content, MappedFile::open(path));
@@ -130,7 +67,7 @@ Result<SourceFiles> check_append_only(std::vector<SourceFile> files, const Optio
     if (&file != &files.back())
       return file.failure({Fault::corrupt, what + ", but is not the last file: copy it again"});
     torn_bytes = bytes.size() - end->offset;
-    options.say(fmt::format("warning: {} {}, as after a crash. Its last {} bytes are left out",
+    options.say(fmt::format("{} {}, as after a crash. Its last {} bytes cannot be imported",
                             readable(file.path), what, torn_bytes));
     file.content = file.content.first(end->offset);
   }
@@ -144,21 +81,19 @@ tl::unexpected<Error> SourceFile::failure(const Error& error) const {
 }
 
 Result<SourceFiles> open_source_files(const std::string& path, const Options& options) {
-  std::error_code ignored;
-  COTERIE_TRY(chosen, fs::is_directory(path, ignored) ? choose_in_folder(path, options) : path);
-  COTERIE_TRY(file, open_source_file(chosen));
+  COTERIE_TRY(file, open_source_file(path));
   const std::string_view bytes = file.content.bytes();
-  if (chosen.ends_with(".manifest") || bytes.starts_with("file ")) {
+  if (path.ends_with(".manifest") || bytes.starts_with("file ")) {
     COTERIE_TRY(files, open_listed_files(file));
     return check_append_only(std::move(files), options);
   }
   const AofMark mark = aof_mark_of(bytes);
-  if (is_part_of_more(chosen, mark)) {
+  if (is_part_of_more(path, mark)) {
     return file.failure({Fault::invalid,
                          "is only one part of an append-only file (AOF): name the manifest that "
                          "lists all parts"});
   }
-  if (chosen.ends_with(".aof") || mark == AofMark::preamble || begins_with_a_command(bytes))
+  if (path.ends_with(".aof") || mark == AofMark::preamble || begins_with_a_command(bytes))
     return check_append_only({file}, options);
   if (const auto reader = RdbReader::open(bytes); !reader) return file.failure(reader.error());
   file.snapshot_bytes = bytes.size();

@@ -1,5 +1,5 @@
-// Finds and opens the files that a path stands for: an RDB file, an append-only file, a manifest, or a
-// folder with one of these (docs/formats/aof.md). They are only read.
+// Finds and opens the files that a path stands for: an RDB file, an append-only file or a manifest
+// (docs/formats/aof.md). They are only read.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,8 @@ struct SourceFiles {
   uint64_t torn_bytes = 0;
 };
 
-// Checks the form of all commands, but not the values of the snapshot. Tells Options::say what it has
-// chosen in a folder, and warns of a torn end. Errors name the file.
+// Checks the form of all commands, but not the values of the snapshot. Tells Options::say of a
+// torn end. Errors name the file.
 Result<SourceFiles> open_source_files(const std::string& path, const Options& options);
 
 }  // namespace coterie::importer

@@ -78,8 +78,7 @@ Result<resp::Value> Target::exchange(std::initializer_list<std::string_view> wor
   return std::move(replies[0]);
 }
 
-Result<TargetStatus> Target::ask_status(std::initializer_list<std::string_view> words) {
-  COTERIE_TRY(reply, exchange(words));
+Result<TargetStatus> Target::status_in(const resp::Value& reply) {
   COTERIE_TRY(fields, fields_of_status(reply));
   const auto number = [&](const char* name) { return static_cast<uint64_t>(fields[name].integer); };
   clock_ahead_ms_ = fields["time-ms"].integer - wall_clock_ms();
@@ -99,7 +98,8 @@ Result<TargetStatus> Target::ask_status(std::initializer_list<std::string_view> 
 
 Result<TargetStatus> Target::status() {
   COTERIE_CHECK(commit());
-  return ask_status({"COTERIE", "IMPORT", "STATUS"});
+  COTERIE_TRY(reply, exchange({"COTERIE", "IMPORT", "STATUS"}));
+  return status_in(reply);
 }
 
 Result<std::optional<TieredRoom>> Target::tiered_room(const TargetStatus& status) {
@@ -123,8 +123,15 @@ Result<TargetStatus> Target::begin(const std::string& source, bool resumes) {
     return fail(Fault::refused, "the system gives no random bytes");
   const std::string owner = fmt::format("{:016x}{:016x}", random[0], random[1]);
   COTERIE_CHECK(commit());
-  COTERIE_TRY(found, ask_status({"COTERIE", "IMPORT", "BEGIN", owner, source,
-                                 resumes ? "RESUME" : "RESTART"}));
+  const std::string_view how = resumes ? "RESUME" : "RESTART";
+  const bool merges = options_.existing == Options::Existing::merge;
+  Result<resp::Value> reply;
+  if (!merges) reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how, "ALONE"});
+  // Below Feature::guarded_imports, only spare_others() protects the writes of clients.
+  if (merges || (reply && reply->is_error() && reply->text.starts_with("ERR syntax")))
+    reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how});
+  if (!reply) return tl::unexpected(reply.error());
+  COTERIE_TRY(found, status_in(*reply));
   owner_ = owner;
   step_ = 0;
   spares_others_ = false;
@@ -221,7 +228,7 @@ Result<void> Target::await_step() {
   if (failed_ == 0 || options_.force) return {};
   return fail(Fault::refused,
               fmt::format("a command of the source has failed in the target: {}. Run the import "
-                          "again for a new full copy, or with --force to go on without it",
+                          "again for a new full copy, or with --accept-loss to go on without it",
                           failure_));
 }
 

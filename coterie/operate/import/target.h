@@ -41,7 +41,8 @@ class Target {
   Result<TargetStatus> status();
   // None: it has no tiering, or does not let this user ask.
   Result<std::optional<TieredRoom>> tiered_room(const TargetStatus& status);
-  // From now on only this run's steps are taken. `resumes`: a position of the same source is kept.
+  // From now on only this run's steps are taken, and unless it merges, no write of a client.
+  // `resumes`: a position of the same source is kept.
   Result<TargetStatus> begin(const std::string& source, bool resumes);
   // Commits, and sends no further step. The import can be resumed with begin().
   Result<void> suspend();
@@ -71,7 +72,7 @@ class Target {
   Result<void> await_step();
   Result<TargetLink::Objection> check_removal();
   Result<resp::Value> exchange(std::initializer_list<std::string_view> words);
-  Result<TargetStatus> ask_status(std::initializer_list<std::string_view> words);
+  Result<TargetStatus> status_in(const resp::Value& reply);
 
   const Options& options_;
   TargetLink link_;

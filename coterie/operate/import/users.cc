@@ -75,8 +75,10 @@ Result<Mismatch> create_user(const std::string& name, const acl::User& user, Tar
   COTERIE_TRY(replies, target.ask(request));
   if (!replies[0].is_error()) return Mismatch{readable(name), "only in the source. Copied", true};
   const std::string& error = replies[0].text;  // it may quote a rule, and a hash begins with #
-  return Mismatch{readable(name), "only in the source. The target refuses it: " +
-                                      readable(error.substr(0, error.find('#')))};
+  return Mismatch{
+      readable(name),
+      "only in the source. The target refuses it: " + readable(error.substr(0, error.find('#'))),
+      false, true};
 }
 
 std::vector<Mismatch> users_not_compared(std::string_view why) {

@@ -34,7 +34,7 @@ class AppendOnly(ImportTest):
         for preamble in ("yes", "no"):
             source = self.redis(*APPEND_ONLY, "--aof-use-rdb-preamble", preamble, "--aof-timestamp-enabled", "yes")
             fill(source.client)
-            run(source.client, ("FUNCTION", "LOAD", LIBRARY), "SAVE")
+            run(source.client, ("FUNCTION", "LOAD", LIBRARY))
             self.rewrite(source)
             run(source.client, "MULTI", "INCR number", "SELECT 15", "RPUSH later a", "SELECT 0", "EXEC", "DEL few")
             data = pathlib.Path(source.directory)
@@ -55,9 +55,8 @@ class AppendOnly(ImportTest):
         self.assertEqual(self.load(self.folder)[0], 65)
         source = self.redis(*APPEND_ONLY)
         data = self.saved(source).parent
-        importer = Importer(self, data, self.node)
-        self.imported(importer.result())
-        self.assertIn(f"not reading {data}/dump.rdb", importer.said())
+        self.assertRegex(self.load(data)[1]["error"], "several sources.*appendonly.aof.manifest.*dump.rdb")
+        (data / "dump.rdb").rename(data / "saved")
         (data / "appendonlydir").rename(data / "other")
         self.assertIn("several sources", self.load(data)[1]["error"])
         shutil.rmtree(data / "other")
@@ -75,9 +74,11 @@ class AppendOnly(ImportTest):
     def test_only_the_last_file_may_be_torn(self):
         sound = commands("INCR a")
         for torn in (sound[:-3], commands("MULTI", "INCR a"), bytes(5000)):
-            importer = Importer(self, self.parts(sound + commands("SELECT 1"), sound + torn), self.node, "--replace")
+            manifest = self.parts(sound + commands("SELECT 1"), sound + torn)
+            self.assertIn("--accept-torn-end", self.load(manifest, "--replace")[1]["refusals"][0])
+            importer = Importer(self, manifest, self.node, "--replace", "--accept-torn-end")
             self.assertEqual(self.imported(importer.result())["torn_bytes"], len(torn))
-            self.assertRegex(importer.said(), "warning: .*part-2 ends with .* at byte 21")
+            self.assertRegex(importer.said(), "part-2 ends with .* at byte 21")
             self.assertEqual((self.folder / "part-2").read_bytes(), sound + torn)
             for parts in ([sound + torn, sound], [sound + b"damage" + torn]):
                 code, report = self.load(self.parts(*parts), "--replace")
@@ -85,7 +86,7 @@ class AppendOnly(ImportTest):
                 self.assertRegex(report["error"], "part-1 .* at byte 21")
             self.assertEqual(run(self.client, "GET a"), [b"2"])
         (self.folder / "part-1").unlink()
-        self.assertEqual(self.load(self.folder)[0], 66)
+        self.assertEqual(self.load(manifest)[0], 66)
 
     def test_nothing_is_left_out_or_mixed_without_force(self):
         manifest = self.parts(commands("INCR a", "TS.ADD t 1 1", "SELECT 99", "SET b 1"))

@@ -38,9 +38,10 @@ class SettingsAndUsers(ImportTest):
             "ACL SETUSER admin on >secret ~* +@all", "ACL SETUSER default >secret")
         run(target, "ACL SETUSER admin on >other +ping")
         url, before = source.url.replace("//", "//:secret@"), run(target, "ACL LIST")[0]
+        self.assertIn("the source needs a password, and the target does not", Importer(self, url, node).result()[1]["refusals"][0])
         for flags in ([], ["--copy-users", "--dry-run"], ["--copy-users"]):
             self.assertEqual(run(target, "ACL LIST")[0], before)
-            importer = Importer(self, url, node, *flags)
+            importer = Importer(self, url, node, "--accept-loss", *flags)
             code, report = importer.result()
             self.assertEqual((code, copied(report["users"])), (0, {"admin": False, "default": False, "open": False, "shop": flags == ["--copy-users"]}))
             self.assertNotRegex(f"{report} {importer.said()}", "secret|" + hashlib.sha256(b"secret").hexdigest()[:16])
@@ -60,7 +61,10 @@ class SettingsAndUsers(ImportTest):
     def test_a_side_that_does_not_show_them_is_named(self):
         node, source = self.cluster(1)[1], self.redis("--rename-command", "CONFIG", "")
         run(self.target(node), "ACL SETUSER default -acl")
-        report = self.imported(Importer(self, source.url, node, "--copy-settings", "--copy-users").result())
+        for flag in "--copy-settings", "--copy-users":
+            code, report = Importer(self, source.url, node, flag).result()
+            self.assertEqual((code, report["result"]), (1, "unfinished"))
+        report = self.imported(Importer(self, source.url, node, "--copy-settings", "--copy-users", "--accept-loss").result())
         self.assertIn("CONFIG GET fails at the source", report["settings"][0]["what"])
         self.assertIn("ACL LIST fails at the target", report["users"][0]["what"])
 

@@ -196,15 +196,29 @@ class Data(StandInTest):
         self.kill(server)
         self.assertEqual(wait_until(others[1].client().dbsize, "a new leader"), 20000)
 
-    def test_serve_and_doctor_name_the_files_of_redis(self):
+    def test_serve_and_up_refuse_the_files_of_redis_unless_the_node_has_run_beside_them(self):
         cluster = self.cluster(1, start=False)
-        data = cluster[1].data
-        (data / "appendonlydir").mkdir(parents=True)
-        for name in ("dump.rdb", "appendonlydir/appendonly.aof.manifest"):
-            (data / name).touch()
-        for said in (cluster.start()[1].log_text(), subprocess.run([BINARY, "doctor", "--data", data], capture_output=True, text=True).stdout):
-            self.assertIn(f"{data}/dump.rdb", said)
-            self.assertIn(f"coterie import --from {data}/appendonlydir", said)
+        node, data = cluster[1], cluster[1].data
+        files = {data / "journal/queue.manifest": b"file queue.1.incr.aof seq 1 type i\n", data / "saved": b"REDIS0011", data / "jobs": b"*2\r\n$6\r\nSELECT"}
+        (data / "journal").mkdir(parents=True)
+        for path, content in files.items():
+            path.write_bytes(content)
+        self.assertEqual(node.start().wait_exit(), 65)
+        up, doctor = (subprocess.run([BINARY, word, "--data", data], capture_output=True, text=True, timeout=PATIENCE_S) for word in ("up", "doctor"))
+        self.assertEqual(up.returncode, 65)
+        for path in files:
+            for said in node.log_text(), up.stderr, doctor.stdout:
+                self.assertIn(str(path), said)
+            path.unlink()
+        cluster.start()
+        (data / "dump.rdb").touch()
+        wait_until(lambda: node.client().incr("later") and max(path.stat().st_mtime_ns for path in data.glob("*.log")) > (data / "dump.rdb").stat().st_mtime_ns,
+                   "the node to write after that")
+        node.kill()
+        cluster.start()
+        node.kill()
+        (data / "dump.rdb").touch()
+        self.assertEqual(node.start().wait_exit(), 65)
 
 
 if __name__ == "__main__":
