@@ -15,8 +15,9 @@ Finding finding_of_import(Duration silence) {
   const bool has_lapsed = silence >= milliseconds(state::ImportRecord::silence_ms_max);
   return {Severity::warning, "import",
           fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(silence),
-                      has_lapsed ? "it cannot be resumed, and the data may be incomplete"
-                                 : "expired keys are not removed or announced"),
+                      has_lapsed
+                          ? "it cannot be resumed, and the data may be incomplete"
+                          : "expired keys are not removed or announced, and writes may be refused"),
           "Run `coterie import` again, or give it up with COTERIE IMPORT END"};
 }
 

@@ -162,7 +162,7 @@ class Servers(ImportTest):
         self.assertEqual(contents(self.target(node)), contents(source.client))
 
     def test_differences_are_reported_and_an_emptied_source_erases_nothing(self):
-        node, source = self.cluster(1)[1], self.redis()
+        node, source = self.cluster(1, ["--feature-level-max", "18"])[1], self.redis()
         target = self.target(node)
         fill(source.client)
         importer = Importer(self, source.url, node, "--follow").wait_following()

@@ -12,8 +12,10 @@ import threading
 import types
 import unittest
 
+import redis
+
 from forwarder import Forwarder
-from harness import BINARY, PATIENCE_S, free_ports, long_test, wait_until
+from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_until
 from importing import LIBRARY, Importer, ImportTest, contents, fill, run
 
 PERSISTENT = ("--appendonly", "yes", "--appendfsync", "always")
@@ -45,10 +47,40 @@ class Cutter(Forwarder):
         return look
 
 
-class LeftRunning(ImportTest):
+class EarlySwitch(ImportTest):
     def setUp(self):
         super().setUp()
-        self.node, self.source = self.cluster(1)[1], self.redis(*PERSISTENT)
+        self.node, self.source = self.cluster(1)[1], self.redis()
+        self.client = self.target(self.node)
+
+    def test_clients_write_during_an_import_only_if_it_merges_or_is_given_up(self):
+        Importer(self, self.source.url, self.node, "--follow").wait_following().kill()
+        for write in "SET a 1", "EVENTUAL SET a 1":
+            self.assertRaisesRegex(redis.ReadOnlyError, "COTERIE IMPORT END", run, self.client, write)
+        self.assertEqual(run(self.client, "COTERIE IMPORT END", "SET a 1"), [b"OK", b"OK"])
+        importer = Importer(self, self.source.url, self.node, "--follow", "--merge").wait_following()
+        self.assertEqual(run(self.client, "SET b 1"), [b"OK"])
+        self.imported(importer.switch())
+
+    def test_an_import_does_not_end_while_its_source_is_written(self):
+        def write(stop):
+            while not stop.wait(0.005):
+                run(self.source.client, "INCR orders")
+
+        with Background(write):
+            following = Importer(self, self.source.url, self.node, "--follow", "--compare", "early").wait_following()
+            for code, report in following.switch(), Importer(self, self.source.url, self.node).result():
+                self.assertEqual((code, report["result"]), (1, "unfinished"), report)
+        self.assertTrue(self.imported(Importer(self, self.source.url, self.node).result())["resumed"])
+        self.assertEqual(contents(self.client), contents(self.source.client))
+
+
+class LeftRunning(ImportTest):
+    """At a feature level at which the cluster lets clients write during an import."""
+
+    def setUp(self):
+        super().setUp()
+        self.node, self.source = self.cluster(1, ["--feature-level-max", "18"])[1], self.redis(*PERSISTENT)
         self.client = self.target(self.node)
         run(self.source.client, "MSET a old b old c old")
 

@@ -153,6 +153,12 @@ void run_with_pins(Execution& x) {
   x.command().run(x);
 }
 
+// An import brings no indexes, so they may be defined while it runs.
+bool leaves_import_alone(const CommandDefinition& command) {
+  return command.kind == CommandClass::internal ||
+         (command.has(trait_of_indexes) && command.reach == Reach::control);
+}
+
 }  // namespace
 
 Execution::Context reading_context(const StateData& state) {
@@ -163,8 +169,9 @@ Execution::Context reading_context(const StateData& state) {
 
 void run_function(Execution& execution) {
   const Executor* executor = execution.context().executor;
-  if (executor != nullptr && execution.command().has(flag_write) && executor->refuses_writes())
-    return execution.reply().error(standby_error);
+  if (executor != nullptr && execution.command().has(flag_write) && executor->refuses_writes() &&
+      (is_standby(execution.state()) || !leaves_import_alone(execution.command())))
+    return execution.reply().error(barred_write_error(execution.state()));
   Rehearsal* rehearsal = execution.context().rehearsal;
   rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
 }
@@ -339,7 +346,7 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
   const Observation observation(state_.observer, command, db, args, reply);
-  if (command.kind == CommandClass::internal && refuses_writes() &&
+  if (command.kind == CommandClass::internal && is_standby(state_) && refuses_writes() &&
       changes_copied_rules(command, args))
     return reply.error(standby_error);
   if (state_.shard != nullptr) [[unlikely]]
@@ -412,8 +419,10 @@ void Executor::run_data(const CommandDefinition& command, uint8_t db,
 
 bool Executor::refuses_writes() const {
   const bool is_committed_step = fixed_chance_.has_value();
-  return is_standby(state_) && !in_import_ && !is_committed_step &&
-         !(in_eventual_ && state_.current_import->owner.starts_with(draining_owner_prefix));
+  if (!bars_writers(state_) || in_import_ || is_committed_step) return false;
+  // A write of EVENTUAL has been acknowledged.
+  return !in_eventual_ ||
+         (is_standby(state_) && !state_.current_import->owner.starts_with(draining_owner_prefix));
 }
 
 void Executor::run_write(Execution& x) {

@@ -73,7 +73,11 @@ void begin_standby(StateData& state, ImportWords args, ReplyBuilder& reply) {
   reply_import_status(state, reply);
 }
 
-// `args`: owner, source, RESUME or RESTART.
+bool begins_alone(const StateData& state, ImportWords args) {
+  return state.has(Feature::guarded_imports) && args.size() == 4 && same_word(args[3], "alone");
+}
+
+// `args`: owner, source, RESUME or RESTART, and perhaps ALONE.
 void begin_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
   if (is_standby(state)) return reply.error(standby_error);
   const bool resumes = same_word(args[2], "resume");
@@ -87,6 +91,7 @@ void begin_import(StateData& state, ImportWords args, ReplyBuilder& reply) {
     record.owner = args[0];
     record.source = args[1];
     record.step = 0;
+    record.is_alone = begins_alone(state, args);
     store_import_record(state, std::move(record));
   }
   reply_import_status(state, reply);
@@ -156,15 +161,16 @@ void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& 
     rehearsal_->note_control_command(*command_by_number(import_record_number), args);
   args = args.subspan(1);
   if (same_word(action, "status") && args.empty()) return reply_import_status(state_, reply);
-  if (same_word(action, "begin") && (args.size() == 3 || of_standby)) {
+  if (same_word(action, "begin") &&
+      (args.size() == 3 || of_standby || begins_alone(state_, args))) {
     if (args[0].empty() ||
         std::max(args[0].size(), args[1].size()) > ImportRecord::name_bytes_max) {
       return reply.error(fmt::format("ERR the owner and the source of an import have 1 to {} bytes",
                                      ImportRecord::name_bytes_max));
     }
-    if (!of_standby) return begin_import(state_, args, reply);
-    note_users_changed();  // blocked writers are sent away
-    return begin_standby(state_, args, reply);
+    if (of_standby || begins_alone(state_, args))
+      note_users_changed();  // blocked writers are sent away
+    return of_standby ? begin_standby(state_, args, reply) : begin_import(state_, args, reply);
   }
   if (same_word(action, "step") && args.size() >= 3) return run_import_step(args, reply);
   if (same_word(action, "end") && args.size() <= 1) return end_import(state_, args, reply);

@@ -178,7 +178,7 @@ void Executor::push_swapped_keys() {
 }
 
 // Before any waiter is served, so that one whose user has lost its key takes nothing. A cluster that has
-// become a standby sends away those that would write.
+// begun to bar writers sends away those that would write.
 void Executor::refuse_revoked_waiters() {
   std::vector<std::pair<Waiter, Reply>> refused;
   std::vector<std::string_view> args;
@@ -191,8 +191,8 @@ void Executor::refuse_revoked_waiters() {
     }
     ReplyBuilder reply(0);
     const CommandDefinition& waiting = *command_by_number(command.command());
-    if (is_standby(state_) && waiting.kind == CommandClass::blocking && waiting.has(flag_write)) {
-      refused.emplace_back(waiter, reply_error(standby_error));
+    if (bars_writers(state_) && waiting.kind == CommandClass::blocking && waiting.has(flag_write)) {
+      refused.emplace_back(waiter, reply_error(barred_write_error(state_)));
     } else if (state_.users != nullptr &&
                refuse_command(state_, command.caller().user, waiting, waiter.db, args,
                               DeniedRequest::Context::toplevel, reply)) {
@@ -205,7 +205,7 @@ void Executor::refuse_revoked_waiters() {
 }
 
 void Executor::serve_concerned_waiters() {
-  if (std::exchange(users_changed_, false) && (state_.users != nullptr || is_standby(state_)))
+  if (std::exchange(users_changed_, false) && (state_.users != nullptr || bars_writers(state_)))
     refuse_revoked_waiters();
   if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
   if (accepted_ != 0) {

@@ -337,7 +337,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
       break;
   }
   // Not kept as the reply of this number: it can be sent again to a primary, or when there is room.
-  if (refuses_writes()) return reply.error(standby_error);
+  if (refuses_writes()) return reply.error(barred_write_error(state_));
   if (is_out_of_memory(state_) &&
       (needs_memory(once, args, state_.feature_level) || is_out_of_memory_for_names(state_)))
     return reply.error(out_of_memory_error(state_));
@@ -383,7 +383,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                : "of similar resources that are no longer kept one by one (see "
                                  "fence-memory): take the lock again"));
   }
-  if (refuses_writes()) return reply.error(standby_error);
+  if (refuses_writes()) return reply.error(barred_write_error(state_));
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   std::optional<FenceTable> before;
   if (may_be_taken_back() && command->reach == Reach::script) before = state_.fences;

@@ -41,8 +41,8 @@ StageOutcome read_stage(const StateData& state, const Executor& executor, const 
   const ShardState& shard = *state.shard;
   if (shard.catalog_version < stage.catalog) return StageOutcome::behind;
   // The coordinator has checked the permission for a divided command by its own catalog.
-  // Only a rehearsal refuses all parts of a write to a cluster that is becoming a standby.
-  if (shard.retired || shard.map != nullptr || is_standby(state) ||
+  // Only a rehearsal refuses all parts of a write to a cluster that begins to bar writers.
+  if (shard.retired || shard.map != nullptr || bars_writers(state) ||
       time_reset_bars_lock(state, stage.catalog) ||
       (stage.indivisible && shard.catalog_version > stage.catalog))
     return StageOutcome::needs_rehearsal;

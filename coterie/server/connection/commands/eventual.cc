@@ -28,8 +28,8 @@ Outcome run_eventual(LocalCall& call) {
   if (pipeline.reads_under_way()) return Outcome::held;
   // The write would be acknowledged now, and fail when it is applied.
   const node::Catalog* catalog = call.services.view().catalog();
-  if (catalog != nullptr && state::is_standby(catalog->data()))
-    return call.refuse(state::standby_error);
+  if (catalog != nullptr && state::bars_writers(catalog->data()))
+    return call.refuse(state::barred_write_error(catalog->data()));
   const Words words = call.words.subspan(1);
   const CommandDefinition& command = *call.services.commands().find(words);
   const ClientInfo& info = call.client.info();

@@ -5,12 +5,20 @@
 #include <memory>
 #include <utility>
 
+#include "coterie/server/state/data/standby.h"
+
 namespace coterie::state {
 
 uint64_t keys_of_all_databases(const StateData& state) {
   uint64_t keys = 0;
   for (uint8_t db = 0; db < databases; ++db) keys += state.keyspace.size(db, state.now_ms);
   return keys;
+}
+
+std::string_view barred_write_error(const StateData& state) {
+  if (is_standby(state)) return standby_error;
+  return "READONLY an import is under way, which could overwrite this write: let it finish, or "
+         "give it up with COTERIE IMPORT END";
 }
 
 ImportRecord import_record_now(const StateData& state) {
@@ -42,7 +50,7 @@ void reply_import_status(const StateData& state, const ImportTarget& target, Rep
 }
 
 void follow_import(StateData& state, std::string_view owner, std::string_view source,
-                   bool is_standby) {
+                   bool is_standby, bool is_alone) {
   const std::shared_ptr<const ImportRecord> old = std::exchange(state.current_import, nullptr);
   if (owner.empty()) return;
   ImportRecord copy;
@@ -50,6 +58,7 @@ void follow_import(StateData& state, std::string_view owner, std::string_view so
   copy.source = source;
   copy.step = ImportRecord::step_of_copy;
   copy.is_standby = is_standby;
+  copy.is_alone = is_alone && state.has(Feature::guarded_imports);
   copy.shared = !is_standby && keys_of_all_databases(state) > 0 &&
                 (old == nullptr || old->shared || old->source != source);
   const auto fresh = std::make_shared<const ImportRecord>(std::move(copy));
@@ -66,10 +75,12 @@ void set_import_shared(StateData& state, bool shared) {
 
 bool disown_lapsed_import(StateData& state) {
   if (state.current_import == nullptr || import_holds_expiry(state) ||
-      state.current_import->owner.empty())
+      state.current_import->owner.empty() ||
+      (state.shard == nullptr && !state.current_import->is_alone))
     return false;
   ImportRecord record = import_record_now(state);
   record.owner.clear();
+  record.is_alone = false;
   state.current_import = std::make_shared<const ImportRecord>(std::move(record));
   return true;
 }
@@ -78,7 +89,7 @@ bool disown_lapsed_import(StateData& state) {
 int64_t next_deadline_during_import(const StateData& state) {
   constexpr int64_t step_ms = 100;
   int64_t first_ms = state.keyspace.next_deadline_ms();
-  if (state.shard != nullptr && state.current_import->can_lapse())
+  if ((state.shard != nullptr || bars_writers(state)) && state.current_import->can_lapse())
     first_ms = std::min(first_ms, state.current_import->heard_ms + ImportRecord::silence_ms_max);
   return first_ms > state.now_ms ? first_ms : state.now_ms + step_ms;
 }
@@ -99,6 +110,7 @@ void add_import_to(Digest& digest, const StateData& state) {
                                 record.revision.value, uint64_t{record.shared}, record.failed})
     digest.add(number);
   if (record.is_standby) digest.add(uint64_t{1});
+  if (record.is_alone) digest.add(uint64_t{2});
 }
 
 void write_import(const StateData& state, snapshot::FrameWriter& frame) {
@@ -108,7 +120,8 @@ void write_import(const StateData& state, snapshot::FrameWriter& frame) {
   frame.put(record.step);
   frame.put(record.heard_ms);
   frame.put(record.revision.value);
-  frame.put(static_cast<uint8_t>((record.shared ? 1 : 0) | (record.is_standby ? 2 : 0)));
+  frame.put(static_cast<uint8_t>((record.shared ? 1 : 0) | (record.is_standby ? 2 : 0) |
+                                 (record.is_alone ? 4 : 0)));
   frame.put(record.failed);
   for (const std::string* text : {&record.owner, &record.source, &record.position, &record.failure})
     frame.put_bytes(*text);
@@ -124,13 +137,17 @@ bool read_import(StateData& state, snapshot::FrameReader& in) {
   const auto bits = in.get<uint8_t>();
   record.shared = (bits & 1) != 0;
   record.is_standby = (bits & 2) != 0;
+  record.is_alone = (bits & 4) != 0;
+  const int bits_max = state.has(Feature::guarded_imports) ? 5
+                       : state.has(Feature::standbys)      ? 3
+                                                           : 1;
   record.failed = in.get<uint64_t>();
   for (std::string* text : {&record.owner, &record.source, &record.position, &record.failure})
     *text = in.get_bytes();
   const size_t longest =
       std::max({record.owner.size(), record.source.size(), record.failure.size()});
-  if (!in.ok() || bits > (state.has(Feature::standbys) ? 3 : 1) || record.heard_ms < 0 ||
-      record.heard_ms > state.now_ms || longest > ImportRecord::name_bytes_max ||
+  if (!in.ok() || bits > bits_max || record.heard_ms < 0 || record.heard_ms > state.now_ms ||
+      longest > ImportRecord::name_bytes_max ||
       record.position.size() > ImportRecord::position_bytes_max)
     return false;
   state.current_import = std::make_shared<const ImportRecord>(std::move(record));

@@ -44,6 +44,7 @@ struct ImportRecord {
   uint64_t failed = 0;      // commands that were answered with an error
   std::string failure;      // the first of them
   bool is_standby = false;  // from feature level 18 on: see standby.h
+  bool is_alone = false;  // clients may not write until it ends or lapses: Feature::guarded_imports
 
   bool can_lapse() const { return step != step_of_copy && !is_standby; }
   bool has_lapsed(int64_t now_ms) const {
@@ -56,6 +57,13 @@ inline bool import_holds_expiry(const StateData& state) {
   return state.current_import != nullptr && !state.current_import->has_lapsed(state.now_ms);
 }
 
+// Whether only the steps of an import or of a standby may write.
+inline bool bars_writers(const StateData& state) {
+  return state.current_import != nullptr &&
+         (state.current_import->is_standby || state.current_import->is_alone);
+}
+std::string_view barred_write_error(const StateData& state);  // REQUIRES: bars_writers(state)
+
 // The record as a step or a new owner finds it.
 ImportRecord import_record_now(const StateData& state);
 uint64_t keys_of_all_databases(const StateData& state);
@@ -67,13 +75,14 @@ struct ImportTarget {
 };
 void reply_import_status(const StateData& state, const ImportTarget& target, ReplyBuilder& reply);
 
-// The next three are for sharded clusters, where a revision also rises without a write.
+// True once after an import has lapsed that is alone or sharded. Data groups must then get a new catalog.
+bool disown_lapsed_import(StateData& state);
+
+// The next two are for sharded clusters, where a revision also rises without a write.
 // Sets a data group's copy. An empty `owner`: no import is under way.
 void follow_import(StateData& state, std::string_view owner, std::string_view source,
-                   bool is_standby);
+                   bool is_standby, bool is_alone);
 void set_import_shared(StateData& state, bool shared);  // nothing without a record
-// True once after the import has lapsed. The data groups must then get a new catalog.
-bool disown_lapsed_import(StateData& state);
 
 // When the keyspace next needs an entry. REQUIRES: import_holds_expiry(state)
 int64_t next_deadline_during_import(const StateData& state);

@@ -37,7 +37,7 @@ struct Catalog {
   std::string import_owner, import_source;  // empty: no import is under way
   Payload voided_numbers = {};
   Payload indexes = {};
-  bool is_standby = false;
+  bool is_standby = false, import_is_alone = false;
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -149,6 +149,7 @@ Payload encode_catalog(const StateData& control) {
     catalog.import_owner = control.current_import->owner;
     catalog.import_source = control.current_import->source;
     catalog.is_standby = control.current_import->is_standby;
+    catalog.import_is_alone = control.current_import->is_alone;
   }
   catalog.voided_numbers = control.shard->voided_numbers;
   catalog.indexes = encode_indexes(control.keyspace);
@@ -164,7 +165,8 @@ bool install_catalog(StateData& state, const Payload& contents) {
     state.settings.time_resets.asked = catalog->time_resets_asked;
     state.settings.time_resets.catalog = catalog->time_resets_catalog;
   }
-  follow_import(state, catalog->import_owner, catalog->import_source, catalog->is_standby);
+  follow_import(state, catalog->import_owner, catalog->import_source, catalog->is_standby,
+                catalog->import_is_alone);
   ShardState& shard = shard_for_write(state);
   shard.maxmemory_of_cluster = static_cast<uint64_t>(state.settings.maxmemory);
   share_maxmemory(state);
