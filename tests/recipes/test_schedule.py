@@ -8,6 +8,9 @@ from base import RecipeTest, coterie, harness
 from coterie.objects import Object, library, object_key
 
 HOUR = 3600
+BEGIN_EARLIER = """local job = {cmsgpack.unpack(redis.call('HGET', KEYS[1], ARGV[1]))}
+job[14] = tonumber(ARGV[2])
+return redis.call('HSET', KEYS[1], ARGV[1], cmsgpack.pack(unpack(job)))"""
 
 
 class ScheduleTest(RecipeTest):
@@ -81,6 +84,21 @@ class MissedRuns(ScheduleTest):
         taken = []
         harness.wait_until(lambda: (self.advance(), taken.extend(self.take_times()), len(taken) >= 5)[2], "the runs that had to wait", step_s=0.2)
         self.assertEqual(taken, runs)
+
+    def test_runs_are_not_missed_while_a_worker_holds_a_job(self):
+        """Only the runs before the job are subject to the policy."""
+        for verb, missed in ("renew", "once"), ("ack", "skip"), ("take", "once"):
+            with self.subTest(verb):
+                self.connect(self.r)
+                self.call("queue", "put", "ID", "slow", "TIMEOUT", 0, "PAYLOAD", "")
+                token = self.call("queue", "take", "worker", 60_000, 1)[0][0][2]
+                runs = self.add_hourly(6, missed=missed)
+                self.r.write("EVAL", BEGIN_EARLIER, 1, self.key + b":jobs", "slow", (runs[3] - HOUR // 2) * 1000)
+                arguments = {"renew": (60_000, "slow", token), "ack": ("slow", token), "take": ("worker", 60_000, 0, "ACK", "slow", token, "")}
+                self.call("queue", verb, *arguments[verb])
+                self.advance()
+                self.assertEqual(self.take_times(), runs[2 if missed == "once" else 3:])
+                self.assertEqual(self.r.keys(self.key + b"*busy"), [])
 
     def test_many_schedules_are_advanced_and_listed_in_pages(self):
         names = [f"{i:03}" for i in range(120)]

@@ -27,6 +27,19 @@ local function holds(queue, job, token)
   return job and job.state == 'running' and job.token == token and job.at > queue.now
 end
 
+-- The caller has held a job since `started_at`, and so could not ask for the runs that have fallen due: see schedule.lua.
+local function note_busy_worker(queue, started_at)
+  local busy = queue.key .. ':schedules:busy'
+  if not started_at or time_until_first(queue, ':schedules:due') > 0 then
+    return
+  end
+  local joined = digits(started_at - 1000)
+  local first = redis.call('ZRANGE', busy, joined, '+inf', 'BYSCORE', 'LIMIT', '0', '1')[1]
+  redis.call('ZREMRANGEBYSCORE', busy, joined, '+inf')
+  redis.call('ZADD', busy, digits(queue.now), digits(math.min(tonumber(first or started_at), started_at)))
+  redis.call('ZREMRANGEBYRANK', busy, '0', '-101')
+end
+
 local function checked_report(verb, id, token, text)
   if not token or not string.find(token, '^%d+$') or not text then
     refuse('INVALID', verb .. " takes the id of a job, its attempt's token, and a result or an error")
@@ -34,17 +47,19 @@ local function checked_report(verb, id, token, text)
   return {verb = verb, id = checked_id(id), token = token, text = verb == 'ACK' and checked_data(text, 'a result') or text}
 end
 
--- Ends the attempts that the reports are about. Returns each job's new state, or 'lost' if the attempt had ended before.
+-- Ends the attempts that the reports are about. Returns each job's new state, or 'lost' if the attempt had ended before; and when the
+-- first of them began.
 local function settle(queue, reports)
   local key, ids, states, ended, seen, done, times, results = queue.key, {}, {}, {}, {}, {}, {}, {}
   for i, report in ipairs(reports) do
     ids[i] = report.id
   end
-  local now = digits(queue.now)
+  local now, began = digits(queue.now), nil
   for i, job in ipairs(load_jobs(queue, ids)) do
     local report = reports[i]
     if holds(queue, job, report.token) and not seen[job.id] then
       ended[#ended + 1], seen[job.id], job.suspect = job.id, true, job.suspect and report.verb == 'RELEASE'
+      began = math.min(began or job.started_at, job.started_at)
       if report.verb == 'ACK' then
         job.state, done[#done + 1] = 'done', job.id
         announce_end(queue, job, 'done')
@@ -73,7 +88,7 @@ local function settle(queue, reports)
     call_for_all('ZADD', key .. ':done', times)
     trim_results(queue, #done + timers_per_call)
   end
-  return states
+  return states, began
 end
 
 -- Moves up to `count` jobs from the front of a set to `batch`, as far as their payloads fit. One job always fits into an unused batch.
@@ -176,7 +191,10 @@ local function take(keys, arguments)
     end
   end
   local queue = open_queue(key)
-  local states = #reports > 0 and settle(queue, reports) or {}
+  local states, began = {}, nil
+  if #reports > 0 then
+    states, began = settle(queue, reports)
+  end
   run_timers(queue, 'running', end_lease)
   if has_links(queue) then
     check_parents(queue)
@@ -186,6 +204,7 @@ local function take(keys, arguments)
   local is_plain = redis.call('EXISTS', key .. ':delayed', key .. ':suspects', key .. ':schedules:due') == 0
   if not is_plain then
     run_timers(queue, 'delayed', end_delay)
+    note_busy_worker(queue, began)
   end
   if not is_plain and options.SUSPECT == 1 and count > 0 then
     pick(queue, ':suspects', 1, batch)
@@ -213,11 +232,12 @@ local function renew(keys, arguments)
   for i = 2, #arguments, 2 do
     ids[i / 2] = checked_report('renew', arguments[i], arguments[i + 1], '').id
   end
-  local queue, renewed, records, leases = open_queue(key), {}, {}, {}
+  local queue, renewed, records, leases, began = open_queue(key), {}, {}, {}, nil
   for i, job in ipairs(load_jobs(queue, ids)) do
     renewed[i] = 0
     if holds(queue, job, arguments[2 * i + 1]) then
       local timeout = job.timeout or queue.timeout
+      began = math.min(began or job.started_at, job.started_at)
       -- An overdue attempt keeps the rest of its lease, in which the worker can stop the handler.
       job.overdue = timeout > 0 and queue.now >= job.started_at + timeout
       if not job.overdue then
@@ -229,6 +249,7 @@ local function renew(keys, arguments)
   end
   call_for_all('HSET', key .. ':jobs', records)
   call_for_all('ZADD', key .. ':running', leases)
+  note_busy_worker(queue, began)
   return renewed
 end
 
@@ -254,12 +275,13 @@ local function report_as(verb)
   return function(keys, arguments)
     expect_arguments(arguments, 2, 3, "the id of a job, its attempt's token, and optionally a result or an error")
     local queue = open_queue(object_key(keys))
-    local state = settle(queue, {checked_report(verb, arguments[1], arguments[2], arguments[3] or '')})[1]
-    if state == 'lost' then
+    local states, began = settle(queue, {checked_report(verb, arguments[1], arguments[2], arguments[3] or '')})
+    if states[1] == 'lost' then
       refuse_as_lost()
     end
+    note_busy_worker(queue, began)
     close_queue(queue)
-    return state
+    return states[1]
   end
 end
 

@@ -11,6 +11,8 @@
 --
 --   KEY:schedules       sorted set  the names, all with the score 0
 --   KEY:schedules:due   sorted set  the names, by the time in milliseconds at which `advance` has work for them
+--   KEY:schedules:busy  sorted set  the periods in which workers were alive but held jobs, so that their runs do not count as missed: the
+--                                   beginning, by the end, in milliseconds. The queue adds them while runs are due
 --   KEY:schedule:NAME   hash        the definition, and these times in seconds:
 --       next    the first run that has not been enqueued; 0 if there is none
 --       last    the last run that was enqueued, or 0
@@ -50,6 +52,9 @@ end
 local function delete_schedule(key, name)
   redis.call('ZREM', key .. ':schedules', name)
   redis.call('ZREM', key .. ':schedules:due', name)
+  if redis.call('EXISTS', key .. ':schedules:due') == 0 then
+    redis.call('DEL', key .. ':schedules:busy')
+  end
   return redis.call('DEL', key .. ':schedule:' .. name)
 end
 
@@ -155,7 +160,11 @@ local function advance_schedule(queue, schedule, budget)
   local words, run = cmsgpack.unpack(schedule.job), schedule.next
   while run and run <= now and #jobs < budget do
     if run > schedule.owed and run <= missed_until and schedule.missed ~= 'all' then
-      run = schedule.missed == 'once' and latest_run(run_after, run, now) or run_after(missed_until)
+      local busy_from = redis.call('ZRANGE', queue.key .. ':schedules:busy', digits(run * 1000), '+inf', 'BYSCORE', 'LIMIT', 0, 1)[1]
+      local unattended_until = busy_from and math.ceil((busy_from - schedule.grace) / 1000) - 1
+      if not busy_from or run <= unattended_until then
+        run = schedule.missed == 'once' and latest_run(run_after, run, unattended_until or now) or run_after(unattended_until or missed_until)
+      end
     end
     if not run or run > now then
       break
@@ -190,6 +199,9 @@ local function advance(keys, args)
     end
   end
   local first = redis.call('ZRANGE', due, 0, 0, 'WITHSCORES')[2]
+  if not first or tonumber(first) > queue.now then
+    redis.call('DEL', queue.key .. ':schedules:busy')
+  end
   return {enqueued, first and math.max(0, first - queue.now) or -1}
 end
 
