@@ -30,7 +30,7 @@ class ClusterFlags {
   explicit ClusterFlags(Flags& flags, Use use = Use::recipe);
 
   // Whether this run can do harm at the wrong cluster. If so, a default that is in doubt is an error
-  // (check_default_target), and otherwise a warning. Only recipes count as harmless unless they say so.
+  // (check_default_target), and otherwise a warning. Only listings and dry runs are harmless.
   // REQUIRES: urls() was not called yet
   void set_harmful(bool harmful) { harmful_ = harmful; }
 
@@ -54,7 +54,7 @@ class ClusterFlags {
   LoginFlags login_;
   std::string zone_;
   bool no_discovery_ = false, json_ = false;
-  bool harmful_ = use_ != Use::recipe;
+  bool harmful_ = true;
   // Read once, because the password may come through a pipe.
   mutable std::optional<Result<std::vector<client::RedisUrl>>> urls_;
 };

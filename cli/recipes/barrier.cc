@@ -114,7 +114,7 @@ int meet_at_barrier(Arguments arguments) {
   const WaitFlags patience(flags, "give up after this time, which breaks the barrier");
   flags.on("--show", show, "print who has arrived");
   const LeaseFlags lease(flags);
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   flags.epilogue(
       "With a COMMAND it is a double barrier: all members start their commands together, and then "
       "wait until all have succeeded. A command that fails breaks the barrier, which stops the "
@@ -122,6 +122,7 @@ int meet_at_barrier(Arguments arguments) {
       "80 the barrier is broken; 81 the others may or may not have passed.");
   const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
+  cluster.set_harmful(!show);
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if (show && !command.empty()) return report_usage(who, "--show runs no command");
   if (!show && (count < 1 || count > 10'000))

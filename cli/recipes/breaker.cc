@@ -104,7 +104,7 @@ int guard_with_breaker(Arguments arguments) {
              "let another probe pass if one has not ended after this time");
   flags.on("--show", show, "print the breaker's state");
   flags.on("--reset", reset, "close the breaker, and print its state");
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   flags.epilogue(
       "`coterie breaker list`, without a command, --show or --reset, prints all breakers.\n"
       "Exit codes: the command's own, where all but 0 count as failures. Or the command was not "
@@ -114,6 +114,7 @@ int guard_with_breaker(Arguments arguments) {
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   const bool lists = asks_for_list(name, all, show || reset);
+  cluster.set_harmful(!lists && !show);
   if (!lists && (show || reset) != command.empty())
     return report_usage(who, "give either a command after --, or --show or --reset");
   const Result<std::string> open_ms = read_breaker_ms("--open-for", open_for);

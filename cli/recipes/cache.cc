@@ -130,12 +130,13 @@ int cache_output(Arguments arguments) {
   const WaitFlags patience(flags, "give up waiting for another caller after this time");
   flags.on("--invalidate", invalidate, "drop the output, and that of a command that is running");
   flags.on("--show", show, "print whether the output is fresh, and who runs the command");
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   flags.epilogue(
       "The output of a command that fails is not cached.\nExit codes: 0, or the command's own; 65 "
       "its output exceeds 16 MiB; 69 no node answers; 75 gave up waiting; 77 refused.");
   const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
+  cluster.set_harmful(!show);
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if ((show ? 1 : 0) + (invalidate ? 1 : 0) + (command.empty() ? 0 : 1) != 1)
     return report_usage(who, "give one of --show, --invalidate, and a command after --");

@@ -214,7 +214,7 @@ int manage_schedules(Arguments arguments) {
   if (code) return *code;
   if (const std::string mistake = cron_mistake(flags, request); !mistake.empty())
     return report_usage(cron_subcommand, mistake);
-  cluster.set_harmful(request.action == "remove");
+  cluster.set_harmful(request.action == "add" || request.action == "remove");
   request.json = cluster.json();
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(cron_subcommand, client.error(), cluster.json());

@@ -57,13 +57,14 @@ int manage_recipes(Arguments arguments) {
   for (const functions::Library& one : functions::libraries()) names.emplace_back(one.recipe);
   flags.argument("ACTION", action, "load, list or source", true);
   flags.argument("RECIPE", recipe, fmt::format("{} (default: all)", fmt::join(names, ", ")), false);
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   flags.epilogue(
       "Actions:\n"
       "  load    load the libraries, for users who may not do that; replaces other texts of them\n"
       "  list    say whether each library is current, different or missing in the cluster\n"
       "  source  print the library of RECIPE, for FUNCTION LOAD");
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
+  cluster.set_harmful(action == "load");
   if (action != "load" && action != "list" && action != "source")
     return report_usage(who, fmt::format("'{}' is not load, list or source", readable(action)));
   if (!recipe.empty() && std::find(names.begin(), names.end(), recipe) == names.end()) {

@@ -102,12 +102,13 @@ int limit_rate(Arguments arguments) {
   flags.number("--cost", "N", request.cost, "how much this call counts");
   const WaitFlags patience(flags, "give up at once if the turn is further away than this");
   flags.on("--show", show, "print how much is available");
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
   flags.epilogue(
       "Exit codes: 0, or the command's own; 69 no node answers; 75 the rate is used up; 77 "
       "refused; 81 the turn may have been used up, and the command was not run.");
   const std::vector<std::string> command = take_child_command(arguments, flags);
   if (const std::optional<int> code = flags.parse(arguments)) return *code;
+  cluster.set_harmful(!show);
   if (name.empty()) return report_usage(who, "NAME must not be empty");
   if (show && !command.empty()) return report_usage(who, "--show runs no command");
   Result<recipes::Rate> rate = show ? recipes::Rate{} : read_rate(rate_text);

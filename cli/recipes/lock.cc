@@ -44,6 +44,7 @@ struct HoldFlags {
     command = take_child_command(arguments, flags);
     if (const std::optional<int> code = flags.parse(arguments)) return code;
     lists = asks_for_list(name, all, show || watches);
+    cluster.set_harmful(!lists && !show);
     if (lists) return std::nullopt;
     if (name.empty()) return report_usage(who, "NAME must not be empty");
     if ((show ? 1 : 0) + (watches ? 1 : 0) + (command.empty() ? 0 : 1) != 1)

@@ -43,7 +43,8 @@ void QueueVerb::operand(std::string name, std::string help, bool required) {
 
 std::optional<int> QueueVerb::parse(Arguments arguments) {
   cluster_.emplace(flags_);
-  cluster_->set_harmful(who_.ends_with(" purge") || who_.ends_with(" remove"));
+  cluster_->set_harmful(!who_.ends_with(" show") && !who_.ends_with(" list") &&
+                        !who_.ends_with(" dead"));
   std::vector<std::string> rest(arguments.begin(), arguments.end());
   // The parser of flags would take "-x" for a flag, and correct dashes.
   if (!operand_name_.empty() && rest.size() > 1 && !rest[0].starts_with('-') &&

@@ -72,7 +72,8 @@ int list_service(Arguments arguments) {
               "Shows all instances of a service with their states, or without NAME, those of all "
               "services.");
   flags.argument(name_argument, name, "the service", false);
-  const ClusterFlags cluster(flags);
+  ClusterFlags cluster(flags);
+  cluster.set_harmful(false);
   if (const auto code = flags.parse(arguments)) return *code;
   if (name.empty() && flags.given("--name")) return report_usage(who, "NAME must not be empty");
   const Result<client::Client> client = cluster.client();

@@ -41,7 +41,8 @@ Result<void> check_against_first(const RedisUrl& url, const RedisUrl& first) {
   if (url.written.scheme && url.use_tls != first.use_tls)
     warn(url.address() + " is reached with TLS, like the first URL: write rediss:// for all");
   if (!first.use_tls && !(url.ca_file + url.cert_file + url.key_file).empty())
-    warn("the files for TLS have no effect: write rediss://" + url.address());
+    return fail(Fault::invalid, "files for TLS need rediss://" + url.address() +
+                                    ": without them, the link is in plaintext");
   const auto differs = [&](auto... fields) {
     return ((url.*fields != RedisUrl().*fields && url.*fields != first.*fields) || ...);
   };

@@ -123,11 +123,9 @@ def _address(text: str) -> Address:
         host = ""
     if not parts or not host:
         raise ValueError("the host is missing or wrong, or an IPv6 address lacks its brackets")
-    port = parts[3] or str(_DEFAULT_PORT)
+    port = str(_DEFAULT_PORT) if parts[3] is None else parts[3]
     if not re.fullmatch("0*[0-9]{1,5}", port) or not 0 < int(port) < 65536:
         raise ValueError("the port is not a number from 1 to 65535")
-    if parts[3] == "":
-        warn(f"the URL of {host} has no port behind its colon, so {_DEFAULT_PORT} is used")
     name, percent, interface = host.partition("%")
     return Address(name.lower() + percent + interface, int(port))
 
@@ -193,7 +191,7 @@ def _parse(text: str, has_password: bool) -> Url:
     if fragment:
         warn("what follows the # of the URL has no effect: leave it out, or write %23")
     if user and not colon and not has_password and not fields.keys() & {"password", "password_file"}:
-        warn("the word before the @ of the URL is taken for a user: a password follows a colon, as in redis://:PASSWORD@HOST")
+        raise ValueError("a password follows a colon, as in redis://:PASSWORD@HOST, and a user without one is written USER:@HOST")
     return Url(address, **fields)
 
 

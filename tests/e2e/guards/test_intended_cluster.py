@@ -59,7 +59,10 @@ class Targets(InAFolder):
             self.skipTest("it must be allowed to create a network namespace")
         self.assertIn("$COTERIE_URL has another address", self.coterie("bench", 64, f"127.0.0.1:{self.port}", OFFLINE))
         self.coterie("down")
-        for line in *CHANGES, "bench", "queue purge jobs", "queue remove jobs 1", "cron remove nightly", "pipe --from a:* --to-prefix b: --restart":
+        recipes = ("queue purge jobs", "queue remove jobs 1", "queue put jobs x", "queue work jobs -- cat", "queue result jobs 1", "cron remove nightly",
+                   "cron add nightly @daily", "lock a -- true", "elect a -- true", "barrier a --count 1", "limit a --rate 1/s", "breaker a --reset",
+                   "cache a --invalidate", "service pick a", "service watch a --once", "recipes load")
+        for line in *CHANGES, *recipes, "bench", "pipe --from a:* --to-prefix b: --restart":
             self.assertIn(f"coterie-data has 127.0.0.1:{self.port}", self.coterie(line, 64, started_by=OFFLINE))
 
     def test_urls_of_two_clusters_are_refused(self):
