@@ -54,21 +54,40 @@ def _to_pandas(table: Any) -> Any:
     return table.to_pandas(types_mapper=lambda kind: pd.StringDtype("pyarrow") if pa.types.is_string(kind) else pd.ArrowDtype(kind))
 
 
-def write(frame: Any, client: Client, *, key: str = "key", prefix: Name = "", type: str = "hash", merge: bool = False) -> int:
+def write(frame: Any, client: Client, *, key: str = "key", prefix: Name = "", type: str = "hash", merge: bool = False, accept_loss: bool = False) -> int:
     """Computes the frame, stores each row at `prefix` and its cell in the column or index `key`, and returns the number of rows.
 
-    type   "hash" or "json"
-    merge  keeps the key's other fields and its deadline. Otherwise the row replaces the key
+    type         "hash" or "json"
+    merge        keeps the key's other fields and its deadline. Otherwise the row replaces the key
+    accept_loss  of several rows with one key, any may stay. Otherwise that raises BadValue
     """
     if not isinstance(frame, dask.dataframe.DataFrame):
         raise TypeError(f"expected a Dask data frame, not {frame.__class__.__module__}.{frame.__class__.__name__}: see dask.dataframe.from_pandas()")
     with writing.job(client, _to_arrow(frame._meta, key).schema, key=key, prefix=prefix, type=type, merge=merge) as job:
         store = dask.delayed(functools.partial(_write_part, job), name="coterie-write-" + job.job_key.hex())
-        return sum(dask.compute(*map(store, frame.to_delayed())))
+        keys = dask.dataframe.from_delayed([store(part) for part in frame.to_delayed()], meta=_as_series([]), verify_meta=False)
+        if accept_loss:
+            return int(keys.map_partitions(len).sum().compute())
+        tallies = keys.value_counts(sort=False).map_partitions(_tally, meta=_tally(_as_series([]).value_counts())).compute()
+        for commonest, most in zip(tallies["commonest"], tallies["most"]):
+            job.check_unique(commonest, most)
+        return int(tallies["rows"].sum())
 
 
-def _write_part(job: writing.Writing, part: Any) -> int:
-    return job.store(_to_arrow(part, job.key).to_batches(2000))
+def _write_part(job: writing.Writing, part: Any) -> Any:
+    """Returns its keys."""
+    table = _to_arrow(part, job.key)
+    job.store(table.to_batches(2000))
+    return _as_series(job.keys(table))
+
+
+def _as_series(keys: list[str]) -> Any:
+    return pd.Series(keys, name="key", dtype=pd.StringDtype("pyarrow"))
+
+
+def _tally(counts: Any) -> Any:
+    most = counts.nlargest(1)
+    return pd.DataFrame({"commonest": most.index, "most": most.array, "rows": counts.sum()})
 
 
 def _to_arrow(part: Any, key: str) -> Any:

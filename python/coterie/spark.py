@@ -65,22 +65,30 @@ def read_stream(spark: Any, client: Client, stream: Name, schema: Any = None, *,
     return _load(spark, spark.readStream, access, plan)
 
 
-def write(frame: Any, client: Client, *, key: str = "key", prefix: Name = "", type: str = "hash", merge: bool = False) -> int:
+def write(frame: Any, client: Client, *, key: str = "key", prefix: Name = "", type: str = "hash", merge: bool = False, accept_loss: bool = False) -> int:
     """Computes the frame, stores each row at `prefix` and its cell in the column `key`, and returns the number of rows.
 
-    type   "hash" or "json"
-    merge  keeps the key's other fields and its deadline. Otherwise the row replaces the key
+    type         "hash" or "json"
+    merge        keeps the key's other fields and its deadline. Otherwise the row replaces the key
+    accept_loss  of several rows with one key, any may stay. Otherwise that raises BadValue
     """
     if frame.isStreaming:
         raise ValueError("a streaming frame is stored batch by batch: frame.writeStream.foreachBatch(lambda batch, _: coterie.spark.write(batch, client))")
     names = frame.columns
     with writing.job(client, to_arrow_schema(frame.schema), key=key, prefix=prefix, type=type, merge=merge) as job:
         def store(batches: Iterator[Any]) -> Iterator[Any]:
-            rows = job.store(pa.record_batch(batch.columns, names) for batch in batches)
-            yield pa.record_batch([pa.array([rows], pa.int64())], ["rows"])
+            for batch in batches:
+                named = pa.record_batch(batch.columns, names)
+                job.store([named])
+                yield pa.record_batch([pa.array(job.keys(named), pa.string())], ["key"])
 
         # Unlike a data source's writer, mapInArrow() returns a result. It would take a dot in a column's name for a path.
-        return sum(row.rows for row in frame.toDF(*(f"c{i}" for i in range(len(names)))).mapInArrow(store, "rows long").collect())
+        keys = frame.toDF(*(f"c{i}" for i in range(len(names)))).mapInArrow(store, "key string")
+        if accept_loss:
+            return int(keys.count())
+        rows, commonest, most = keys.groupBy("key").count().selectExpr("sum(`count`)", "max_by(key, `count`)", "max(`count`)").collect()[0]
+        job.check_unique(commonest, most or 0)
+        return int(rows or 0)
 
 
 def _fields(schema: Any) -> list[Any] | None:

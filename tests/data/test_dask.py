@@ -63,14 +63,31 @@ class Reading(FramesTest):
         self.assertEqual(self.read(), [])
 
     def test_inference_changes_no_value(self):
-        columns = {"age": ["7", ""], "zip": ["01067", "10115"], "phone": ["+49", "1"], "price": ["9.90", "3"], "huge": [str(2 ** 63), "1"],
+        columns = {"age": ["7", ""], "zip": ["01067", "10115"], "phone": ["+49", "1"], "price": ["9.90", "3.00"], "huge": [str(2 ** 63), "1"],
                    "exact": [str(2 ** 53 + 1), "0.5"], "flag": ["true", "false"], "blob": [b"\xff", "1"], "hash": ["12e45", "1"], "name": ["NaN", "NaN"]}
         for i in range(2):
             self.client.hset(f"k:{i}", mapping={name: values[i] for name, values in columns.items()})
-        with self.assertWarnsRegex(UserWarning, "'price' is read as floats, so .* would be written back as"):
-            rows = self.read()
+        rows = self.read()
         self.assertEqual({name: [row[name] for row in rows] for name in columns},
-                         {**columns, "age": [7, None], "price": [9.9, 3.0], "flag": [True, False], "blob": [b"\xff", b"1"]})
+                         {**columns, "age": [7, None], "price": [decimal.Decimal("9.9"), 3], "flag": [True, False], "blob": [b"\xff", b"1"]})
+        coterie.dask.write(coterie.dask.read(self.view()), self.client, prefix="back:")
+        self.assertEqual([self.client.hget(f"back:k:{i}", "price") for i in range(2)], [b"9.90", b"3.00"])
+
+    def test_an_inferred_type_respells_nothing_in_the_sample_or_outside_it(self):
+        for values in ["9.90", "3"], ["7", "007"], ["0.5", "0.50"], ["true", "1"]:
+            with self.subTest(values):
+                for order in values, values[::-1]:
+                    self.client.pipeline([("HSET", f"k:{i}", "f", value) for i, value in enumerate(order)])
+                    try:
+                        coterie.dask.write(coterie.dask.read(self.view("k:"), sample=1), self.client, prefix="back:")
+                    except coterie.BadValue as error:
+                        self.assertIn("schema", str(error))
+                    else:
+                        self.assertEqual([self.client.hget(f"back:k:{i}", "f").decode() for i in range(2)], order)
+        self.client.pipeline([("HSET", "k:0", "f", "9.90"), ("HSET", "k:1", "f", "3")])
+        with self.assertRaisesRegex(coterie.BadValue, "no type of number keeps the field 'f'"):
+            self.read(prefix="k:")
+        self.assertEqual([row["f"] for row in self.read({"f": "double"}, prefix="k:")], [9.9, 3])
 
     def test_documents_have_nested_columns(self):
         documents = [{"home": {"city": "Ulm"}, "tags": [1, 2], "mixed": [1]}, {"home": {"zip": 5}, "tags": [], "mixed": "x", "none": None}]
@@ -155,6 +172,13 @@ class Writing(FramesTest):
         self.assertEqual([view.get(key).value for key in ("h:1", "j:1", "j:2")], [{b"old": b"1", b"new": b"5"}, {"old": 1, "new": 5}, {"new": 6}])
         with self.assertRaisesRegex(coterie.ReplyError, "WRONGTYPE.*at the key 's:2'"):
             coterie.dask.write(frame, self.client, prefix="s:", merge=True)
+
+    def test_two_rows_with_one_key_are_an_error_unless_the_loss_is_accepted(self):
+        frame = frame_of(pa.table({"key": [b"\xff", b"b", b"c", b"\xff"], "n": [1, 2, 3, 4]}))
+        with self.assertRaisesRegex(coterie.BadValue, r"2 rows have the key 'k:\\xff'.*accept_loss=True"):
+            coterie.dask.write(frame, self.client, prefix="k:")
+        self.assertEqual(coterie.dask.write(frame, self.client, prefix="k:", accept_loss=True), 4)
+        self.assertEqual([coterie.dask.write(frame[frame.n > least], self.client) for least in (1, 4)], [3, 0])
 
     def test_frames_that_cannot_be_stored(self):
         for columns, message in [({"id": [1], "a": [1]}, "no column 'key'.*'id', 'a'"), ({"key": ["k", None], "a": [1, 2]}, "is null in the row {'a': b'2'}"),

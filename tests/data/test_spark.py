@@ -62,6 +62,12 @@ class Frames(FramesTest):
             read.count()
         self.assert_no_secret(printed_by(read.explain, True) + str(raised.exception) + str(spark.conf.getAll))
 
+    def test_two_rows_with_one_key_are_an_error_unless_the_loss_is_accepted(self):
+        frame = spark.range(3).selectExpr("id % 2 AS key", "id")
+        with self.assertRaisesRegex(coterie.BadValue, "2 rows have the key '0'"):
+            coterie.spark.write(frame, self.client)
+        self.assertEqual([coterie.spark.write(frame, self.client, accept_loss=True), coterie.spark.write(frame.limit(0), self.client)], [3, 0])
+
     def test_a_missing_key_column_is_named(self):
         with self.assertRaisesRegex(ValueError, "no column 'key'.*It has 'id'"):
             coterie.spark.write(spark.range(1), self.client)

@@ -65,12 +65,12 @@ def _misfit(stored: Any, kind: Any, advice: str = "") -> ValueError:
 
 
 def reader(kind: Any, is_closed: bool) -> Convert:
-    """From a stored value to a cell. With `is_closed`, an object must have no member that its struct lacks."""
+    """From a stored value to a cell. With `is_closed`, an object must have no member that its struct lacks, and a cell must be written as it was stored."""
     if is_text(kind):
         return lambda stored: None if stored is None else text_of(stored)
     if is_bytes(kind):
         return _read_bytes
-    convert = _nested_reader(kind, is_closed) if pa.types.is_nested(kind) else _scalar_reader(kind)
+    convert = _nested_reader(kind, is_closed) if pa.types.is_nested(kind) else _exact_reader(kind) if is_closed else _scalar_reader(kind)
     # A hash has no null, so programs store an empty string for it.
     return lambda stored: None if stored is None or stored == b"" else convert(stored)
 
@@ -80,6 +80,18 @@ def _read_bytes(stored: Any) -> bytes | None:
         return stored if stored is None or isinstance(stored, bytes) else base64.b64decode(stored, validate=True)
     except (ValueError, TypeError):
         raise _misfit(stored, "binary", ", which is Base64 in a document") from None
+
+
+def _exact_reader(kind: Any) -> Convert:
+    read, as_field, as_member = _scalar_reader(kind), field_writer(kind), member_writer(kind)
+
+    def convert(stored: Any) -> Any:
+        cell = read(stored)
+        if (written := (as_field if isinstance(stored, bytes) else as_member)(cell)) != stored:
+            raise _misfit(stored, kind, f", which would turn it into {shown(written)}")
+        return cell
+
+    return convert
 
 
 def _scalar_reader(kind: Any) -> Convert:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import warnings
 from collections.abc import Iterable
 from typing import Any
 
@@ -18,6 +17,8 @@ COLUMNS_MAX = 1000
 # Stricter than what a given schema accepts: "007" and "+49" are a code and a telephone number, and "12e45" may be a hash.
 _INTEGER = re.compile(rb"0|-?[1-9][0-9]*")
 _FRACTION = re.compile(rb"-?(0|[1-9][0-9]*)(\.[0-9]+|(\.[0-9]+)?[eE][+-][0-9]+)")
+_DECIMAL = re.compile(rb"(?!-0\.0*$)-?(0|[1-9][0-9]*)\.([0-9]+)")
+_DECIMAL_DIGITS = 18  # which leaves room for products
 
 
 def _kind_of_text(text: str) -> str:
@@ -41,6 +42,11 @@ def _kind_of_field(stored: bytes) -> str:
         return "bytes"
 
 
+def _scale_of(stored: bytes) -> int | None:
+    match = _DECIMAL.fullmatch(stored)
+    return len(match[2]) if match and len(match[1] + match[2]) <= _DECIMAL_DIGITS else None
+
+
 class Shape:
     """What has been seen at one place of the values."""
 
@@ -49,6 +55,7 @@ class Shape:
         self._members: dict[str, Shape] = {}
         self._element: Shape | None = None
         self.respelled: bytes | None = None  # a number that a float would write in another way
+        self._scales: set[int | None] = set()  # for each number, how many decimals it has; None: a decimal would write it in another way
 
     def add(self, stored: Any) -> None:
         if stored is None or stored == b"":
@@ -57,6 +64,7 @@ class Shape:
             self._kinds.add(kind := _kind_of_field(stored))
             if self.respelled is None and kind in ("small", "float") and repr(float(stored)).encode() != stored:
                 self.respelled = stored
+            self._scales.add(_scale_of(stored))
         elif isinstance(stored, dict):
             self._kinds.add("object")
             for name, member in stored.items():
@@ -79,6 +87,8 @@ class Shape:
             return pa.binary()
         if kinds and kinds <= {"small", "large"}:
             return pa.int64()
+        if self.respelled and kinds == {"float"} and len(self._scales) == 1 and None not in self._scales:
+            return pa.decimal128(_DECIMAL_DIGITS, *self._scales)
         if kinds - {"not finite"} and kinds <= {"small", "float", "not finite"}:
             return pa.float64()
         if kinds == {"bool"}:
@@ -101,6 +111,6 @@ def infer(records: Iterable[Record]) -> list[Any]:
                 raise BadValue(f"with the key {shown(record.key)}, there are more than {COLUMNS_MAX} different fields: give a schema, or use raw=True")
     for name, shape in shapes.items():
         if shape.respelled and shape.type() == pa.float64():
-            warnings.warn(f"the field {shown(name)} is read as floats, so {shown(shape.respelled)} would be written back as {float(shape.respelled)}. "
-                          "To keep it as it is, give a schema in which it is a string")
+            raise BadValue(f"no type of number keeps the field {shown(name)} as it is: a float would turn {shown(shape.respelled)} into "
+                           f"{float(shape.respelled)}. Give a schema in which it is a double to accept that, or a string")
     return [pa.field(name, shapes[name].type()) for name in sorted(shapes)]

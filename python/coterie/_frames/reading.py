@@ -52,7 +52,7 @@ class Cells:
     """Makes the cells for keys and values. A cell that cannot be made is None, and the reason is added to `problems`.
 
     fields     the typed columns. None: a value is one cell of JSON text
-    is_closed  a value must have no field besides those
+    is_closed  a value must have no field besides those, and no cell may be respelled
     binary     keys and JSON text are bytes, and need not be UTF-8
     """
 

@@ -59,6 +59,17 @@ class Writing:
             self._send(commands)
         return rows
 
+    def keys(self, batch: Any) -> list[str]:
+        """Those of stored rows, as text that the engine can count for check_unique()."""
+        column = batch.column(self.key)
+        return [name.decode("latin-1") for name in map(cells.field_writer(column.type), column.to_pylist())]
+
+    def check_unique(self, key: str, rows: int) -> None:
+        """For the key that the most rows have."""
+        if rows > 1:
+            raise BadValue(f"{rows} rows have the key {shown(self.prefix + key.encode('latin-1'))}, which now holds any one of them: leave one row for each "
+                           "key and write the frame again. To accept the loss, pass accept_loss=True")
+
     def _commands(self, batch: Any) -> Iterator[list[list[bytes]]]:
         names = [name for name in batch.schema.names if name != self.key]
         writer = cells.member_writer if self.as_json else cells.field_writer
