@@ -102,6 +102,7 @@ Result<void> RecordJoiner::add(Record&& piece, std::vector<Record>& whole) {
   } else if (bytes_ <= bytes_max_) {
     partial_->value += piece.value;
     std::ranges::move(piece.elements, std::back_inserter(partial_->elements));
+    std::ranges::move(piece.other_fields, std::back_inserter(partial_->other_fields));
   }
   if (bytes_ > bytes_max_) {
     partial_->op = Op::too_large;

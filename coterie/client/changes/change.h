@@ -54,7 +54,8 @@ struct Change {
   std::string value = {};                  // of a string, or the text of a document
   std::vector<Element> elements = {};      // in the value's order; of a patch, those that were set
   std::vector<std::string> removed = {};   // of a patch: the names of elements that are gone
-  std::vector<Element> other_fields = {};  // such as those of patches to lists and strings
+  // Such as "@NAME" with the deadline of a hash's field, and those of patches to lists and strings.
+  std::vector<Element> other_fields = {};
 
   // Of `value`, `elements` and `removed`, with what each element takes in memory.
   size_t content_bytes() const;

@@ -184,6 +184,13 @@ Result<std::optional<Record>> View::get(const std::string& key, const client::Li
   return std::nullopt;
 }
 
+Result<std::optional<std::string>> View::dump(const std::string& key,
+                                              const client::Limit& limit) const {
+  COTERIE_TRY(reply, shared_->read({"VIEW", "GET", info().id, key, "DUMP"}, limit));
+  if (reply.is_null()) return std::nullopt;
+  return std::move(reply.text);
+}
+
 Scanner::Scanner(std::shared_ptr<View::Shared> view, client::Command command, size_t cursor_at)
     : view_(std::move(view)),
       command_(std::move(command)),

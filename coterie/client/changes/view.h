@@ -62,6 +62,9 @@ class View {
   Scanner scan(Part part = {}, uint32_t count = 1'000) const;
   // None: the key is absent from the view.
   Result<std::optional<Record>> get(const std::string& key, const client::Limit& limit = {}) const;
+  // The key as a payload for RESTORE. None: likewise. Fault::refused also if the payload is too large.
+  Result<std::optional<std::string>> dump(const std::string& key,
+                                          const client::Limit& limit = {}) const;
 
   // Closes the view, also an attached one, for all who read it.
   Result<void> close(const client::Limit& limit = {});

@@ -16,13 +16,17 @@ namespace coterie::state {
 namespace {
 
 std::optional<ValuePlace> add_hash_fields(RecordFields& fields, const HashValue& hash,
-                                          int64_t now_ms, uint64_t rank, uint64_t bytes_max) {
+                                          int64_t now_ms, uint64_t rank, uint64_t bytes_max,
+                                          Detail detail) {
+  const uint64_t deadlines = detail == Detail::more ? hash.expiring_size() : 0;  // the first ranks
   constexpr uint64_t step = 16;  // a visit cannot be stopped
   for (rank = std::max(rank, hash.expired(now_ms)); rank < hash.size();) {
     bool full = false;
     hash.visit(rank, step, [&](const FieldText& one) {
       if (full) return;
       fields.add_element(one.field.view(), one.value.view());
+      if (rank < deadlines)
+        fields.add_deadline(one.field.view(), hash.deadline_ms(one.field.view()));
       ++rank;
       full = fields.bytes() >= bytes_max;
     });
@@ -31,16 +35,20 @@ std::optional<ValuePlace> add_hash_fields(RecordFields& fields, const HashValue&
   return rank < hash.size() ? std::optional(ValuePlace{rank, 0}) : std::nullopt;
 }
 
-std::optional<ValuePlace> add_stream_fields(RecordFields& fields, const StreamEntries& entries,
-                                            StreamId from, uint64_t bytes_max) {
+std::optional<ValuePlace> add_stream_fields(RecordFields& fields, const Stream& stream,
+                                            StreamId from, uint64_t bytes_max, Detail detail) {
   std::optional<ValuePlace> rest;
   bool full = false;
-  entries.visit({from}, StreamOrder::rising, [&](const StreamEntry& entry) {
+  stream.entries.visit({from}, StreamOrder::rising, [&](const StreamEntry& entry) {
     if (full) return rest = entry.id, false;
     fields.add_stream_entry(entry);
     full = fields.bytes() >= bytes_max;
     return true;
   });
+  if (!rest && detail == Detail::more &&
+      (!stream.groups.all().empty() || stream.producers.in_use() ||
+       !stream.entries.find(stream.last_id)))
+    fields.add("omits", "1");
   return rest;
 }
 
@@ -63,6 +71,11 @@ void RecordFields::add_number(std::string_view name, int64_t value) {
 void RecordFields::add_element(std::string_view name, std::string_view value) {
   add_piece("+");
   add(name, value);
+}
+
+void RecordFields::add_deadline(std::string_view field, int64_t deadline_ms) {
+  add_piece("@");
+  add_number(field, deadline_ms);
 }
 
 void RecordFields::add_score(std::string_view member, double score) {
@@ -116,12 +129,12 @@ void add_key_fields(RecordFields& fields, const Record& record) {
 }
 
 std::optional<ValuePlace> add_value_fields(RecordFields& fields, const Value& value, int64_t now_ms,
-                                           ValuePlace from, uint64_t bytes_max) {
+                                           ValuePlace from, uint64_t bytes_max, Detail detail) {
   if (holds_string(value)) return add_string_fields(fields, value, from.ms, bytes_max);
   if (value.has_fields())
-    return add_hash_fields(fields, value.fields(), now_ms, from.ms, bytes_max);
+    return add_hash_fields(fields, value.fields(), now_ms, from.ms, bytes_max, detail);
   if (value.is(ValueType::stream))
-    return add_stream_fields(fields, value.stream().get().entries, from, bytes_max);
+    return add_stream_fields(fields, value.stream().get(), from, bytes_max, detail);
   if (value.is(ValueType::json))
     return fields.add("value", json::print(value.json().root())), std::nullopt;
   uint64_t rank = from.ms;

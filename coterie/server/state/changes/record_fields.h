@@ -32,6 +32,7 @@ class RecordFields {
   void add_number(std::string_view name, int64_t value);
   // "+NAME" with its value, and "-NAME" with an empty one.
   void add_element(std::string_view name, std::string_view value);
+  void add_deadline(std::string_view field, int64_t deadline_ms);  // "@NAME"
   void add_score(std::string_view member, double score);
   void add_stream_entry(const StreamEntry& entry);
   void add_removed(std::string_view name);
@@ -71,10 +72,13 @@ void add_key_fields(RecordFields& fields, const Record& record);
 // every replica. The beginning is {}.
 using ValuePlace = StreamId;
 
+// `more`: also the deadlines of a hash's fields, and `omits` for a stream that is more than its entries.
+enum class Detail : uint8_t { elements, more };
+
 // Adds `value` or the elements, from a place on, until `fields` has reached `bytes_max`; but always
 // one element or some bytes. Fields of hashes that have expired at `now_ms` are left out. Returns the
 // place to continue from, or none at the end. A document is one piece, however large.
 std::optional<ValuePlace> add_value_fields(RecordFields& fields, const Value& value, int64_t now_ms,
-                                           ValuePlace from, uint64_t bytes_max);
+                                           ValuePlace from, uint64_t bytes_max, Detail detail);
 
 }  // namespace coterie::state

@@ -10,7 +10,10 @@
 #include <fmt/ranges.h>
 
 #include "coterie/server/state/changes/record_fields.h"
+#include "coterie/server/state/commands/string_handlers.h"
 #include "coterie/server/state/json/text.h"
+#include "coterie/server/state/rdb/dump.h"
+#include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/values/stream.h"
 #include "coterie/server/state/values/value_content.h"
 
@@ -119,8 +122,8 @@ class ViewPage {
   PlaceInValue add_value(const Value& value, const PlaceInValue& from, uint64_t bytes) {
     if (value.is(ValueType::json)) return add_document(value, from, bytes);
     const ValuePlace first = from.empty() ? ValuePlace{} : ValuePlace{from[0], from[1]};
-    const auto rest =
-        add_value_fields(fields_, value, read_.time_ms, first, fields_.bytes() + bytes);
+    const auto rest = add_value_fields(fields_, value, read_.time_ms, first,
+                                       fields_.bytes() + bytes, Detail::more);
     return rest ? PlaceInValue{rest->ms, rest->sequence} : PlaceInValue();
   }
 
@@ -165,6 +168,19 @@ uint64_t want_rest(const Value& value, const PlaceInValue& from, WantedValues& w
   return want_content(value, first, view_reply_bytes / 4 * 5, wanted);
 }
 
+void dump_from_view(const ViewRead& read, const Record* record, ReplyBuilder& reply) {
+  if (record == nullptr || !ViewPage(read, reply).shows(*record)) return reply.null();
+  const uint64_t bytes_max = std::min<uint64_t>(view_dump_bytes_max, reply.room() / 2);
+  const bool is_one_piece = holds_string(record->value) || record->value.is(ValueType::json);
+  if (!is_one_piece || record->value.content_bytes() <= bytes_max) {
+    Dump dump(record->value, read.time_ms);
+    for (bool is_complete = false; dump.size() <= bytes_max; is_complete = dump.advance(1)) {
+      if (is_complete) return reply.bulk(dump.take());
+    }
+  }
+  reply.error(fmt::format("ERR its dump is larger than {} bytes", bytes_max));
+}
+
 }  // namespace
 
 void want_for_scan(const ViewRead& read, ViewPart part, uint64_t records_max,
@@ -189,6 +205,8 @@ void want_for_get(const ViewRead& read, std::string_view key, WantedValues& want
   const std::optional<ViewCursor> at = parse_view_cursor(read.cursor);
   const Record* record = read.keys.find(read.lease.db, KeyPlace(key), read.time_ms);
   if (at && record != nullptr) want_rest(record->value, at->place, wanted);
+  if (record != nullptr && same_word(read.cursor, view_dump_word))
+    want_listing(record->value, 0, view_dump_bytes_max / 4 * 5, wanted);
 }
 
 void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyBuilder& reply) {
@@ -215,9 +233,10 @@ void scan_view(const ViewRead& read, ViewPart part, uint64_t records_max, ReplyB
 }
 
 void get_from_view(const ViewRead& read, std::string_view key, ReplyBuilder& reply) {
+  const Record* record = read.keys.find(read.lease.db, KeyPlace(key), INT64_MIN);
+  if (same_word(read.cursor, view_dump_word)) return dump_from_view(read, record, reply);
   const std::optional<ViewCursor> at = parse_view_cursor(read.cursor);
   if (!at || at->rank != 0) return reply.error(foreign_cursor_error);
-  const Record* record = read.keys.find(read.lease.db, KeyPlace(key), INT64_MIN);
   ViewPage page(read, reply);
   if (!at->place.empty() && !page.may_continue(record, at->place)) return;
   const bool is_there = record != nullptr && page.shows(*record);

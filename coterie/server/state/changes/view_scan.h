@@ -17,6 +17,9 @@ namespace coterie::state {
 // A reply ends at either limit. Only one element of a collection, or one entry of a stream, can exceed them.
 inline constexpr uint64_t view_reply_bytes = 1u << 20;
 inline constexpr uint64_t view_keys_looked_at_max = 10'000;
+// In place of a cursor, it asks VIEW GET for the value as a payload of DUMP, which is never cut into pieces.
+inline constexpr std::string_view view_dump_word = "DUMP";
+inline constexpr uint64_t view_dump_bytes_max = 16u << 20;
 
 struct ViewRead {
   const ViewLease& lease;
