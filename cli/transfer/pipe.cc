@@ -14,6 +14,7 @@
 #include "cli/recipes/signals.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/pipe_flags.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/recipes/waiting.h"
@@ -271,9 +272,12 @@ pipe::PipeOptions loop_options(const PipeSetting& setting, pipe::Origin origin,
       .origin = std::move(origin),
       .owner = fmt::format("{:016x}", client::random_bits()),
       .destination = destination_of_pipe(given),
-      .middle = {.passes_deletes = given.pass_deletes, .key_field = given.key},
+      .middle = {.passes_deletes = given.pass_deletes,
+                 .key_field = given.key,
+                 .may_leave_keys = given.snapshot || given.accept_loss},
       .restarts = given.restart,
       .is_strict = given.strict,
+      .accepts_loss = given.accept_loss,
       .interval = given.interval,
       .patience = given.patience,
       .stop = setting.source_stop,
@@ -359,6 +363,19 @@ int exit_code_of_load(const PipeSetting& setting, const pipe::PipeState& state) 
   return exit_code_for(Fault::invalid);
 }
 
+// Earlier runs count, because one of them may have been killed, or been repeated by a script.
+int exit_code_of_run(const PipeSetting& setting, const pipe::PipeState& state) {
+  const PipeFlags& given = setting.given;
+  if (!state.is_finished && (!given.reads_coterie() || given.once)) return exit_try_later;
+  const int code = state.is_finished ? exit_code_of_load(setting, state) : exit_done;
+  const uint64_t lost = state.committed.unaccepted;
+  if (code != exit_done || lost == 0) return code;
+  setting.say(refusal_of_loss(fmt::format(
+      "not everything has arrived: --rejected lists the {} that {} set aside",
+      lost == 1 ? "record" : fmt::format("{} records", lost), lost == 1 ? "was" : "were")));
+  return exit_data;
+}
+
 }  // namespace
 
 int pipe_data(Arguments arguments) {
@@ -406,8 +423,7 @@ int pipe_data(Arguments arguments) {
   reporter.clear();
   if (!state) return pipe_failure(setting, state.error());
   reporter.end(*state);
-  if (state->is_finished) return exit_code_of_load(setting, *state);
-  return given.reads_coterie() && !given.once ? exit_done : exit_try_later;
+  return exit_code_of_run(setting, *state);
 }
 
 }  // namespace coterie::cli

@@ -39,7 +39,9 @@ Result<std::unique_ptr<pipe::Sink>> coterie_sink_for(const PipeSetting& setting,
   COTERIE_TRY(target,
               given.destination.empty() ? client_of_pipe(setting) : client_of_to_flag(given));
   pipe::CoterieOptions coterie{given.to_stream, given.to_prefix, given.to_type == "json"};
-  coterie.say = setting.say;
+  coterie.merges = given.merge;
+  coterie.refuses_rounding =
+      coterie.as_documents && given.from == From::files && !given.tables.cast;
   if (given.runs() && given.reads_coterie()) {
     COTERIE_TRY(origin, client_of_pipe(setting));
     COTERIE_TRY(is_same,
@@ -162,6 +164,8 @@ Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& settin
   reading.accepts_gaps |= for_mirror;
   pipe::FeedSourceOptions options{
       .feed = origin.feed, .prefixes = given.prefixes, .for_mirror = for_mirror};
+  if (given.to == To::keys)
+    options.groups = given.command.empty() ? pipe::Groups::dumped : pipe::Groups::lost;
   if (given.feed_mebibytes > 0) options.feed_bytes = given.feed_mebibytes << 20;
   return pipe::make_feed_source(std::move(client), std::move(options), std::move(reading));
 }

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/recipes/child_flags.h"
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
 #include "coterie/base/text/written_text.h"
@@ -74,6 +75,8 @@ PipeFlags::PipeFlags(Flags& flags) : flags_(flags) {
   flags.text("--patience", "TIME", patience_text,
              "how long an end may be away: for ever while following, and otherwise 60s");
   flags.on("--strict", strict, "end with an error instead of setting a record aside");
+  flags.on(accept_loss_flag, accept_loss,
+           "succeed even if this run or an earlier one has set records aside");
   flags.on("--accept-gaps", accept_gaps,
            "go on when a log or a stream's reader has missed changes");
   flags.on("--restart", restart,
@@ -88,8 +91,8 @@ PipeFlags::PipeFlags(Flags& flags) : flags_(flags) {
       "need "
       "only the destination.\n"
       "Exit codes: 0 done, or stopped while following; 1 refused, or the program has failed; 65 "
-      "wrong "
-      "input; 66 no such source; 69 no answer; 73 the disk is full; 75 interrupted or taken over.");
+      "wrong input, or records were set aside; 66 no such source; 69 no answer; 73 the disk is "
+      "full; 75 interrupted or taken over.");
 }
 
 void PipeFlags::add_source_flags() {
@@ -111,10 +114,12 @@ void PipeFlags::add_sink_flags() {
   flags_.choice("--format", {"jsonl", "csv"}, format, "of a new folder's files; jsonl by default");
   flags_.text("--columns", "A,B", columns, "of a new folder's CSV files");
   flags_.on("--keep-formulas", keep_formulas,
-            "in CSV, put no apostrophe before text that begins with = + - or @");
+            "in a folder's CSV, put no apostrophe before text that begins with = + - or @, and "
+            "remove none");
   flags_.number("--part-size", "KIB", part_kibibytes, "at which a folder's file is full");
   flags_.text("--to-prefix", "PREFIX", to_prefix,
               "write keys with this in front, in the cluster of --to or else of --url");
+  flags_.on("--merge", merge, "replace keys in Coterie that the pipe has not written");
   flags_.text("--to-stream", "KEY", to_stream, "append to this stream instead");
   flags_.choice("--to-type", {"hash", "json"}, to_type, "of the keys that rows become");
   flags_.text("--to-password-file", "FILE", to_password_file,
@@ -210,11 +215,13 @@ Result<void> PipeFlags::check_combinations() const {
   };
   const bool has_keys = to == To::postgres || to == To::keys;
   COTERIE_CHECK(needs({"--table"}, to == To::postgres, "--to postgresql://..."));
-  COTERIE_CHECK(needs({"--format", "--columns", "--keep-formulas", "--part-size"}, to == To::folder,
-                      "a folder as --to"));
-  COTERIE_CHECK(needs({"--columns"}, format == "csv", "--format csv"));
   COTERIE_CHECK(
-      needs({"--to-prefix", "--to-type"}, to == To::keys, "keys in Coterie as the destination"));
+      needs({"--format", "--columns", "--part-size"}, to == To::folder, "a folder as --to"));
+  COTERIE_CHECK(needs({"--keep-formulas"}, to == To::folder || from == From::files,
+                      "a folder as --to, or files as the source"));
+  COTERIE_CHECK(needs({"--columns"}, format == "csv", "--format csv"));
+  COTERIE_CHECK(needs({"--to-prefix", "--to-type", "--merge"}, to == To::keys,
+                      "keys in Coterie as the destination"));
   COTERIE_CHECK(needs({"--to-stream"}, to == To::stream, "a name, and Coterie as the destination"));
   COTERIE_CHECK(needs({"--to-password-file"}, destination.starts_with("redis") && to != To::folder,
                       "--to redis://..."));
@@ -228,6 +235,8 @@ Result<void> PipeFlags::check_combinations() const {
   COTERIE_CHECK(needs({"--snapshot"}, from == From::keys, "keys as the source: --from 'PREFIX*'"));
   COTERIE_CHECK(needs({"--feed-size"}, !snapshot, "a feed, and --snapshot makes none"));
   COTERIE_CHECK(tables.check(flags_, from == From::files, to == To::postgres));
+  COTERIE_CHECK(needs({"--cast"}, to == To::postgres || to_type == "json",
+                      "--to postgresql://..., or --to-type json"));
   COTERIE_CHECK(needs({"--key-field"}, !reads_changes() && has_keys,
                       "files or a stream as the source, and a table or keys as the destination"));
   COTERIE_CHECK(needs({"--feed-size"}, reads_changes(), "keys or a feed as the source"));

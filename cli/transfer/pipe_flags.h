@@ -39,7 +39,7 @@ struct PipeFlags {
   std::string name, key, through, timeout_text = "60s", interval_text, patience_text;
   uint64_t batch = pipe::batch_records_max, feed_mebibytes = 0, part_kibibytes = 4'096;
   bool once = false, restart = false, accept_gaps = false, pass_deletes = false, strict = false;
-  bool snapshot = false, dry_run = false, keep_formulas = false;
+  bool snapshot = false, dry_run = false, keep_formulas = false, merge = false, accept_loss = false;
   bool status = false, rejected = false, remove = false;
   PipeTableFlags tables;
 

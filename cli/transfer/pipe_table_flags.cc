@@ -68,20 +68,12 @@ Result<void> check_key_is_column(const std::string& key, const pipe::RowShape& s
                                           readable(key), readable(did_you_mean(key, names))));
 }
 
-void tell_of_floats(const PipeSetting& setting, const pipe::RowShape& shape) {
-  for (const pipe::Column& column : shape.columns) {
-    if (column.kind != pipe::ColumnKind::number) continue;
-    setting.say(fmt::format(
-        "documents hold column '{}' as floats, which keep about 16 digits and no trailing zeros{}",
-        readable(column.name), shape.is_csv ? " (see --text)" : ""));
-  }
-}
-
 }  // namespace
 
 void PipeTableFlags::add_file_flags(Flags& flags) {
-  flags.choice("--from-format", {"csv", "jsonl"}, format,
-               "of the files. This and the following are detected by default");
+  flags.choice(
+      "--from-format", {"csv", "part", "jsonl"}, format,
+      "of the files; a part is a pipe's own CSV. This and the following are detected by default");
   flags.text("--encoding", "NAME", encoding,
              "of the files, such as utf-8, windows-1250 or shift_jis");
   flags.text("--separator", "CHARACTER", separator, "between the cells of CSV files, or tab");
@@ -109,7 +101,8 @@ void PipeTableFlags::add_postgres_flags(Flags& flags) {
   flags.on("--ignore-extra-columns", ignore_extra_columns,
            "leave out a file's columns that the table lacks");
   flags.on("--cast", cast,
-           "take a file's row even if a column's type turns 007 into 7, or drops a time of day");
+           "take a record even if a column turns 007 into 7 or drops a time of day, or a "
+           "document rounds a number");
 }
 
 Result<void> PipeTableFlags::check(const Flags& flags, bool reads_files,
@@ -117,11 +110,11 @@ Result<void> PipeTableFlags::check(const Flags& flags, bool reads_files,
   const auto mistake = [](std::string what) { return fail(Fault::invalid, std::move(what)); };
   for (const char* flag : {"--from-format", "--encoding", "--separator", "--decimal",
                            "--header-line", "--data-line", "--header", "--text", "--short-rows",
-                           "--quote", "--escape", "--null", "--cast", "--ignore-extra-columns"}) {
+                           "--quote", "--escape", "--null", "--ignore-extra-columns"}) {
     if (flags.given(flag) && !reads_files)
       return mistake(fmt::format("{} needs files as the source", flag));
   }
-  for (const char* flag : {"--schema", "--cast", "--ignore-extra-columns"}) {
+  for (const char* flag : {"--schema", "--ignore-extra-columns"}) {
     if (flags.given(flag) && !writes_postgres)
       return mistake(fmt::format("{} needs --to postgresql://...", flag));
   }
@@ -148,15 +141,14 @@ Result<std::unique_ptr<pipe::Sink>> postgres_sink_for(const PipeSetting& setting
   const PipeFlags& given = setting.given;
   const PipeTableFlags& own = given.tables;
   own.shape->is_stream_entry = given.from == PipeFlags::From::stream && given.command.empty();
-  return pipe::make_postgres_sink(
-      options, {.url = given.destination,
-                .table = given.table,
-                .schema = own.schema,
-                .shape = own.shape,
-                .ignores_extra_columns = own.ignore_extra_columns,
-                .refuses_loss = given.from == PipeFlags::From::files && !own.cast,
-                .dates = date_order_of_flag(own.dates),
-                .note = setting.say});
+  return pipe::make_postgres_sink(options, {.url = given.destination,
+                                            .table = given.table,
+                                            .schema = own.schema,
+                                            .shape = own.shape,
+                                            .ignores_extra_columns = own.ignore_extra_columns,
+                                            .refuses_loss = !own.cast,
+                                            .dates = date_order_of_flag(own.dates),
+                                            .note = setting.say});
 }
 
 Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting,
@@ -174,7 +166,8 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
                                     .pads_short_rows = own.short_rows,
                                     .quote = quote_of_flag(own.quote),
                                     .escapes = escapes_of_flag(own.escape),
-                                    .nulls = own.nulls},
+                                    .nulls = own.nulls,
+                                    .keeps_formulas = given.keep_formulas},
                             .stop = setting.source_stop,
                             .say = setting.say};
   if (given.command.empty()) {
@@ -184,7 +177,9 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
   }
   if (!own.decimal.empty()) options.csv.decimal_mark = own.decimal == "point" ? '.' : ',';
   if (!own.format.empty())
-    options.format = own.format == "csv" ? pipe::FileFormat::csv : pipe::FileFormat::json_lines;
+    options.format = own.format == "csv"    ? pipe::FileFormat::csv
+                     : own.format == "part" ? pipe::FileFormat::part
+                                            : pipe::FileFormat::json_lines;
   COTERIE_TRY(opened, pipe::open_file_source(options));
   for (const std::string& note : opened.notes) setting.say(note);
   for (const auto& [flag, is_given] :
@@ -202,7 +197,6 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
   // A program may write any fields.
   if (given.command.empty()) {
     COTERIE_CHECK(check_key_is_column(given.key, opened.shape));
-    if (given.to_type == "json") tell_of_floats(setting, opened.shape);
     *own.shape = std::move(opened.shape);
   }
   return std::move(opened.source);

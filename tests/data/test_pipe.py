@@ -180,7 +180,7 @@ class Mirrors(PipeTest):
         self.add_users([1])
         self.client.execute_command("JSON.SET", "user:deep", "$", "0")
         deepen = "sed 's/\"value\":0/\"value\":" + "[" * 200 + "]" * 200 + "/'"
-        self.assertIn("set aside user:deep: ERR", self.pipe(*MIRROR, "--once", "--through", deepen))
+        self.assertIn("set aside user:deep: ERR", self.pipe(*MIRROR, "--once", "--through", deepen, code=65))
         self.assertEqual(self.client.keys("copy:*"), [b"copy:user:1"])
         self.assertEqual(json.loads(self.pipe("--to-prefix", "copy:", "--rejected", "--json"))["origin"], "user:deep")
 
@@ -189,7 +189,7 @@ class Mirrors(PipeTest):
                       (*USERS, "--to-stream", "user:log"), ("--from", "*", "--to-prefix", "copy:"), ("--from-stream", "s", "--to-stream", "s")):
             self.assertIn("would read what it writes", self.pipe(*words, code=64))
         self.add_users([1])
-        self.assertIn("the pipe itself reads", self.pipe(*USERS, "--to-prefix", "u", "--once", "--through", "sed s/user:/ser:/"))
+        self.assertIn("the pipe itself reads", self.pipe(*USERS, "--to-prefix", "u", "--once", "--pass-deletes", "--through", "sed s/user:/ser:/", code=65))
 
     def test_the_later_of_two_processes_takes_over(self):
         first, second = self.following(*MIRROR), self.following(*MIRROR)

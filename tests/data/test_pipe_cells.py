@@ -85,7 +85,7 @@ class Reading(CellTest):
                                        ("path.csv", "a,b\n", '"C:\\",1\n', {"a": "C:\\", "b": 1}),
                                        ("log.jsonl", "[main] ready\n", '{"a":1}\n', {"a": 1})]:
             with self.subTest(name):
-                self.run_pipe(*self.file(name, head + 3 * line), "--to", name + ".out")
+                self.run_pipe(*self.file(name, head + 3 * line), "--to", name + ".out", code=65 if name == "log.jsonl" else 0)
                 self.assertEqual(self.rows(name + ".out")[name == "gaps.csv":], 3 * [last])
 
     def test_gzip_and_standard_input_continue_like_files(self):
@@ -104,7 +104,7 @@ class Reading(CellTest):
         self.assertIn("TMPDIR", self.run_pipe("--from", "-", *flags, code=74, TMPDIR=str(self.folder / "absent")))
 
     def test_json_lines_need_no_name(self):
-        self.run_pipe("--from", "-", "--to", "out", given=b'# exported\n{"a":1,"b":2}\n{"a":3,"b":4}\n')
+        self.run_pipe("--from", "-", "--to", "out", given=b'# exported\n{"a":1,"b":2}\n{"a":3,"b":4}\n', code=65)
         self.assertEqual(self.column("a"), [1, 3])
 
     def test_a_named_pipe_is_read_to_its_end_or_not_at_all(self):
@@ -153,7 +153,7 @@ class LaterRuns(CellTest):
         text += "07;;;\n1;04109;;\n2;+44;;\n3;2,5;;\n4;;n/a;\n5;;;2024-02-01 10:30\n8;2;1.250;01.02.2024\n"
         flags = [*self.file("t.csv", text), "--key-field", "id"]
         self.assertIn("column 'id'", self.pipe("t", *flags, "--text", "id", "--strict", code=65))
-        self.assertNotIn("earlier runs", self.pipe("t", *flags))
+        self.assertNotIn("earlier runs", self.pipe("t", *flags, code=65))
         self.assertEqual(self.sql("SELECT id, n, sum::text, day::text FROM t ORDER BY id"), [(7, 1, "0.5", "2024-01-31"), (8, 2, "1250", "2024-02-01")])
         for (_, reason), cause in zip(self.rejected("t"), ["zeros of '07'", "zeros of '04109'", "plus", "fraction", "n/a", "time"], strict=True):
             self.assertIn(cause, reason)
@@ -167,7 +167,7 @@ class LaterRuns(CellTest):
         self.assertIn("nothing arrived", self.pipe("t", *self.file("t.csv", "n\n"), code=65))
         self.assertIn("nothing arrived", self.pipe("t", *self.file("t.csv", "n\nx\n"), code=65))
         self.assertIn("--restart", self.pipe("t", "--from", "t.csv", code=65))  # a retry does not turn it into a success
-        self.pipe("t", *self.file("t.csv", "n\nx\n1\n"))
+        self.pipe("t", *self.file("t.csv", "n\nx\n1\n"), "--accept-loss")
         self.pipe("t", "--from", "t.csv")
         self.assertIn('"run_rejected":1', self.pipe("t", *self.file("t.csv", "n\nx\n1\ny\n"), "--json", code=65))
         self.pipe("filtered", "--from", "t.csv", "--through", "cat >/dev/null")
@@ -187,7 +187,7 @@ class Writing(CellTest):
             self.pipe(table, *self.file(f"t.{table}", text), "--key-field", "v")
             self.assertEqual(self.sql(f"SELECT v FROM {table} ORDER BY v"), [("3.1",), ("3.10",)])
         self.sql("CREATE TABLE own (v numeric PRIMARY KEY)")
-        self.pipe("own", "--from", "t.csv", "--key-field", "v")
+        self.pipe("own", "--from", "t.csv", "--key-field", "v", code=65)
         self.assertEqual((self.count("own"), self.rejected("own", "origin")), (1, [("t.csv:3",)]))
 
     def test_a_column_that_nothing_fills_is_named(self):

@@ -36,7 +36,7 @@ class Ownership(PipeTest):
         self.pipe(*MIRROR, "--once")
         self.assertEqual(len(self.copies()), 3)
         self.pipe(*orders, "--name", "orders", "--remove")
-        self.assertIn(loss, self.pipe(*orders, "--restart"))
+        self.assertIn(loss, self.pipe(*orders, "--restart", "--merge"))
         self.assertEqual((self.copies(), len(self.feeds())), ({"order:1": "tea"}, 1))
 
     def test_a_pipe_does_not_continue_in_another_place(self):
@@ -55,12 +55,32 @@ class Ownership(PipeTest):
             self.pipe(*MIRROR, "--once", "--name", colour, *only(colour))
         self.assertEqual(self.copies(), {"user:1": "red", "user:2": "blue", "user:3": "mine"})
 
+    def test_a_key_of_others_is_replaced_only_with_merge(self):
+        (self.directory / "rows.csv").write_text("id,n\nuser:1,1\nuser:2,2\n")
+        for source in (*USERS, "--once"), (*USERS, "--snapshot"), ("--from", "rows.csv", "--key-field", "id"):
+            with self.subTest(source):
+                words = (*source, "--to-prefix", "copy:")
+                self.client.delete("copy:user:1")
+                self.client.set("copy:user:2", "mine")
+                self.assertRegex(self.pipe(*words, code=1), "has the key 'copy:user:2'.*--merge")
+                self.assertEqual(self.copies(), {"user:2": "mine"})
+                self.assertIn("2 records in this run", self.pipe(*words, "--merge"))
+                if "--snapshot" not in source:
+                    self.pipe(*words, "--remove")
+
+    def test_a_load_replaces_its_own_rows_and_no_later_key_of_others(self):
+        words = ("--from", "rows.csv", "--key-field", "id", "--to-prefix", "row:")
+        self.client.set("row:c", "mine")
+        for rows, code in ("a,1\nb,2\n", 0), ("a,1\nb,2\na,3\n", 0), ("a,1\nb,2\na,3\nc,4\n", 1):
+            (self.directory / "rows.csv").write_text("id,n\n" + rows)
+            self.pipe(*words, code=code)
+        self.assertEqual((self.client.hget("row:a", "n"), self.client.get("row:c")), ("3", "mine"))
+
     def test_a_key_has_one_mirror(self):
         self.client.set("copy:user:2", "mine")
-        self.assertNotIn("replace", self.pipe("--from", "user:1*", "--to-prefix", "copy:", "--once", "--name", "first"))
-        said = self.pipe(*MIRROR, "--once", "--", "sed", "s/red/pink/")
+        self.pipe("--from", "user:1*", "--to-prefix", "copy:", "--once", "--name", "first")
+        said = self.pipe(*MIRROR, "--once", "--merge", "--", "sed", "s/red/pink/", code=65)
         self.assertIn("set aside user:1: the key belongs to the pipe 'first'", said)
-        self.assertIn("the copies replace them", said)
         self.pipe(*MIRROR, "--once", "--restart", *only("blue"))
         self.assertEqual(self.copies(), {"user:1": "red", "user:2": "blue"})
 
@@ -69,17 +89,18 @@ class Ownership(PipeTest):
         orders = (*ORDERS, "--to", target.url(), "--name", "copy:", "--once")
         self.pipe(*MIRROR, "--once")
         self.pipe(*orders)
-        self.assertIn("belongs to the pipe 'copy:'", self.pipe("--from", "*", "--to", target.url(), "--once"))
+        self.assertIn("belongs to the pipe 'copy:'", self.pipe("--from", "*", "--to", target.url(), "--once", "--merge", code=65))
         self.assertIn("0 records in this run, 1 record in all", self.pipe(*orders))
         self.url = target.url()
         self.assertIn("2 records in all", self.pipe(*USERS, "--to", self.out, "--snapshot"))
 
-    def test_a_user_who_cannot_look_at_the_lists_still_mirrors(self):
+    def test_a_user_who_cannot_look_at_the_lists_mirrors_only_with_merge(self):
         self.client.execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~user:*", "~copy:*", "~coterie:pipe:{copy:*", "+@all", "-zmscore")
         self.url = self.url.replace("://", "://ann:secret@")
-        self.pipe(*MIRROR, "--once")
+        self.assertIn("without ZMSCORE", self.pipe(*MIRROR, "--once", code=1))
+        self.pipe(*MIRROR, "--once", "--merge")
         self.client.delete("user:1")
-        self.assertIn("without ZMSCORE", self.pipe(*MIRROR, "--once"))
+        self.pipe(*MIRROR, "--once", "--merge")
         self.assertEqual(self.copies(), {"user:2": "blue"})
 
     def test_a_snapshot_leaves_only_the_data(self):
@@ -90,7 +111,7 @@ class Ownership(PipeTest):
         self.pipe(*USERS, "--to-stream", "log", "--snapshot")
         for colour in ("grey", "pink"):
             self.client.set("user:1", colour)
-            self.pipe(*MIRROR, "--snapshot")
+            self.pipe(*MIRROR, "--snapshot", "--merge")
         self.assertEqual((self.copies(), self.client.xlen("log")), ({"user:1": "pink", "user:2": "blue"}, 2))
         self.assertEqual(self.feeds() + self.client.keys("coterie:*") + self.client.execute_command("VIEW", "LIST"), [])
 
@@ -106,7 +127,7 @@ class Ownership(PipeTest):
         first = ("--from", "user:1*", "--to-prefix", "copy:", "--name", "first")
         self.pipe(*first, "--once")
         self.pipe(*first, "--snapshot", code=1)
-        for code in (0, 1):
+        for code in (65, 1):
             self.assertIn("--rejected", self.pipe(*MIRROR, "--snapshot", code=code))
         self.assertIn("user:1", self.pipe(*MIRROR, "--rejected"))
         self.pipe(*MIRROR, "--remove")

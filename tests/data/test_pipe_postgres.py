@@ -196,7 +196,7 @@ class InterruptedPipeTest(PipeTest):
 
     def load_clean(self, rows):
         text, good = orders_file(rows)
-        flags = self.file("orders.csv", text)
+        flags = [*self.file("orders.csv", text), "--accept-loss"]
         self.sql(ORDERS.format("clean", ""))
         self.pipe("clean", *flags)
         self.assertEqual((self.count("clean"), len(self.rejected("clean"))), (good, rows - good))

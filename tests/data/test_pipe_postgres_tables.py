@@ -57,7 +57,7 @@ class MirrorTest(PipeTest):
         for key, value in [(b"user:\xff", "v"), (long_key, "v"), ("user:good", "v")]:
             self.client.set(key, value)
         self.client.delete(long_key)
-        self.assertIn("user:nul", self.mirror())
+        self.assertIn("user:nul", self.mirror(code=65))
         self.assertEqual(self.sql("SELECT key FROM users"), [("user:good",)])
         reasons = dict(self.rejected("users"))
         self.assertEqual(len(reasons), 3)
@@ -76,7 +76,7 @@ class MirrorTest(PipeTest):
         self.client.hset("user:3", "code", "toolong")
         self.client.hset("user:4", "born", "01/02/2024")
         self.client.set("user:5", "a string")
-        self.mirror()
+        self.mirror(code=65)
         query = "SELECT first_name, type, photo::text, tags, extra, plan, born::text, coterie_type, twice FROM users ORDER BY key"
         self.assertEqual(self.sql(query), [("Ann", "admin", "\\xff00", None, {"a": 1}, "gold", None, "hash", None),
                                            (None, None, None, ["a,b", '"', None], "text", "free", "2024-02-01", "json", 42)])
@@ -84,7 +84,7 @@ class MirrorTest(PipeTest):
             self.assertIn(cause, reason)
         (number,), = self.sql("SELECT id FROM users WHERE key = 'user:1'")
         self.client.hdel("user:1", "plan", "type")
-        self.mirror()
+        self.mirror(code=65)
         self.assertEqual(self.sql("SELECT id, plan, type FROM users WHERE key = 'user:1'"), [(number, "free", None)])
 
     def test_the_result_does_not_depend_on_the_batches(self):
@@ -109,7 +109,7 @@ class MirrorTest(PipeTest):
                 elif n is not None:
                     rows[key] = n
             with self.subTest(kind=kind, batch=batch):
-                self.mirror(f"{kind}{batch}", "--batch", str(batch))
+                self.mirror(f"{kind}{batch}", "--batch", str(batch), code=65)
                 self.assertEqual(dict(self.sql(f"SELECT * FROM {kind}{batch}")), rows)
                 self.assertEqual(sorted(self.rejected(f"{kind}{batch}", "origin, record::json #>> '{value,n}'")), sorted(refused))
 
@@ -119,7 +119,7 @@ class MirrorTest(PipeTest):
         self.sql("CREATE TABLE orders (who text COLLATE \"C\" REFERENCES users); INSERT INTO orders VALUES ('user:1')")
         self.make_unfit_for_jsonb("user:1")
         self.client.delete("user:1", "user:2")
-        self.mirror()
+        self.mirror(code=65)
         self.assertEqual(self.sql("SELECT key, value FROM users"), [("user:1", "a")])
         self.assertEqual(["foreign key" in reason for _, reason in self.rejected("users")], [True, True])
 
@@ -133,12 +133,12 @@ class MirrorTest(PipeTest):
         self.client.set("user:300", 300)
         self.assertIn("--restart", self.mirror(code=65))
         self.assertEqual(self.count("users"), 300)
-        self.mirror("users", "--restart", "--batch", "50")
+        self.mirror("users", "--restart", "--batch", "50", code=65)
         self.assertEqual(self.sql("SELECT key FROM users ORDER BY key"), [(f"user:{n}",) for n in [*range(100, 299), 300]])
         self.assertEqual(self.count("coterie_unseen"), 0)
         self.sql("DROP TABLE users")
         self.assertIn("it is gone", self.mirror(code=65))
-        self.mirror("users", "--restart")
+        self.mirror("users", "--restart", code=65)
         self.assertEqual((self.count("users"), len(self.rejected("users"))), (200, 1))
 
     def test_a_running_pipe_notices_a_new_column(self):
@@ -169,7 +169,7 @@ class MirrorTest(PipeTest):
                 command = command.replace("redis-cli -p 7379", f"redis-cli -p {self.nodes[1].resp_port}")
                 done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                       text=True, timeout=LONG_PATIENCE_S, check=False)
-                self.assertEqual(done.returncode, 0, done.stdout)
+                self.assertEqual(done.returncode, 65 if "set aside" in shown else 0, done.stdout)
                 for line in shown.splitlines():
                     self.assertIn(line.strip(), done.stdout, command)
 
@@ -195,14 +195,14 @@ class FileTest(PipeTest):
 
     def test_json_lines_keep_every_digit(self):
         lines = b'{"id":1,"n":0.1234567890123456789012,"value":{"a":[1]}}\n{"id":2,"n":1e999999}\n{"id":"\xff"}\n{"id":3,"late":true}\n'
-        self.pipe("t", *self.file("t.jsonl", lines))
+        self.pipe("t", *self.file("t.jsonl", lines), code=65)
         self.assertEqual(self.sql("SELECT * FROM t ORDER BY id"), [(1, Decimal("0.1234567890123456789012"), {"a": [1]}, None), (3, None, None, True)])
         self.assertEqual([origin for origin, _ in self.rejected("t")], ["t.jsonl:2", "t.jsonl:3"])
 
     def test_a_key_keeps_the_last_row(self):
         self.sql("CREATE TABLE typed (id int PRIMARY KEY, v int); INSERT INTO typed VALUES (9, 9)")
         flags = [*self.file("t.csv", "id,v\n7,1\n8,2\n07,3\n8,4\nx,5\n"), "--key-field", "id"]
-        self.pipe("typed", *flags, "--cast")
+        self.pipe("typed", *flags, "--cast", code=65)
         self.pipe("made", *flags)
         self.assertEqual(self.sql("SELECT * FROM typed ORDER BY id"), [(7, 3), (8, 4), (9, 9)])
         self.assertEqual(self.sql("SELECT * FROM made ORDER BY id"), [("07", 3), ("7", 1), ("8", 4), ("x", 5)])
@@ -214,8 +214,8 @@ class FileTest(PipeTest):
         quoted = [",".join('"' + cell.replace('"', '""') + '"' for cell in row) for row in (names, values, ["\0", *values[1:]])]
         table, schema = "My \"t\".'x' $$ {} \\", "S'ch\"ema.$$"
         flags = [*self.file("t.csv", "\n".join(quoted)), "--encoding", "utf-8", "--schema", schema, "--name", "p'\\$$\t"]
-        self.pipe(table, *flags)
-        self.pipe(table + "2", *flags[:-1], "q'\\", "--key-field", "reason")
+        self.pipe(table, *flags, code=65)
+        self.pipe(table + "2", *flags[:-1], "q'\\", "--key-field", "reason", code=65)
         full = ".".join('"' + name.replace('"', '""') + '"' for name in (schema, table))
         self.assertEqual([name for name, _ in self.columns(full)], [*names[:2], "xmin_", "é" * 31, "reason"])
         self.assertEqual(self.sql(f"SELECT * FROM {full}"), [tuple(values)])
@@ -227,7 +227,7 @@ class FileTest(PipeTest):
 
     def test_many_bad_rows(self):
         self.sql("CREATE TABLE t (n int CHECK (n % 3 = 0))")
-        self.pipe("t", *self.file("t.csv", "n\n" + "".join(f"{n}\n" for n in range(12_000))))
+        self.pipe("t", *self.file("t.csv", "n\n" + "".join(f"{n}\n" for n in range(12_000))), code=65)
         self.assertEqual((self.count("t"), self.count("coterie_rejected")), (4_000, 8_000))
         self.assertEqual(len(set(self.pipe("t", "--rejected", "--json").splitlines())), 8_000)
 
@@ -287,7 +287,7 @@ class FileTest(PipeTest):
 
         self.assertEqual(run("t.csv", b'a,b\nx,"y', b"\n", "--encoding", "utf-8"), 65)
         self.assertIn("line 2: the line does not end within 64 MiB", self.log())
-        self.assertEqual(run("t.jsonl", b'{"n":1}\n{"n":"', b'"}\n{"n":3}\n'), 0)
+        self.assertEqual(run("t.jsonl", b'{"n":1}\n{"n":"', b'"}\n{"n":3}\n'), 65)
         self.assertEqual((self.count("t_jsonl"), self.rejected("t_jsonl")), (2, [("t.jsonl:2", "the line has more than 64 MiB")]))
 
 

@@ -17,6 +17,7 @@ std::string encode_checkpoint(const Checkpoint& checkpoint) {
   if (checkpoint.origin.is_snapshot) json += R"(,"snapshot":true)";
   if (!checkpoint.destination.empty())
     append_json_bytes(json += R"(,"destination":)", checkpoint.destination);
+  if (checkpoint.unaccepted > 0) json += fmt::format(R"(,"unaccepted":{})", checkpoint.unaccepted);
   append_json_bytes(json += R"(,"position":)", checkpoint.position);
   append_json_bytes(json += R"(,"owner":)", checkpoint.owner);
   return json + fmt::format(R"(,"commits":{},"records":{},"rejected":{},"time":{}}})",
@@ -50,7 +51,8 @@ Result<Checkpoint> decode_checkpoint(std::string_view text) {
       .records = number("records"),
       .rejected = number("rejected"),
       .time_ms = static_cast<int64_t>(number("time")),
-      .destination = text_of(member_named(members, "destination"))};
+      .destination = text_of(member_named(members, "destination")),
+      .unaccepted = number_of<uint64_t>(member_named(members, "unaccepted")).value_or(0)};
   if (is_whole) return checkpoint;
   return fail(Fault::corrupt,
               fmt::format("the pipe's checkpoint is damaged, so remove the pipe with --remove: {}",

@@ -33,6 +33,7 @@ struct Checkpoint {
   int64_t time_ms = 0;  // of the commit, since 1970
   // Such as "the stream log". Empty: it is not known, or the sink itself ties the pipe to one place.
   std::string destination = {};
+  uint64_t unaccepted = 0;  // of the rejected records, those whose loss the user has not accepted
 
   bool operator==(const Checkpoint&) const = default;
 };

@@ -28,6 +28,15 @@ if (redis.call('HGET', KEYS[1], 'checkpoint') or '') ~= ARGV[1] then
 end
 return 1)";
 
+constexpr const char* absence_script = R"(
+if redis.call('EXISTS', unpack(KEYS)) == 0 then return 1 end
+for _, key in ipairs(KEYS) do
+  if redis.call('EXISTS', key) == 1 then
+    return redis.error_reply('PIPEEXISTS ' .. string.sub(key, 1, 200))
+  end
+end)";
+constexpr size_t absence_keys_max = 1'000;  // for unpack()
+
 constexpr const char* sweep_script = R"(
 local below = redis.call('HGET', KEYS[1], 'sweep-below') or '0'
 local keys = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', '(' .. below, 'LIMIT', 0, 1000)
@@ -62,12 +71,17 @@ class CoterieSink final : public Sink {
   size_t transaction_bytes_max() const override { return coterie_commit_bytes; }
 
   Result<std::string> load() override {
-    COTERIE_TRY(reply, answer(client_.read(
-                           {"HMGET", state_, "checkpoint", "generation", "sweep-below"}, limit())));
-    if (reply.elements.size() != 3)
+    COTERIE_TRY(
+        reply,
+        answer(client_.read(
+            {"HMGET", state_, "checkpoint", "generation", "sweep-below", "lists-rows"}, limit())));
+    if (reply.elements.size() != 4)
       return fail(Fault::corrupt, "the sink has not answered HMGET as Coterie does");
     generation_ = number_of<uint64_t>(reply.elements[1].text).value_or(0);
     sweep_below_ = number_of<uint64_t>(reply.elements[2].text).value_or(0);
+    // A load that has written keys without listing them cannot tell them from those of others.
+    lists_rows_ =
+        !coterie_.merges && (reply.elements[0].text.empty() || reply.elements[3].text == "1");
     if (sweep_below_ > 0) {
       COTERIE_TRY(left, answer(client_.read(
                             {"ZCOUNT", keys_, "-inf", fmt::format("({}", sweep_below_)}, limit())));
@@ -111,6 +125,8 @@ class CoterieSink final : public Sink {
   Result<void> commit(const std::string& checkpoint) override {
     queue({"HSET", state_, "checkpoint", checkpoint, "generation", std::to_string(generation_),
            "sweep-below", std::to_string(sweep_below_)});
+    if (has_rows())
+      commands_.back().insert(commands_.back().end(), {"lists-rows", lists_rows_ ? "1" : "0"});
     COTERIE_TRY(reply, client_.transaction(commands_, limit()));
     if (reply.is_error()) return tl::unexpected(failure_of_commit(reply.text));
     commands_.clear();
@@ -133,19 +149,20 @@ class CoterieSink final : public Sink {
   }
 
   Result<uint64_t> count_owned() override {
-    if (!lists_keys()) return 0;
+    if (!is_mirror() || has_rows()) return 0;  // rows are never swept
     COTERIE_TRY(count, answer(client_.read({"ZCOUNT", keys_, "-inf", "+inf"}, limit())));
     return static_cast<uint64_t>(count.integer);
   }
 
   Result<void> remove() override {
-    COTERIE_CHECK(answer(client_.write({"UNLINK", state_, keys_, rejected_}, limit())));
+    COTERIE_CHECK(answer(
+        client_.write({"UNLINK", state_, state_ + ":keys", state_ + ":rows", rejected_}, limit())));
     return {};
   }
 
  private:
-  // Rows are never swept, so their keys need no list.
-  bool lists_keys() const { return is_mirror() && options_.key_field.empty(); }
+  bool has_rows() const { return !options_.key_field.empty(); }
+  bool lists_keys() const { return is_mirror() && (!has_rows() || lists_rows_); }
 
   Result<void> look_up_owners(std::span<const Record> records) {
     std::vector<std::string> put, removed;
@@ -154,7 +171,26 @@ class CoterieSink final : public Sink {
       if (record.op == Op::put) put.push_back(coterie_.prefix + record.key);
       if (record.op == Op::remove) removed.push_back(coterie_.prefix + record.key);
     }
-    return owners_.look_up(std::move(put), removed);
+    COTERIE_CHECK(owners_.look_up(put, removed));
+    if (!coterie_.merges) require_absence(std::move(put));
+    return {};
+  }
+
+  // Of the new ones among these keys. The transaction checks it, so that no write can come in between.
+  void require_absence(std::vector<std::string> keys) {
+    std::erase_if(keys, [&](const std::string& key) {
+      return owners_.is_ours(key) || owners_.is_theirs(key) || is_used_by_pipe(key);
+    });
+    for (size_t at = 0; at < keys.size(); at += absence_keys_max) {
+      const auto some = std::span(keys).subspan(at, std::min(absence_keys_max, keys.size() - at));
+      client::Command command{"EVAL", absence_script, std::to_string(some.size())};
+      std::ranges::move(some, std::back_inserter(command));
+      queue(std::move(command));
+    }
+  }
+
+  bool is_used_by_pipe(const std::string& key) const {
+    return key.starts_with(state_) || is_read_by_pipe(coterie_, key);
   }
 
   client::Limit limit() const {
@@ -207,8 +243,7 @@ class CoterieSink final : public Sink {
     }
     if (record.op != Op::put && record.op != Op::remove) return {};
     const std::string key = coterie_.prefix + record.key;
-    if (key.starts_with(state_) || is_read_by_pipe(coterie_, key))
-      return fail(Fault::invalid, "the pipe itself reads or uses this key");
+    if (is_used_by_pipe(key)) return fail(Fault::invalid, "the pipe itself reads or uses this key");
     if (key.size() > coterie_key_bytes_max)
       return fail(Fault::invalid, "its key is longer than 1 MiB");
     Result<void> added = record.op == Op::put ? add_put(key, record) : Result<void>();
@@ -221,6 +256,10 @@ class CoterieSink final : public Sink {
 
   Result<void> add_put(const std::string& key, const Record& record) {
     COTERIE_CHECK(owners_.check_is_free(key));
+    if (const auto number = coterie_.refuses_rounding ? first_rounded_number(record.value) : "";
+        !number.empty())
+      return fail(Fault::invalid, fmt::format("a document would round {} (see --text and --cast)",
+                                              readable(number)));
     COTERIE_TRY(commands, commands_for_put(key, record, coterie_.as_documents));
     commands.insert(commands.begin(), client::Command{"UNLINK", key});
     COTERIE_CHECK(queue_for(record, std::move(commands)));
@@ -241,6 +280,13 @@ class CoterieSink final : public Sink {
           number_of<size_t>(text.substr(begin + before.size(), end - begin - before.size()))
               .value_or(0);
       if (place == 1 && reason.starts_with("PIPECHANGED")) return checkpoint_changed();
+      if (reason.starts_with("PIPEEXISTS ")) {
+        return {
+            Fault::refused,
+            fmt::format("the destination has the key '{}', which this pipe has not written: choose "
+                        "another --to-prefix, or add --merge to replace such keys",
+                        readable(reason.substr(reason.find(' ') + 1)))};
+      }
       const bool blames_record =
           reason.starts_with("ERR ") && !reason.starts_with("ERR unknown command");
       if (blames_record && is_mirror() && place > 0 && place <= causes_.size() &&
@@ -263,11 +309,13 @@ class CoterieSink final : public Sink {
   const client::Client client_;
   const CoterieOptions coterie_;
   const SinkOptions options_;
-  const std::string state_ = own_prefix_of(options_), keys_ = state_ + ":keys",
+  const std::string state_ = own_prefix_of(options_),
+                    keys_ = state_ + (has_rows() ? ":rows" : ":keys"),
                     rejected_ = state_ + ":rejected";
-  KeyOwners owners_{client_, keys_, options_.stop, coterie_.say};
+  KeyOwners owners_{
+      client_, keys_, options_.stop, {.merges = coterie_.merges, .heeds_others = !has_rows()}};
   uint64_t generation_ = 0, sweep_below_ = 0;  // with the changes of the open transaction
-  bool must_sweep_ = false;
+  bool must_sweep_ = false, lists_rows_ = false;
   std::vector<client::Command> commands_;
   size_t queued_bytes_ = 0;
   std::vector<size_t> causes_;             // for each command, the hash of its record, or 0

@@ -4,9 +4,9 @@
 // A mirror lists the keys that it has written, each with the number of the backfill or flush that came before.
 // So a sweep or a flush only has to commit a number, the older keys are then removed in small steps, and no
 // key of anybody else is removed with them. A delete also needs its key to be in the list.
+// A key that is not in the list must be absent when the commit first writes it.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,7 +23,9 @@ struct CoterieOptions {
   // What the pipe itself reads in this cluster. A record that would be written there is refused.
   std::vector<std::string> read_prefixes = {};
   std::string read_stream = {};
-  std::function<void(const std::string&)> say = {};
+  // Otherwise a commit that would replace a key which the mirror has not written is Fault::refused.
+  bool merges = false;
+  bool refuses_rounding = false;  // a row with a number that its document would round
 };
 
 std::unique_ptr<Sink> make_coterie_sink(client::Client client, CoterieOptions coterie,

@@ -29,14 +29,15 @@ void append_csv_cell(std::string& line, std::string_view text) {
   line += '"';
 }
 
-bool is_formula(std::string_view text) {
+bool needs_apostrophe(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of('\''), text.size()));
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   if (text.size() < 2 || text.find_first_of("=+-@") != 0) return false;
   return text[0] == '=' || text[0] == '@' || !number_of<double>(text.substr(1));
 }
 
 std::string guarded(std::string text, FormulaGuard& guard) {
-  if (!guard.is_on || !is_formula(text)) return text;
+  if (!guard.is_on || !needs_apostrophe(text)) return text;
   guard.was_needed = true;
   return '\'' + text;
 }
@@ -90,6 +91,10 @@ std::string_view inner_member(MemberIndex& inner, std::string_view column, const
 }
 
 }  // namespace
+
+std::string_view unguarded(std::string_view text) {
+  return text.starts_with('\'') && needs_apostrophe(text) ? text.substr(1) : text;
+}
 
 std::vector<std::string> csv_columns_of(const Record& record, const RowShape& shape) {
   if (!shape.columns.empty()) return names_in_shape(shape);
@@ -151,6 +156,7 @@ Result<std::string> csv_line(const Record& record, const std::vector<std::string
     const bool is_text = value.starts_with('"') && !(record.type == "json" && column == "value");
     append_csv_cell(line, is_text ? guarded(text_of(value), guard) : std::string(value));
   }
+  if (record.op == Op::put) outer.take("field_expires");  // a column only if it is chosen
   if (const JsonMember* left = may_leave_out ? nullptr : outer.first_left()) {
     return fail(
         Fault::invalid,

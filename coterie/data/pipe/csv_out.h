@@ -14,10 +14,14 @@
 namespace coterie::pipe {
 
 // A spreadsheet computes text that begins with = + - or @, unless an apostrophe leads. Numbers need none.
+// Such text gets an apostrophe even if it begins with some, so that unguarded() is exact.
 struct FormulaGuard {
   bool is_on = true;
   bool was_needed = false;
 };
+
+// The text without the apostrophe that the guard has put in front of it, if any.
+std::string_view unguarded(std::string_view text);
 
 // Those of the source if it knows them. Otherwise those of a row, or the members that a change can have.
 std::vector<std::string> csv_columns_of(const Record& record, const RowShape& shape);

@@ -5,6 +5,7 @@
 
 #include "coterie/client/changes/value_json.h"
 #include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/stream_source.h"
 
 namespace coterie::pipe {
@@ -53,6 +54,19 @@ void append_binary_value(std::string& json, const changes::Change& change) {
   json += ']';
 }
 
+std::string field_deadlines_as_json(const changes::Change& change) {
+  changes::Change deadlines{.type = Type::zset};
+  for (const Element& field : change.other_fields) {
+    if (field.name.starts_with('@') && number_of<int64_t>(field.value))
+      deadlines.elements.push_back({field.name.substr(1), field.value});
+  }
+  std::string json;
+  if (!deadlines.elements.empty() &&
+      !changes::append_value_json(json, deadlines, changes::NotUtf8::refuse))
+    append_binary_value(json, deadlines);
+  return json;
+}
+
 }  // namespace
 
 Result<Record> record_of(const changes::Change& change) {
@@ -63,9 +77,12 @@ Result<Record> record_of(const changes::Change& change) {
     record.op = Op::put;
     record.type = name_of(change.type);
     record.expires = change.expires_ms;
+    if (!change.other_fields.empty()) record.field_expires = field_deadlines_as_json(change);
     if (!changes::append_value_json(record.value, change, changes::NotUtf8::refuse)) {
       if (change.type == Type::none || change.type == Type::json || change.type == Type::other)
-        return fail(Fault::invalid, "this version of coterie cannot show its value as JSON");
+        return fail(Fault::invalid,
+                    "its value has no form in JSON, so only a mirror in Coterie without a program "
+                    "can take it");
       append_binary_value(record.value, change);
     }
   }

@@ -31,6 +31,8 @@ struct FeedPlace {
   std::string view = {};    // empty: the backfill is done
   std::string cursor = {};  // of the view
   uint64_t skip = 0;
+  std::string streams =
+      {};  // makes the position differ after streams were fetched again; never read
 };
 
 std::string encode_place(const FeedPlace& place) {
@@ -40,6 +42,7 @@ std::string encode_place(const FeedPlace& place) {
     append_json_bytes(json += R"(,"view":)", place.view);
     append_json_bytes(json += R"(,"cursor":)", place.cursor);
   }
+  if (!place.streams.empty()) append_json_bytes(json += R"(,"streams":)", place.streams);
   return json + fmt::format(R"(,"skip":{}}})", place.skip);
 }
 
@@ -52,6 +55,21 @@ Result<FeedPlace> decode_place(const std::string& position) {
   return fail(
       Fault::corrupt,
       fmt::format("'{}' is no position in a feed: start over with --restart", readable(position)));
+}
+
+bool omits_something(const changes::Change& change) {
+  return std::ranges::count(change.other_fields, "omits", &changes::Element::name) > 0;
+}
+
+// The error concerns one key: its dump is too large, or a node of an earlier version makes none.
+bool refuses_dump(const Error& error) {
+  return error.fault == Fault::refused && error.message.starts_with("ERR ");
+}
+
+// The view of a fetch is not part of the position, so reading again opens another.
+Result<void> retried_without_view(Result<void> fetched) {
+  if (fetched || !changes::is_view_gone(fetched.error())) return fetched;
+  return fail(Fault::timed_out, fetched.error().message);
 }
 
 class FeedSource final : public Source {
@@ -67,6 +85,7 @@ class FeedSource final : public Source {
     }
     if (view_ && view_->info().id != place.view) close_view();
     go_to(std::move(place));
+    lossy_.clear();
     if (is_snapshot() || (position.empty() && !options_.prefixes.empty())) return {};
     // A missing feed is not created again here: with a wrong --url, that would empty the mirror.
     const Result<changes::FeedInfo> info = changes::feed_info(client_, options_.feed, limit());
@@ -120,6 +139,7 @@ class FeedSource final : public Source {
     fetch_view_.reset();
     reader_.emplace(client_, options_.feed, place_.feed);
     until_.clear();
+    streams_.clear();
     is_between_transactions_ = true;
   }
 
@@ -157,6 +177,7 @@ class FeedSource final : public Source {
            .cursor = "0"});
     opened.detach();
     view_ = std::move(attached);
+    has_backfilled_ = true;
     batch_ = {.records = {{.op = Op::mark}}, .backfills = true};
     return {};
   }
@@ -201,7 +222,7 @@ class FeedSource final : public Source {
     }
     while (!is_full(1)) {
       if (!unread_.empty()) {
-        if (unskipped_ == 0) add(unread_.front());
+        if (unskipped_ == 0) COTERIE_CHECK(add(unread_.front(), view_));
         pop();
       } else if (scanner_->is_done()) {
         go_to({.feed = place_.feed});
@@ -223,6 +244,8 @@ class FeedSource final : public Source {
     if (reading_.once && until_.empty()) {
       COTERIE_TRY(info, changes::feed_info(client_, options_.feed, limit()));
       until_ = std::move(info.position);
+      if (options_.groups == Groups::dumped && !has_backfilled_)
+        COTERIE_CHECK(find_streams(info.prefixes));
     }
     for (bool has_read = false; !is_full(1) && !(is_full(2) && is_consistent());) {
       if (unread_.empty()) {
@@ -255,6 +278,10 @@ class FeedSource final : public Source {
       queue(std::move(entries.changes), reader_->position());
       if (!unread_.empty()) return true;
     }
+    if (!streams_.empty()) {
+      COTERIE_CHECK(retried_without_view(fetch_next_stream()));
+      return true;
+    }
     fetch_view_.reset();
     is_between_transactions_ = true;
     batch_.is_last = reading_.once;
@@ -265,49 +292,110 @@ class FeedSource final : public Source {
   Result<void> take_change(const changes::Change& change) {
     is_between_transactions_ = change.ends_transaction;
     last_time_ms_ = change.time_ms;
-    if (change.op == changes::Op::patch || change.op == changes::Op::reload) return fetch(change);
+    if (change.op == changes::Op::patch || change.op == changes::Op::reload || needs_dump(change))
+      return retried_without_view(fetch(change));
     if (change.op == changes::Op::flush) fetched_.clear();
     if (!fetched_.empty()) fetched_.erase(change.key);
-    add(change);
+    return add(change, std::nullopt);
+  }
+
+  Result<void> open_fetch_view() {
+    if (fetch_view_) return {};
+    const changes::ViewOptions options{
+        .feed = options_.feed, .ttl = fetch_view_ttl, .record_bytes_max = record_bytes_max};
+    COTERIE_TRY(opened, changes::View::open(client_, options, limit()));
+    until_ = opened.info().position;
+    fetch_view_ = std::move(opened);
+    fetched_.clear();
+    fetched_bytes_ = 0;
     return {};
+  }
+
+  Result<void> find_streams(const std::vector<std::string>& prefixes) {
+    std::string cursor = "0";
+    do {
+      COTERIE_TRY(page,
+                  client_.read({"SCAN", cursor, "COUNT", "10000", "TYPE", "stream"}, limit()));
+      if (page.elements.size() != 2) {
+        batch_.rejected.push_back(
+            make_rejected("consumer groups", "SCAN cannot find their streams: " + page.text, ""));
+        place_.streams = "unknown";
+        break;
+      }
+      cursor = page.elements[0].text;
+      for (const resp::Value& key : page.elements[1].elements) {
+        const auto covers = [&](const std::string& prefix) { return key.text.starts_with(prefix); };
+        if (key.text != options_.feed && std::ranges::any_of(prefixes, covers))
+          streams_.push_back(key.text);
+      }
+    } while (cursor != "0");
+    return streams_.empty() ? Result<void>() : open_fetch_view();
+  }
+
+  // REQUIRES: the feed has reached the view
+  Result<void> fetch_next_stream() {
+    const std::string key = std::move(streams_.back());
+    streams_.pop_back();
+    if (fetched_.contains(key)) return {};
+    COTERIE_TRY(found, fetch_view_->get(key, limit()));
+    if (!found || !needs_dump(*found)) return {};
+    place_.streams = fmt::format("{} {}", fetch_view_->info().id, streams_.size());
+    return add(*found, fetch_view_);
   }
 
   // The view is ahead of `change`. The entries in between follow, and the last one for the key decides.
   Result<void> fetch(const changes::Change& change) {
-    if (!fetch_view_ || fetched_bytes_ > fetched_bytes_max) {
+    COTERIE_CHECK(open_fetch_view());
+    if (fetched_bytes_ > fetched_bytes_max) {
       fetched_.clear();
       fetched_bytes_ = 0;
     }
-    if (!fetch_view_) {
-      const changes::ViewOptions options{
-          .feed = options_.feed, .ttl = fetch_view_ttl, .record_bytes_max = record_bytes_max};
-      COTERIE_TRY(opened, changes::View::open(client_, options, limit()));
-      until_ = opened.info().position;
-      fetch_view_ = std::move(opened);
-    }
     if (!fetched_.insert(change.key).second) return {};
     fetched_bytes_ += change.key.size() + sizeof(std::string);
-    Result<std::optional<changes::Record>> found = fetch_view_->get(change.key, limit());
-    if (!found) {
-      const bool is_lost = changes::is_view_gone(found.error());
-      return fail(is_lost ? Fault::timed_out : found.error().fault, found.error().message);
-    }
-    if (!*found) return {};
-    (*found)->event = change.event;
-    (*found)->time_ms = change.time_ms;
-    add(**found);
-    return {};
+    COTERIE_TRY(found, fetch_view_->get(change.key, limit()));
+    if (!found) return {};
+    found->event = change.event;
+    found->time_ms = change.time_ms;
+    return add(*found, fetch_view_);
   }
 
-  void add(const changes::Change& change) {
-    Result<Record> record = record_of(change);
+  bool needs_dump(const changes::Change& change) const {
+    return options_.groups == Groups::dumped && change.op == changes::Op::put &&
+           (change.type == changes::Type::other || omits_something(change));
+  }
+
+  // REQUIRES: a change that needs a dump is a record of `view`
+  Result<void> add(const changes::Change& change, const std::optional<changes::View>& view) {
+    Result<Record> record = needs_dump(change) ? dump_of(change, *view) : record_of(change);
+    if (!record && record.error().fault != Fault::invalid) return tl::unexpected(record.error());
+    if (options_.groups == Groups::lost && omits_something(change) &&
+        lossy_.insert(change.key).second) {
+      batch_.rejected.push_back(make_rejected(
+          change.key,
+          "only its entries pass through a program, not its consumer groups, producers or last id",
+          ""));
+    }
     if (!record) {
       batch_.rejected.push_back(make_rejected(change.key, record.error().message, ""));
-      if (!options_.for_mirror) return;
+      if (!options_.for_mirror) return {};
       record = Record{.op = Op::remove, .key = change.key};
     }
     batch_bytes_ += record->bytes();
     batch_.records.push_back(*std::move(record));
+    return {};
+  }
+
+  // Fault::invalid: there is none for this key.
+  Result<Record> dump_of(const changes::Change& change, const changes::View& view) const {
+    Result<std::optional<std::string>> dump = view.dump(change.key, limit());
+    if (!dump && !refuses_dump(dump.error())) return tl::unexpected(dump.error());
+    if (!dump) return fail(Fault::invalid, "the source has answered: " + dump.error().message);
+    if (!*dump) return fail(Fault::invalid, "this user may not read it any more");
+    return Record{.op = Op::put,
+                  .key = change.key,
+                  .value = "null",
+                  .expires = change.expires_ms,
+                  .dump = **std::move(dump)};
   }
 
   // `after`: the cursor or the position behind these changes, if there is one.
@@ -362,6 +450,9 @@ class FeedSource final : public Source {
   std::optional<changes::View> fetch_view_;
   std::unordered_set<std::string> fetched_;  // keys whose last record has the value in that view
   size_t fetched_bytes_ = 0;
+  bool has_backfilled_ = false;            // in this process, so the groups are fresh
+  std::vector<std::string> streams_;       // to be fetched again before `once` ends
+  std::unordered_set<std::string> lossy_;  // streams whose loss has been set aside
 };
 
 }  // namespace

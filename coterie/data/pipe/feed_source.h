@@ -2,7 +2,8 @@
 //
 // The position names the view and its cursor during the backfill, so a restart continues there for as long as
 // the view lives. A value that the feed has only as a delta is fetched from a new view, and the transaction
-// then lasts until the feed has reached that view.
+// then lasts until the feed has reached that view. So is a value that travels as a dump. A feed does not record
+// what consumers do, so a run that ends by itself fetches the streams with groups again.
 #pragma once
 
 #include <cstdint>
@@ -30,12 +31,20 @@ struct ReadingOptions {
   std::function<void(const std::string& line)> say;
 };
 
+// What becomes of the consumer groups of a stream, which have no place in its JSON.
+enum class Groups : uint8_t {
+  unwanted,  // the sink is no copy of the keys
+  dumped,    // the stream travels as a dump, like every value without a form in JSON
+  lost,      // the entries are delivered, and the loss is set aside
+};
+
 struct FeedSourceOptions {
   std::string feed;  // empty: a snapshot, which ends after a backfill of `prefixes`
   // Not empty: the feed is created with these when the source starts from the beginning.
   std::vector<std::string> prefixes = {};
   std::optional<uint64_t> feed_bytes = {};  // its MAXBYTES
   bool for_mirror = false;                  // a key whose value is set aside is also removed
+  Groups groups = Groups::unwanted;
 };
 
 std::unique_ptr<Source> make_feed_source(client::Client client, FeedSourceOptions options,

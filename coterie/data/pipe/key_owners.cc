@@ -29,16 +29,8 @@ Result<void> KeyOwners::look_up(std::vector<std::string> put,
   std::erase_if(put, [&](const std::string& key) { return is_ours(key); });
   if (put.empty()) return {};
   COTERIE_TRY(existing, ask({"EXISTS"}, put));
-  if (existing.is_error())
-    say_once("without EXISTS, the pipe cannot notice that it replaces the keys of others");
-  if (existing.is_error() || existing.integer == 0) return {};
-  COTERIE_CHECK(find_theirs(put));
-  std::erase_if(put, [&](const std::string& key) { return theirs_.contains(key); });
-  if (put.empty()) return {};
-  COTERIE_TRY(replaced, ask({"EXISTS"}, put));
-  if (replaced.integer > 0)
-    say_once("the destination already has some of the source's keys, and the copies replace them");
-  return {};
+  COTERIE_CHECK(check_may_ask("EXISTS", existing));
+  return existing.integer > 0 && rules_.heeds_others ? find_theirs(put) : Result<void>();
 }
 
 Result<void> KeyOwners::check_is_free(const std::string& key) const {
@@ -63,8 +55,7 @@ Result<resp::Value> KeyOwners::ask(client::Command command,
 Result<void> KeyOwners::find_ours(const std::vector<std::string>& keys) {
   if (keys.empty()) return {};
   COTERIE_TRY(scores, ask({"ZMSCORE", list_}, keys));
-  if (scores.is_error())
-    say_once("without ZMSCORE, the pipe takes every key that its source names for its own");
+  COTERIE_CHECK(check_may_ask("ZMSCORE", scores));
   for (size_t i = 0; i < keys.size(); ++i) {
     if (i >= scores.elements.size() || !scores.elements[i].is_null()) take(keys[i]);
   }
@@ -106,8 +97,13 @@ Result<void> KeyOwners::find_theirs(const std::vector<std::string>& keys) {
   return {};
 }
 
-void KeyOwners::say_once(const std::string& line) {
-  if (say_ && said_.insert(line).second) say_(line);
+Result<void> KeyOwners::check_may_ask(std::string_view command, const resp::Value& reply) const {
+  if (!reply.is_error() || rules_.merges) return {};
+  return fail(
+      Fault::refused,
+      fmt::format("without {}, the pipe cannot tell its keys from those of others: allow the "
+                  "command, or add --merge to replace any key that the source names ({})",
+                  command, readable(reply.text, 500)));
 }
 
 }  // namespace coterie::pipe

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/json_parts.h"
@@ -59,6 +60,8 @@ Result<bool> take_member(const JsonMember& member, Record& record) {
   if (name == "event") return assign_parsed(record.event, bytes_of(value));
   if (name == "revision") return (record.revision = number_of<uint64_t>(value)).has_value();
   if (name == "expires") return (record.expires = number_of<int64_t>(value)).has_value();
+  if (name == "field_expires")
+    return assign_parsed(record.field_expires, std::optional(without_returns(value)));
   if (name == "time") return (record.time = number_of<int64_t>(value)).has_value();
   return fail(Fault::invalid,
               fmt::format(R"(has the member "{}", but a mirror's data belongs inside "value")",
@@ -158,15 +161,15 @@ Result<void> Middle::pass_last_puts(std::span<Record> changes) {
     is_unanswered[i] = true;
   }
   if (input.empty()) return {};
-  COTERIE_CHECK(run(input, first, true, [&](const Record& answer) {
-    if (const auto found = last.find(answer.key); found != last.end()) {
-      is_unanswered[found->second] = false;
-    } else if (!std::exchange(has_warned_, true)) {
-      outlet_.say(fmt::format(
-          "the program has made up the key '{}', which stays when its original is deleted. With "
-          "--pass-deletes the program gets the deletes, and can remove such keys",
-          readable(answer.key)));
-    }
+  COTERIE_CHECK(run(input, first, true, [&](const Record& answer) -> Result<void> {
+    const auto found = last.find(answer.key);
+    if (found != last.end()) is_unanswered[found->second] = false;
+    if (found != last.end() || options_.may_leave_keys) return {};
+    return fail(Fault::refused,
+                refusal_of_loss(fmt::format(
+                    "the program has made up the key '{}'. Unless --pass-deletes lets the program "
+                    "remove such keys, they stay when their originals are deleted",
+                    readable(answer.key))));
   }));
   for (size_t i = 0; i < changes.size(); ++i) {
     if (!is_unanswered[i]) continue;
@@ -176,7 +179,7 @@ Result<void> Middle::pass_last_puts(std::span<Record> changes) {
 }
 
 Result<void> Middle::run(const std::string& input, const std::string& origin, bool wants_changes,
-                         const std::function<void(const Record&)>& notice) {
+                         const std::function<Result<void>(const Record&)>& notice) {
   uint64_t number = 0;
   std::optional<Error> of_outlet;
   const std::string row_origin = "the program's output for the batch from " + origin;
@@ -189,9 +192,9 @@ Result<void> Middle::run(const std::string& input, const std::string& origin, bo
       return fail(Fault::invalid, fmt::format("line {} of the program's output {}: {}", number,
                                               record.error().message, readable(line)));
     }
-    if (notice) notice(*record);
     if (!wants_changes) record->origin = row_origin;
-    Result<void> delivered = deliver(*std::move(record));
+    Result<void> delivered = notice ? notice(*record) : Result<void>();
+    if (delivered) delivered = deliver(*std::move(record));
     if (!delivered) of_outlet = delivered.error();
     return delivered;
   });

@@ -24,13 +24,14 @@ struct MiddleOptions {
   bool passes_deletes = false;
   // Not empty: each row becomes a put whose key is this field of the row, or of its `fields`.
   std::string key_field = {};
+  // Without `passes_deletes`, a key that the program makes up would outlive its original. That is an error, unless:
+  bool may_leave_keys = false;
 };
 
 // Where the middle delivers, in pieces of bounded size. An error ends Middle::pass().
 struct Outlet {
   std::function<Result<void>(std::span<const Record>)> write;
   std::function<Result<void>(const Rejected&)> set_aside;
-  std::function<void(const std::string&)> say;
 };
 
 class Middle {
@@ -46,7 +47,7 @@ class Middle {
   Result<void> pass_changes(std::span<Record> changes);
   Result<void> pass_last_puts(std::span<Record> changes);
   Result<void> run(const std::string& input, const std::string& origin, bool wants_changes,
-                   const std::function<void(const Record&)>& notice);
+                   const std::function<Result<void>(const Record&)>& notice);
   Result<void> deliver(Record record);
   Result<void> flush();
 
@@ -55,7 +56,6 @@ class Middle {
   Outlet outlet_;
   std::vector<Record> ready_;
   size_t ready_bytes_ = 0;
-  bool has_warned_ = false;
 };
 
 // The reverse of append_json() for a change, where `op` may be left out of a put. Fault::invalid says what is

@@ -37,7 +37,7 @@ class PipeRun {
         options_(options),
         middle_(options.middle, sink.is_mirror(),
                 {[this](std::span<const Record> records) { return write(records); },
-                 [this](const Rejected& rejected) { return set_aside(rejected); }, options.say}) {}
+                 [this](const Rejected& rejected) { return set_aside(rejected); }}) {}
 
   Result<PipeState> run() {
     while (true) {
@@ -121,6 +121,7 @@ class PipeRun {
     next.destination = options_.destination;
     next.owner = options_.owner;
     predecessor_ = found.owner;
+    if (options_.restarts || options_.accepts_loss) next.unaccepted = 0;
     std::string warning;
     if (options_.restarts) {
       COTERIE_TRY(effects, effects_of_restart(sink_, found, next.origin));
@@ -222,6 +223,7 @@ class PipeRun {
     if (options_.is_strict) return fail(Fault::invalid, "--strict: " + line);
     if (is_named) open_->rejections.push_back(line);
     ++open_->checkpoint.rejected;
+    if (!options_.accepts_loss) ++open_->checkpoint.unaccepted;
     open_->bytes += rejected.origin.size() + rejected.reason.size() + rejected.record.size();
     set_aside_.push_back(rejected);
     return set_aside_.size() < 100 ? Result<void>() : store_rejected();

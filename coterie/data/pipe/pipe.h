@@ -38,8 +38,9 @@ struct PipeOptions {
   std::string owner;             // a name that no other process has
   std::string destination = {};  // see Checkpoint
   MiddleOptions middle = {};
-  bool restarts = false;   // reads from the beginning, and forgets the rejected records
-  bool is_strict = false;  // a rejected record is an error
+  bool restarts = false;      // reads from the beginning, and forgets the rejected records
+  bool is_strict = false;     // a rejected record is an error
+  bool accepts_loss = false;  // of the records that this run and earlier ones have set aside
   // The time between commits. While the pipe is behind, a shorter one is tenfold, up to a second.
   Duration interval = milliseconds(100);
   // How long the source or the sink may be away. None: for ever.

@@ -143,9 +143,10 @@ TEST(PipeMiddle, LetsTheProgramDecideDeletesOnRequest) {
     process.options.middle.program = program_of([](const std::string& line) {
       return std::vector{std::string(line).insert(line.find(R"("key":")") + 7, "new:")};
     });
-    ASSERT_TRUE(process.run(batches, store));
-    EXPECT_THAT(store.contents.keys(), ElementsAre(std::pair("new:b", "2")));
-    EXPECT_EQ(process.said.find("made up the key 'new:b'") == std::string::npos, passes_deletes);
+    const Result<PipeState> ran = process.run(batches, store);
+    ASSERT_EQ(ran.has_value(), passes_deletes);
+    if (ran) EXPECT_THAT(store.contents.keys(), ElementsAre(std::pair("new:b", "2")));
+    if (!ran) EXPECT_THAT(ran.error().message, testing::HasSubstr("made up the key 'new:b'"));
   }
 }
 
@@ -180,8 +181,7 @@ TEST(PipeMiddle, DeliversALargeOutputInPieces) {
   const auto many = [](const std::string& line) {
     return std::vector(batch_records_max + 1, line);
   };
-  ASSERT_TRUE(
-      Middle({.program = program_of(many)}, false, {write, {}, {}}).pass({{.value = "{}"}}));
+  ASSERT_TRUE(Middle({.program = program_of(many)}, false, {write, {}}).pass({{.value = "{}"}}));
   EXPECT_THAT(pieces, ElementsAre(batch_records_max, 1));
 }
 

@@ -81,6 +81,8 @@ void append_json(std::string& json, const Record& record) {
   if (!record.type.empty()) append_json_bytes(json += R"(,"type":)", record.type);
   append_number_member(json, R"(,"revision":)", record.revision);
   append_number_member(json, R"(,"expires":)", record.expires);
+  if (!record.field_expires.empty())
+    json.append(R"(,"field_expires":)").append(record.field_expires);
   append_number_member(json, R"(,"time":)", record.time);
   if (!record.event.empty()) append_json_bytes(json += R"(,"event":)", record.event);
   if (record.op == Op::put) json.append(R"(,"value":)").append(record.value);

@@ -39,8 +39,15 @@ struct Record {
   std::optional<int64_t> time = {};     // of the change, likewise; a backfill has none
   std::string event = {};               // such as hset or expired; a backfill has none
   std::string origin = {};              // such as "users.csv:17"; may be empty if there is a key
+  // Of a hash whose fields have deadlines: those, as JSON in the form of a sorted set's `value`.
+  std::string field_expires = {};
+  // Only on the way into a mirror in Coterie: a payload for RESTORE, which stands in for `value`.
+  std::string dump = {};
 
-  size_t bytes() const { return key.size() + value.size() + origin.size() + sizeof(Record); }
+  size_t bytes() const {
+    return key.size() + value.size() + origin.size() + field_expires.size() + dump.size() +
+           sizeof(Record);
+  }
   bool operator==(const Record&) const = default;
 };
 
@@ -63,7 +70,7 @@ void append_json_bytes(std::string& json, std::string_view bytes);
 void append_as_base64(std::string& json, std::string_view bytes);
 
 // Appends the record as programs and folders get it, without a line end: a row's value, or an object
-// with op, key, type, revision, expires, time, event and value. REQUIRES: it is no mark or sweep
+// with op, key, type, revision, expires, field_expires, time, event and value. REQUIRES: it is no mark or sweep
 void append_json(std::string& json, const Record& record);
 // Likewise: an object with origin, reason and record.
 void append_json(std::string& json, const Rejected& rejected);

@@ -67,6 +67,15 @@ TEST(PipeRecord, BecomesTheCommandsThatWriteItsValueAgain) {
   }
 }
 
+TEST(PipeRecord, NamesTheFirstNumberThatADocumentWouldRound) {
+  EXPECT_EQ(
+      first_rounded_number(
+          R"({"a\"1.00000000000000000001":[9.90,-0.0,1e300,9007199254740993,0.10000000000000001]})"),
+      "");
+  for (const std::string number : {"-1.00000000000000000001", "1e999", "9007199254740993.0"})
+    EXPECT_EQ(first_rounded_number("[0.5," + number + "]"), number);
+}
+
 TEST(PipeRecord, IsRefusedIfItsValueDoesNotFitItsType) {
   for (const auto& [type, value] :
        {std::pair("hash", "1"), std::pair("hash", "{}"), std::pair("set", "{}"),

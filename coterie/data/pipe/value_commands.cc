@@ -66,6 +66,38 @@ bool add_entries(std::vector<Command>& commands, const std::string& key, std::st
   return true;
 }
 
+// Fields with the same deadline share a command.
+bool add_field_deadlines(std::vector<Command>& commands, const std::string& key,
+                         std::string_view json) {
+  Command pairs;
+  if (!append_pairs(pairs, json)) return false;
+  for (size_t first = 0, end = 0; first < pairs.size(); first = end) {
+    if (!number_of<uint64_t>(pairs[first + 1])) return false;
+    Command& command =
+        commands.emplace_back(Command{"HPEXPIREAT", key, pairs[first + 1], "FIELDS", ""});
+    for (; end < pairs.size() && pairs[end + 1] == command[2]; end += 2)
+      command.push_back(std::move(pairs[end]));
+    command[4] = std::to_string((end - first) / 2);
+  }
+  return true;
+}
+
+std::string significant_digits(std::string_view number) {
+  std::string digits(number.substr(0, number.find_first_of("eE")));
+  std::erase_if(digits, [](char byte) { return byte == '-' || byte == '.'; });
+  digits.erase(0, digits.find_first_not_of('0'));
+  return digits.erase(digits.find_last_not_of('0') + 1);
+}
+
+bool is_rounded_in_document(std::string_view number) {
+  if (number_of<int64_t>(number)) return false;
+  const std::optional<double> held = number_of<double>(number);
+  const std::string digits = significant_digits(number);
+  if (!held || digits.size() <= 15) return !held;
+  return digits.size() > 17 ||
+         significant_digits(fmt::format("{:.{}e}", *held, digits.size() - 1)) != digits;
+}
+
 std::string_view type_for(const Record& put, bool as_document) {
   if (!put.type.empty()) return put.type;
   if (as_document) return "json";
@@ -83,7 +115,9 @@ Result<std::vector<Command>> commands_for_put(const std::string& key, const Reco
     return commands.emplace_back(Command{name, key});
   };
   bool fits = true;
-  if (type == "string") {
+  if (!put.dump.empty()) {
+    commands.push_back({"RESTORE", key, "0", put.dump});
+  } else if (type == "string") {
     first("SET").push_back(text_of(put.value));
   } else if (type == "json") {
     commands.push_back({"JSON.SET", key, "$", put.value});
@@ -101,8 +135,27 @@ Result<std::vector<Command>> commands_for_put(const std::string& key, const Reco
   if (!fits) return fail(Fault::invalid, fmt::format("its value is not that of a {}", type));
   if (commands[0].size() == 2)
     return fail(Fault::invalid, fmt::format("a {} cannot be empty", type));
+  if (type == "hash" && !put.field_expires.empty() &&
+      !add_field_deadlines(commands, key, put.field_expires))
+    return fail(Fault::invalid, "its field_expires are not milliseconds by the names of fields");
   if (put.expires) commands.push_back({"PEXPIREAT", key, std::to_string(*put.expires)});
   return commands;
+}
+
+std::string_view first_rounded_number(std::string_view json) {
+  bool is_in_string = false;
+  for (size_t at = 0; at < json.size(); ++at) {
+    if (json[at] == '"') is_in_string = !is_in_string;
+    if (json[at] == '\\') ++at;
+    if (is_in_string || at >= json.size() ||
+        (json[at] != '-' && (json[at] < '0' || json[at] > '9')))
+      continue;
+    const std::string_view number =
+        json.substr(at, json.find_first_not_of("+-.eE0123456789", at) - at);
+    if (is_rounded_in_document(number)) return number;
+    at += number.size() - 1;
+  }
+  return {};
 }
 
 Result<Command> command_for_entry(const std::string& stream, const Record& record) {

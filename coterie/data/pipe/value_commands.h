@@ -16,6 +16,9 @@ namespace coterie::pipe {
 Result<std::vector<client::Command>> commands_for_put(const std::string& key, const Record& put,
                                                       bool as_document);
 
+// The first number in `json` that a document would hold with other digits. Empty: there is none.
+std::string_view first_rounded_number(std::string_view json);
+
 // The XADD of an entry whose fields are the record's members. A row from a stream keeps its fields.
 // Fault::invalid: it has none.
 Result<client::Command> command_for_entry(const std::string& stream, const Record& record);

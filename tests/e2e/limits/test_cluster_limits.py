@@ -140,11 +140,11 @@ class Members(ClusterTest):
 
 class Pipes(RefusalTest):
     def pipe(self, *words):
-        return self.program("pipe", "--url", self.node.url(), "--from", "in:*", "--snapshot", *words, code=0)
+        return self.program("pipe", "--url", self.node.url(), "--from", "in:*", "--snapshot", *words, code=65)
 
     def test_filters_and_vector_sets(self):
         self.ask("BF.ADD in:filter a", "VADD in:vectors VALUES 1 1 a", "SET in:string v")
-        printed = self.pipe("--to-prefix", "types:")
+        printed = self.pipe("--to-prefix", "types:", "--", "cat")
         self.assertRegex(printed, "set aside in:filter")
         self.assertRegex(printed, "set aside in:vectors")
         self.assertEqual(self.ask("KEYS types:*"), [b"types:in:string"])

@@ -33,6 +33,7 @@ struct RuleChooser {
       COTERIE_TRY(rule, numbers_rule());
       return announced(rule);
     }
+    if (column.is_in_part && declared != ColumnKind::date) return rule_that_changes_no_cell();
     if (declared == ColumnKind::date || (survey.dates == survey.filled && !survey.mixes_dates))
       return dates_rule();
     if (survey.booleans == survey.filled) {
@@ -40,6 +41,17 @@ struct RuleChooser {
       return CellRule::boolean;
     }
     return survey.is_mostly_numbers() ? numbers_if_all_are() : CellRule::text;
+  }
+
+  CellRule rule_that_changes_no_cell() const {
+    constexpr size_t point = ColumnSurvey::point;
+    if (survey.booleans == survey.filled && survey.capitals.count == 0) return CellRule::boolean;
+    if (survey.dates == survey.filled && survey.local_dates.count == 0) return CellRule::year_first;
+    const uint64_t numbers =
+        survey.plain + survey.certain[point].count + survey.ambiguous[point].count;
+    if (numbers < survey.filled || survey.respelled[point].count > 0) return CellRule::text;
+    if (survey.plain == survey.filled) return CellRule::plain_number;
+    return column.name == options.key_column ? CellRule::text : CellRule::decimal_point;
   }
 
   // Says nothing if there are no such cells.

@@ -34,6 +34,7 @@ struct CsvColumn {
   ColumnSurvey survey = {};
   bool is_verbatim = false;
   bool is_between_semicolons = false;  // in some file
+  bool is_in_part = false;             // likewise: see FileFormat::part
   CellRule rule = CellRule::text;
 
   ColumnKind kind() const;

@@ -7,10 +7,12 @@
 
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
+#include "coterie/data/pipe/csv_out.h"
 #include "coterie/data/pipe/files_in/cell_notation.h"
 #include "coterie/data/pipe/files_in/csv_header.h"
 #include "coterie/data/pipe/files_in/csv_row.h"
 #include "coterie/data/pipe/files_in/row_reader.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 
@@ -49,6 +51,7 @@ class CsvReader final : public RowReader {
     COTERIE_CHECK(file.fill(csv_sample_bytes));
     COTERIE_TRY(header, find_csv_header(file.window(), file.window_reaches_end(), options_));
     header_ = std::move(header);
+    for (std::string& name : header_.names) name = std::string(as_meant(name));
     notes.insert(notes.end(), header_.notes.begin(), header_.notes.end());
     for (size_t i = 0; i < header_.names.size(); ++i) {
       if (!header_.names[i].empty()) named_width_ = i + 1;
@@ -159,15 +162,21 @@ class CsvReader final : public RowReader {
     const auto is_name = [](const CsvCell& cell, const std::string& name) {
       return cell.trimmed() == name;
     };
-    if (named_width_ > 1 && std::ranges::equal(row_.cells, header_.names, is_name))
+    if (!options_.is_part && named_width_ > 1 &&
+        std::ranges::equal(row_.cells, header_.names, is_name))
       return "the row repeats the header";
     return "";
   }
 
   // A file with backslash escapes comes from a database, where blanks are part of the value.
   std::string_view text_in(const CsvCell& cell, const CsvColumn& column) const {
-    return column.is_verbatim || header_.dialect.escapes == CsvEscapes::backslash ? cell.written
-                                                                                  : cell.trimmed();
+    const bool keeps_blanks =
+        column.is_verbatim || options_.is_part || header_.dialect.escapes == CsvEscapes::backslash;
+    return keeps_blanks ? cell.written : cell.trimmed();
+  }
+
+  std::string_view as_meant(std::string_view text) const {
+    return options_.is_part && !options_.keeps_formulas ? unguarded(text) : text;
   }
 
   bool spells_null(std::string_view text) const {
@@ -182,6 +191,8 @@ class CsvReader final : public RowReader {
       if (text.size() < cell.written.size()) remark("blanks around cells are removed (see --text)");
       if (text.empty() && cell.quoted && options_.nulls.empty())
         remark("empty text in quotes is read as null (see --null)");
+      // Empty text keeps its column text, like any cell that is no number.
+      if (text.empty() && cell.quoted && options_.is_part) surveys[i].add("text", line_);
       if (!text.empty() && !spells_null(text))
         surveys[i].add(cell.unquoted(text, header_.dialect, scratch_), line_);
     }
@@ -256,14 +267,20 @@ class CsvReader final : public RowReader {
       column.is_verbatim = std::ranges::count(options_.text_columns, name) > 0 ||
                            std::ranges::count(options_.text_columns, "*") > 0;
       column.is_between_semicolons |= header_.dialect.separator == ';';
+      column.is_in_part |= options_.is_part;
     }
   }
 
   void append_cell(std::string& json, const CsvCell& cell, const CsvColumn& column) {
     const std::string_view text = text_in(cell, column);
     const bool is_spelled = spells_null(text);
-    if (!text.empty() && !is_spelled)
-      return column.append_value(json, cell.unquoted(text, header_.dialect, scratch_));
+    if (!text.empty() && !is_spelled) {
+      const std::string_view meant = as_meant(cell.unquoted(text, header_.dialect, scratch_));
+      const auto bytes =
+          options_.is_part && meant.starts_with(R"({"base64":)") ? bytes_of(meant) : std::nullopt;
+      return bytes && !is_utf8(*bytes) ? append_json_bytes(json, *bytes)
+                                       : column.append_value(json, meant);
+    }
     // Once the user has said how null is written, a column of text keeps everything else.
     const bool takes_text = column.rule == CellRule::text || column.rule == CellRule::empty;
     if (takes_text && !options_.nulls.empty() && (cell.quoted || !is_spelled))

@@ -56,6 +56,18 @@ bool has_mostly_objects(std::string_view text) {
   return objects > 0 && 2 * objects >= lines;
 }
 
+// By its name, unless the header shows that a spreadsheet has saved it since.
+Result<bool> is_part_of_pipe(std::string_view name, TextFile& file) {
+  name.remove_prefix(name.rfind('/') + 1);
+  if (!name.starts_with("part-") || name.find_first_not_of("0123456789", 5) != 15 ||
+      name.substr(15) != ".csv")
+    return false;
+  file.rewind_keeping_returns();
+  COTERIE_CHECK(file.fill(4096));
+  const size_t end = file.window().find_first_of("\n\r\t;");
+  return end == std::string_view::npos || file.window()[end] == '\n';
+}
+
 // By the name's extension, or else by the first lines. FileFormat::unknown: the file is empty.
 Result<FileFormat> format_of_file(const std::string& path, const FileOptions& options) {
   COTERIE_TRY(file, TextFile::open(path, options.encoding, options.stop));
@@ -74,7 +86,9 @@ Result<FileFormat> format_of_file(const std::string& path, const FileOptions& op
   }
   // A comment or a line of a log may precede the objects. In CSV, they would be quoted.
   const bool is_named_csv = name.ends_with(".csv") || name.ends_with(".tsv");
-  return !is_named_csv && has_mostly_objects(text) ? FileFormat::json_lines : FileFormat::csv;
+  if (!is_named_csv && has_mostly_objects(text)) return FileFormat::json_lines;
+  COTERIE_TRY(is_part, is_part_of_pipe(name, *file));
+  return is_part ? FileFormat::part : FileFormat::csv;
 }
 
 // What the first pass has left of a file. The file is closed, since there may be thousands.
@@ -93,7 +107,20 @@ Result<std::unique_ptr<TextFile>> open_text_of(const SurveyedFile& file,
   COTERIE_TRY(text, TextFile::open(file.input.path, options.encoding, options.stop));
   // JSON is UTF-8 by its standard, so a line in another encoding is a damaged record.
   if (file.format == FileFormat::json_lines) text->rewind_as_utf8();
+  if (file.format == FileFormat::part) text->rewind_keeping_returns();
   return text;
+}
+
+CsvOptions options_for_file(CsvOptions options, FileFormat format) {
+  if (format != FileFormat::part) return options;
+  options.is_part = true;
+  if (options.separator == 0) options.separator = ',';
+  options.quote = options.quote.value_or('"');
+  options.escapes = options.escapes.value_or(CsvEscapes::none);
+  if (options.names.empty() && options.header_line == 0) options.header_line = 1;
+  if (options.data_line == 0) options.data_line = options.header_line + 1;
+  options.nulls.emplace_back();
+  return options;
 }
 
 uint32_t checksum_so_far(const SurveyedFile& file, const TextFile& text) {
@@ -103,9 +130,10 @@ uint32_t checksum_so_far(const SurveyedFile& file, const TextFile& text) {
 Result<void> survey_file(SurveyedFile& file, const FileOptions& options, CsvColumns& columns,
                          FileNotes& notes) {
   COTERIE_TRY(text, open_text_of(file, options));
-  file.reader = file.format == FileFormat::csv
-                    ? make_csv_reader(options.csv, columns, file.input.name)
-                    : make_json_lines_reader();
+  file.reader =
+      file.format != FileFormat::json_lines
+          ? make_csv_reader(options_for_file(options.csv, file.format), columns, file.input.name)
+          : make_json_lines_reader();
   std::vector<std::string> found;
   COTERIE_CHECK(file.reader->survey(*text, found));
   if (text->was_guessed_windows_1252())
@@ -130,7 +158,7 @@ Result<void> decide_csv_columns(CsvColumns& columns, std::span<const SurveyedFil
   }
   std::set<std::string> strings;  // in JSON lines, which make their column text in CSV files too
   for (const SurveyedFile& file : files) {
-    if (file.format == FileFormat::csv) continue;
+    if (file.format != FileFormat::json_lines) continue;
     for (const Column& column : file.reader->columns()) {
       if (column.kind == ColumnKind::text) strings.insert(column.name);
     }

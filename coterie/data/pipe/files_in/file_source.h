@@ -24,7 +24,8 @@
 
 namespace coterie::pipe {
 
-enum class FileFormat : uint8_t { unknown, csv, json_lines };
+// `part`: CSV as a pipe writes it (csv_out.h). Nothing about it is guessed, and no cell is respelled.
+enum class FileFormat : uint8_t { unknown, csv, part, json_lines };
 
 // What is zero or empty is detected.
 struct CsvOptions {
@@ -40,6 +41,8 @@ struct CsvOptions {
   std::vector<std::string> nulls = {};  // how null is written; none: as an empty cell
   std::string key_column = {};
   DeclaredKinds declared = {};  // by the sink
+  bool is_part = false;         // set for each file
+  bool keeps_formulas = false;  // the parts were written without apostrophes
 };
 
 struct FileOptions {

@@ -93,6 +93,11 @@ void TextFile::rewind_as_utf8() {
   rewind();
 }
 
+void TextFile::rewind_keeping_returns() {
+  keeps_returns_ = true;
+  rewind_as_utf8();
+}
+
 void TextFile::rewind() {
   if (converter_) ::iconv(*converter_, nullptr, nullptr, nullptr, nullptr);
   gzip_.reset();
@@ -171,7 +176,7 @@ Result<void> TextFile::read_block() {
     COTERIE_TRY(is_utf16, begins_as_utf16(bytes));
     if (prefers_utf8_ && !is_utf16) mode_ = Mode::unchecked;
   }
-  has_seen_return_ = has_seen_return_ || bytes.find('\r') != bytes.npos;
+  has_seen_return_ = has_seen_return_ || (!keeps_returns_ && bytes.find('\r') != bytes.npos);
   ended_ = gzip_ ? bytes.size() < text_block_bytes : bytes.empty() || bytes_unread() == 0;
   return decode(bytes);
 }
@@ -215,7 +220,7 @@ void TextFile::append_with_plain_line_ends(std::string_view bytes) {
   if (offset_ == 0 && text_.empty() && bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
   while (!bytes.empty()) {
     if (after_return_ && bytes.front() == '\n') bytes.remove_prefix(1);
-    const size_t plain = std::min(bytes.find('\r'), bytes.size());
+    const size_t plain = keeps_returns_ ? bytes.size() : std::min(bytes.find('\r'), bytes.size());
     text_.append(bytes, 0, plain);
     after_return_ = plain < bytes.size();
     if (after_return_) text_ += '\n';

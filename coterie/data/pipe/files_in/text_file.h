@@ -36,6 +36,8 @@ class TextFile {
   // as it is when the encoding was given as UTF-8. The reader must then check each record.
   void rewind_as_utf8();
   void rewind();
+  // Like rewind_as_utf8(), and from then on a CR is an ordinary character.
+  void rewind_keeping_returns();
 
   // Valid until the next call of a function that is not const, except consume().
   std::string_view window() const { return std::string_view(text_).substr(begin_); }
@@ -76,7 +78,7 @@ class TextFile {
   std::string encoding_;
   std::optional<iconv_t> converter_;
   Mode mode_ = Mode::detected;
-  bool prefers_utf8_ = false;
+  bool prefers_utf8_ = false, keeps_returns_ = false;
 
   std::optional<GzipReader> gzip_;
   TextDecoder decoder_;
