@@ -154,6 +154,28 @@ TEST(NodeIncrements, AnErasureWaitsForTheRepliesThatAreKeptForANode) {
     EXPECT_EQ(cluster.disk(leader).content(name).find("a secret"), std::string::npos) << name;
 }
 
+TEST(NodeIncrements, AnErasureWaitsForTheEntriesThatAFullDiskHoldsBack) {
+  IncrementCluster cluster(3);
+  const uint64_t leader = cluster.leader(), full = cluster.follower();
+  cluster.disk(full).set_capacity(cluster.disk(full).used_bytes());
+  const Replica& replica = *cluster.replica(full);
+  const auto waiting = [&] {
+    return static_cast<int64_t>(replica.state().applied().value -
+                                replica.raft().durable_index().value);
+  };
+  for (int i = 0; i < 200 && waiting() < 3; ++i) cluster.write(0);
+  ASSERT_TRUE(cluster.set(leader, "key", "a secret"));
+  ASSERT_TRUE(cluster.ask(leader, "del", {"key"}));
+  cluster.simulation.poke(NodeId(full), [&] { cluster.at(full)->node()->erase(5); });
+  cluster.simulation.run_for(seconds(3));
+  ASSERT_GT(waiting(), 2);
+  cluster.disk(full).set_capacity(1u << 30);
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.at(full)->node()->erased_ms() == 5; }, seconds(90)));
+  for (const std::string& name : cluster.disk(full).names())
+    EXPECT_EQ(cluster.disk(full).content(name).find("a secret"), std::string::npos) << name;
+}
+
 TEST(NodeIncrements, PowerCutsLoseNothingAndDeletedKeysStayAway) {
   IncrementCluster cluster(1);
   for (int i = 0; i < 60; ++i) {

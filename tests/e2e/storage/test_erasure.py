@@ -70,6 +70,20 @@ class Erasure(ClusterTest):
         _, status = pipeline.execute_command("COTERIE", "ERASE", "ASYNC").info("persistence").execute()
         self.assertEqual(status.get("erase_in_progress"), 1)
 
+    def test_field_names_go_with_the_last_entry_that_has_them(self):
+        cluster = self.cluster(1)
+        client = cluster[1].client(decode_responses=False)
+        removals = [("XDEL", 1), ("XTRIM", "MAXLEN", 1), ("XDELEX", "IDS", 1, 1), ("XTRIM", "MINID", 2, "ACKED")]
+        for number, (command, *arguments) in enumerate(removals):
+            client.xadd(number, {secret(number)[:32]: "first"}, id=1)
+            client.xadd(number, {"other": "second"}, id=2)
+            client.execute_command(command, number, *arguments)
+            client.xadd(number, {"other": "third"}, id=3)
+        client.execute_command("COTERIE", "ERASE")
+        self.assertEqual(files_with(cluster, range(len(removals))), set())
+        cluster[1].kill()
+        self.assertEqual([fields for _, fields in cluster.start()[1].client().xrange(0)], [{"other": "second"}, {"other": "third"}])
+
     def test_with_shards(self):
         self.expect_erased(self.cluster(3, shards=2))
 

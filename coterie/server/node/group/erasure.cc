@@ -96,6 +96,10 @@ std::string_view Erasure::advance(Replica& replica, Instant now) {
     case Stage::settling:
       if (const std::string_view what = unfinished(state); !what.empty()) return what;
       running_.clean_at = std::max(state.applied, Index(1));
+      stage_ = Stage::writing;
+      break;
+    case Stage::writing:  // entries that wait in memory would end up in a new segment
+      if (replica.raft().durable_index() < running_.clean_at) return "its disk";
       renewal.outdate_all(now);
       values.doubt_values();
       unfinished_ = {.imports = current_imports(state)};

@@ -1,7 +1,7 @@
 // Removes from the files of one replica all data that were deleted before a request
 // (docs/decisions/0118-erasure.md). A request is named by its time, ClusterSettings::erasure_ms.
 //
-// The replica first reaches a *clean state*, in which no part holds such data. It then replaces its log and
+// The replica first reaches a *clean state*, in which no part holds such data. Once its log is written that far, it replaces the log and
 // its snapshots, and empties the value files that have unused records. An empty file records the request
 // that it has finished, so that a restart does not repeat the work.
 #pragma once
@@ -44,7 +44,16 @@ class Erasure {
   Instant next_deadline() const { return has_work() ? look_at_ : Instant::never(); }
 
  private:
-  enum class Stage : uint8_t { idle, catching_up, applying, settling, renewing, emptying, marking };
+  enum class Stage : uint8_t {
+    idle,
+    catching_up,
+    applying,
+    settling,
+    writing,
+    renewing,
+    emptying,
+    marking
+  };
   struct Mark {
     int64_t request_ms = 0;
     Index clean_at = {};  // the states from this index on are clean

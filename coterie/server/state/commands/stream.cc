@@ -261,7 +261,7 @@ Result<void> xdel(Execution& x) {
     for (const StreamId id : ids) {
       if (!edit.record().value.stream().get().entries.find(id)) continue;
       Stream& stream = edit.change().stream().change();
-      stream.entries.erase(id);
+      stream.entries.erase(id, x.has(Feature::erased_names));
       stream.highest_deleted = std::max(stream.highest_deleted, id);
       ++deleted;
     }

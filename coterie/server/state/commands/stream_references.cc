@@ -98,7 +98,7 @@ uint64_t trim_acknowledged(const Execution& x, Stream& stream, const StreamTrim&
     }
     if (going.empty()) backlog_bytes += block.packed.size();
     if (going.size() < block.entries) ++rank;
-    for (const StreamId id : going) stream.entries.erase(id);
+    for (const StreamId id : going) stream.entries.erase(id, x.has(Feature::erased_names));
     removed += going.size();
   }
   return removed;
@@ -138,8 +138,10 @@ void remove_references(const Execution& x, Stream& stream, StreamId id) {
   for (const Bytes& group : groups) stream.groups.change(group.view())->acknowledge(id);
 }
 
-uint64_t trim_stream(const Execution& x, Stream& stream, const StreamTrim& trim,
+uint64_t trim_stream(const Execution& x, Stream& stream, const StreamTrim& asked,
                      References references) {
+  StreamTrim trim = asked;
+  trim.erases_names = x.has(Feature::erased_names);
   if (references == References::keep) return stream.entries.trim(trim);
   return references == References::remove ? trim_with_references(x, stream, trim)
                                           : trim_acknowledged(x, stream, trim);

@@ -55,7 +55,7 @@ Outcome delete_entry(const Execution& x, Stream& stream, StreamId id,
   if (references == References::respect && is_referred_to(x, stream, id))
     return Outcome::still_referred_to;
   if (references == References::remove) remove_references(x, stream, id);
-  if (!stream.entries.erase(id)) return Outcome::not_found;
+  if (!stream.entries.erase(id, x.has(Feature::erased_names))) return Outcome::not_found;
   stream.highest_deleted = std::max(stream.highest_deleted, id);
   return Outcome::deleted;
 }

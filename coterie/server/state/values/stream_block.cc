@@ -172,6 +172,16 @@ uint32_t StreamBlock::erase(const StreamRange& range, uint64_t most) {
   return erased;
 }
 
+void StreamBlock::erase_unused_names() {
+  StreamBlockReader reader(*this);
+  const std::string_view rest = reader.input().rest();
+  if (packed.view().front() == '\0') return;
+  for (StreamEntry entry; reader.next(entry);) {
+    if (entry.names.data() < rest.data()) return;
+  }
+  packed = BlockBytes(std::string(1, '\0').append(rest));
+}
+
 uint32_t StreamBlock::count(const StreamRange& range) const {
   if (range.first <= base && last_added <= range.last) return entries;
   if (last_added < range.first || base > range.last) return 0;

@@ -65,6 +65,7 @@ struct StreamBlock {
   void append(StreamId id, StreamFields fields);
   // Removes the first `most` entries of the range. Returns how many there were.
   uint32_t erase(const StreamRange& range, uint64_t most);
+  void erase_unused_names();  // those of the first entry, once no entry has them
   uint32_t count(const StreamRange& range) const;
   // For bytes from outside: they are `entries` entries, one at least, with rising ids in bounds.
   bool is_well_formed() const;

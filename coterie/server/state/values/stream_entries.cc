@@ -107,8 +107,8 @@ void StreamEntries::append(StreamId id, StreamFields fields, const StreamBlockSi
   add_block(std::move(block));
 }
 
-bool StreamEntries::erase(StreamId id) {
-  return !blocks_.empty() && erase_in_block(block_of(id), {id, id}, 1) > 0;
+bool StreamEntries::erase(StreamId id, bool erases_names) {
+  return !blocks_.empty() && erase_in_block(block_of(id), {id, id}, 1, erases_names) > 0;
 }
 
 uint64_t StreamEntries::trim(const StreamTrim& trim) {
@@ -119,7 +119,8 @@ uint64_t StreamEntries::trim(const StreamTrim& trim) {
     if (size_before - size_ + oldest.entries > trim.most) break;
     if (oldest.entries <= size_ - trim.length && oldest.last_added <= *last) {
       erase_block(0);
-    } else if (trim.approximate || erase_in_block(0, {{}, *last}, size_ - trim.length) == 0) {
+    } else if (trim.approximate ||
+               erase_in_block(0, {{}, *last}, size_ - trim.length, trim.erases_names) == 0) {
       break;
     }
   }
@@ -178,12 +179,14 @@ void StreamEntries::erase_block(uint64_t rank) {
   count_out(gone.packed);
 }
 
-uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most) {
+uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most,
+                                       bool erases_names) {
   if (const BlockBytes& packed = blocks_.at(rank)->packed; packed.is_stored())
     count_change(*packed.stored().table, packed.storable_bytes());
   StreamBlock& block = *blocks_.at_for_write(rank);
   count_out(block.packed);
   const uint64_t erased = block.erase(range, most);
+  if (erases_names && erased > 0 && block.entries > 0) block.erase_unused_names();
   count_in(block.packed);
   size_ -= erased;
   if (block.entries == 0) erase_block(rank);

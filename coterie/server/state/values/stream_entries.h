@@ -26,6 +26,7 @@ struct StreamTrim {
   std::optional<StreamId> below;  // only entries below this id
   bool approximate = false;       // only whole blocks,
   uint64_t most = UINT64_MAX;     // and of those no more entries than this
+  bool erases_names = false;      // see StreamBlock::erase_unused_names()
 };
 
 enum class StreamOrder : uint8_t { rising, falling };
@@ -54,7 +55,7 @@ class StreamEntries {
   static bool fits(StreamFields fields);
   // REQUIRES: it fits, and the id is above 0-0 and those of all entries
   void append(StreamId id, StreamFields fields, const StreamBlockSize& full = {});
-  bool erase(StreamId id);
+  bool erase(StreamId id, bool erases_names = false);
   uint64_t trim(const StreamTrim& trim);  // how many were removed
 
   uint64_t content_bytes() const;
@@ -81,7 +82,8 @@ class StreamEntries {
   void count_out(const BlockBytes& packed);
   void add_block(StreamBlock block);
   void erase_block(uint64_t rank);
-  uint64_t erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most);
+  uint64_t erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most,
+                          bool erases_names);
 
   CowTree<BlockTraits> blocks_;  // none is empty
   uint64_t size_ = 0;
