@@ -11,6 +11,7 @@
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/edits/slot_receiver.h"
 #include "coterie/server/state/edits/slot_sender.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/values/collection_trees.h"
 #include "tests/blocks/collection_requests.h"
@@ -122,6 +123,45 @@ TEST_P(RandomCollections, GiveTheSameRepliesAndDigestsInBlocks) {
   EXPECT_EQ(cold_.log.state.digest(), plain_.log.state.digest());
 }
 
+class LostBlocks : public RandomCollections {};
+
+// As a leader without peers does it. The plain state gets the same entries, and so stands for a backup.
+TEST_P(LostBlocks, HarmNothingAtAnyPlaceInARequest) {
+  CollectionRequests requests(GetParam().block_bytes + 1, GetParam().names);
+  if (GetParam().has_feed)
+    run_on_both({"feed", "create", "changes", "PREFIX", "{c}", "WHOLE", "10"});
+  int stopped = 0;
+  for (int i = 1; i <= 1'200; ++i) {
+    LogDriver::Words words = requests.next();
+    if (words.size() < 200 && i % 3 == 0)
+      words.insert(words.begin(), {"eval", "return redis.pcall(unpack(ARGV))", "0"});
+    const uint64_t number = cold_.log.last(cold_.session) + 1;
+    const std::string request =
+        block_of({.session = cold_.session, .first_number = number, .acknowledged = number - 1},
+                 {encoded(words)});
+    if (i % 4 == 0) cold_.sweep();
+    cold_.forget_counts();
+    cold_.storage.failing_read = 1 + random_.below(4);
+    const Entry entry = entry_of(cold_.log.state.applied().value + 1, cold_.log.now_ms, request,
+                                 EntryKind::commands, feature_level_known);
+    const bool may_read = may_use_cold_values(cold_.log.state.data(), entry) || GetParam().has_feed;
+    LogDriver::Words stops{"#1902"};
+    for (const uint64_t step : cold_.log.state.calls_meeting_lost_values(entry))
+      stops.push_back(std::to_string(step));
+    ASSERT_TRUE(may_read || cold_.storage.blocking_reads == 0) << i << " " << words[0];
+    cold_.storage.failing_read = 0;
+    for (TieredLog* one : {&plain_, &cold_})
+      one->log.apply(block_of({}, {encoded(stops)}) + request);
+    cold_.storage.lost.reset();
+    const std::string reply = cold_.log.reply_of(cold_.session, number);
+    ASSERT_EQ(reply.starts_with("-CLUSTERDOWN"), stops.size() > 1) << i << " " << words[0];
+    ASSERT_TRUE(reply == plain_.log.reply_of(plain_.session, number)) << i << " " << words[0];
+    stopped += stops.size() > 1 ? 1 : 0;
+  }
+  EXPECT_EQ(cold_.log.state.digest(), plain_.log.state.digest());
+  EXPECT_GT(stopped, 30);
+}
+
 constexpr Mix mixes[] = {
     {"Tiny", 100, 1'000},
     {"Usual", storable::block_bytes, 2'000},
@@ -129,6 +169,8 @@ constexpr Mix mixes[] = {
     {"InAnOlderLog", 400, 400, false, first_level_of(Feature::cold_collections) - 1}};
 
 INSTANTIATE_TEST_SUITE_P(All, RandomCollections, ::testing::ValuesIn(mixes),
+                         ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(All, LostBlocks, ::testing::Values(mixes[0], mixes[2]),
                          ::testing::PrintToStringParamName());
 
 std::vector<ValueName> names_of_blocks(const Value& value) {

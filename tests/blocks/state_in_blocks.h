@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -22,8 +23,8 @@ struct CountingStorage : ValueStorage {
     return true;
   }
   bool try_load(StoredValue& value) override {
-    ++blocking_reads;
-    return read(value);
+    if (++blocking_reads == failing_read) lost = value.name;
+    return value.name != lost && read(value);
   }
   void load(StoredValue& value) override { ASSERT_TRUE(try_load(value)); }
   void fetch(StoredValue& value) override { ASSERT_TRUE(read(value)); }
@@ -36,6 +37,8 @@ struct CountingStorage : ValueStorage {
 
   std::map<ValueName, std::string> contents;
   uint64_t blocking_reads = 0, read_bytes = 0, written_bytes = 0;
+  uint64_t failing_read = 0;  // the value of this blocking read is lost from then on
+  std::optional<ValueName> lost;
 };
 
 struct TieredLog {

@@ -326,6 +326,55 @@ TEST(LostValues, AScriptMayBeTheFirstToMeetOne) {
   }
 }
 
+TEST(LostValues, AnyWriteMayBeTheFirstToMeetOne) {
+  const std::vector<std::string_view> writes[] = {
+      {"append", "7", "x"},
+      {"sort", "numbers", "GET", "*", "STORE", "sorted"},
+      {"eval", "redis.call('del', 8) return redis.call('append', 7, 'x')", "0"}};
+  for (const auto& words : writes) {
+    SCOPED_TRACE(words[0]);
+    CheckedCluster cluster(1, with_cold_values);
+    cluster.ask(1, "rpush", {"numbers", "6", "7"});
+    cluster.make_files();
+    cluster.damage(".values", "<7>");
+    EXPECT_THAT(
+        cluster.ask(1, std::string(words[0]), {words.begin() + 1, words.end()}).value_or(""),
+        HasSubstr("damaged"));
+    cluster.restart();
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    EXPECT_EQ(cluster.ask(1, "append", {"8", "x"}), ":504\r\n");
+    EXPECT_EQ(cluster.ask(1, "del", {"7", "sorted"}), ":1\r\n");
+  }
+}
+
+TEST(LostValues, AReadThatDoesNotNameOneGetsAnError) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.ask(1, "rpush", {"numbers", "6", "7"});
+  cluster.make_files();
+  cluster.damage(".values", "<7>");
+  EXPECT_THAT(cluster.read("sort_ro", {"numbers", "GET", "*"}), HasSubstr("damaged"));
+  EXPECT_THAT(cluster.read("sort_ro", {"numbers", "LIMIT", "0", "1", "GET", "*"}),
+              HasSubstr("<6>"));
+}
+
+TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
+  CheckedCluster cluster(1, with_cold_values);
+  for (const int key : {1, 2})
+    cluster.ask(1, "hset", {std::to_string(key), "body", CheckedCluster::value(key)});
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.damage(".values", "<1>");
+  cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"});
+  for (int run = 0; run < 2; ++run) {
+    cluster.simulation.run_for(milliseconds(100));
+    ASSERT_TRUE(cluster.set(1, "other", "1"));
+    cluster.restart();
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  }
+  EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
+  cluster.simulation.run_for(milliseconds(100));
+  EXPECT_THAT(cluster.read("ft.search", {"all", "2", "NOCONTENT"}), HasSubstr(":1\r\n"));
+}
+
 TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
   CheckedCluster cluster(1, with_cold_values);
   for (const int key : {1, 2}) {

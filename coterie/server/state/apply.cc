@@ -54,11 +54,37 @@ class Application {
         before_(before),
         stamp_ms_(entry.stamp_ms),
         listed_hashes_(ExpiringHashList::of(state, entry)),
+        counts_steps_(state.has(Feature::lone_lost_values)),
+        may_build_indexes_(may_build_indexes(state, entry)),
         executor_(state, effects) {}
 
   ScriptCalls& script_calls() { return executor_.script_calls(); }
+  uint64_t step() const { return step_; }  // that is running, apart from the calls of scripts
+
+  void run(const Entry& entry, std::vector<uint64_t> stopped_steps) {
+    script_calls().stop_at(std::move(stopped_steps));
+    time_moved();
+    reclaim_some();
+    if (entry.kind != EntryKind::commands) return;
+    const Payload body = entry.body();
+    const Revision before = state_.revision;
+    if (!each_block(body.view(), [&](const BlockView& one) { block(one); })) {
+      COTERIE_COVERAGE_MARK("apply: a malformed block");
+    }
+    keep_up_with_expiry(state_.revision.value - before.value);
+  }
+
+ private:
+  // False: the entry stops it (lost_values.h).
+  bool begin_step() {
+    if (!counts_steps_) return true;
+    step_ = script_calls().count() + 1;
+    return !script_calls().stops_next();
+  }
 
   void time_moved() {
+    const bool builds_indexes = begin_step() && may_build_indexes_;
+    expires_ = begin_step();
     const bool keeps_names = state_.shard != nullptr && state_.shard->keeps_names;
     // First, because no snapshot holds this number, and every check of memory depends on it.
     if (keeps_names && state_.shard->map == nullptr)
@@ -67,8 +93,9 @@ class Application {
       ++shard_for_write(state_).catalog_version;
     if (state_.views != nullptr) remove_expired_views(state_);
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
-    remove_expired(Limits::expired_removed_per_entry_max,
-                   Limits::expired_fields_removed_per_entry_max);
+    if (expires_)
+      remove_expired(Limits::expired_removed_per_entry_max,
+                     Limits::expired_fields_removed_per_entry_max);
     if (keeps_names) state_.once.follow_time(state_.steady_ms());
     state_.once.expire(state_.steady_ms(), once_expired_per_entry_max);
     if (!state_.once.retired().empty())
@@ -76,8 +103,10 @@ class Application {
     if (state_.fences.size() > 0)
       state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     if (state_.quotas != nullptr && is_counting(state_.keyspace)) state_.keyspace.count_for_meter();
-    if (is_indexing(state_)) continue_indexing(state_, build_rules(state_));
-    if (state_.feeds != nullptr) trim_feeds(state_);
+    step_ = ScriptCalls::indexing_step;
+    if (builds_indexes && is_indexing(state_)) continue_indexing(state_, build_rules(state_));
+    step_ = ScriptCalls::expiry_step;
+    if (expires_ && state_.feeds != nullptr) trim_feeds(state_);
     executor_.serve_waiters();
   }
 
@@ -85,8 +114,10 @@ class Application {
   // entry, expired keys would pile up for as long as clients keep the log busy.
   void keep_up_with_expiry(uint64_t changes) {
     const uint64_t most = 2 * std::min(changes, changes_counted_max);
-    if (!state_.has(Feature::faster_expiry) || most <= Limits::expired_removed_per_entry_max)
+    if (!expires_ || !state_.has(Feature::faster_expiry) ||
+        most <= Limits::expired_removed_per_entry_max)
       return;
+    step_ = ScriptCalls::expiry_step;
     if (state_.activity != nullptr) state_.activity->origin = {};
     remove_expired(most, most);
     executor_.serve_waiters();
@@ -120,7 +151,6 @@ class Application {
     if (state_.observer != nullptr) state_.observer->clear_origin();
   }
 
- private:
   void remove_expired(uint64_t keys_max, uint64_t fields_max) {
     if (import_holds_expiry(state_)) return;
     const int64_t until_ms = removal_time_ms(state_);
@@ -195,7 +225,8 @@ class Application {
     }
     if (effects_.current_command != nullptr) *effects_.current_command = command.command();
     executor_.set_sender(session_id_);
-    Reply outcome = group_.execute(session_id_, number, command);
+    Reply outcome = begin_step() ? group_.execute(session_id_, number, command)
+                                 : reply_error(unreadable_value_error);
     if (executor_.script_terms().is_set_aside()) [[unlikely]]
       return set_aside(number, command);
     const Reply& reply = session_->applied(std::move(outcome));
@@ -229,7 +260,8 @@ class Application {
         return close(command);
       case number::evict:
       case number::out_of_memory:
-        return apply_eviction(state_, command, effects_, executor_.journal());
+        if (begin_step()) apply_eviction(state_, command, effects_, executor_.journal());
+        return;
       case number::memory_ceiling:
         return set_ceiling(command);
       case number::tiering:
@@ -238,9 +270,8 @@ class Application {
         return;
       case limit_rewrites_number:
         return executor_.rewrites().limit_by(state_, command);
-      case stop_calls_number:
-        return script_calls().stop_by(state_, command);
-      case expire_hashes_number:  // it has had its effect when time moved
+      case stop_calls_number:  // these two are read before time moves
+      case expire_hashes_number:
         return;
       case skip_revisions_number:
         return skip_revisions(command);
@@ -310,6 +341,9 @@ class Application {
   const State::BeforeRequest& before_;
   const int64_t stamp_ms_;
   const std::optional<ExpiringHashList> listed_hashes_;
+  const bool counts_steps_, may_build_indexes_;
+  bool expires_ = true;
+  uint64_t step_ = 0;
   Executor executor_;
   GroupExecutor group_{state_, executor_};
   SessionId session_id_;
@@ -355,33 +389,32 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
   const size_t published_before = out.published.size();
-  Application application(*this, *impl_, out, before_request, entry);
-  application.time_moved();
-  reclaim_some();
-  if (entry.kind == EntryKind::commands) {
-    const Payload body = entry.body();
-    const Revision before = impl_->revision;
-    if (!each_block(body.view(), [&](const BlockView& block) { application.block(block); })) {
-      COTERIE_COVERAGE_MARK("apply: a malformed block");
-    }
-    application.keep_up_with_expiry(impl_->revision.value - before.value);
-  }
+  Application(*this, *impl_, out, before_request, entry)
+      .run(entry, ScriptCalls::listed_in(*impl_, entry));
   if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
   if (dry_runs_ != nullptr) dry_runs_->drop_ended(*impl_);
 }
 
+// A step that is broken off leaves the copy in disorder, so each try begins anew.
 std::vector<uint64_t> State::calls_meeting_lost_values(const Entry& entry) const {
-  StateData copy = unobserved_copy(*impl_);
-  advance_to(copy, entry);
-  ApplyEffects effects;
-  const BeforeRequest nothing;
-  Application application(*this, copy, effects, nothing, entry);
-  application.script_calls().probe();
-  application.time_moved();
-  (void)each_block(entry.body().view(), [&](const BlockView& block) { application.block(block); });
-  return application.script_calls().stopped();
+  std::vector<uint64_t> stopped;
+  if (is_indexing_held_up(*impl_)) stopped.push_back(ScriptCalls::indexing_step);
+  while (true) {
+    StateData copy = unobserved_copy(*impl_);
+    advance_to(copy, entry);
+    ApplyEffects effects;
+    const BeforeRequest nothing;
+    Application application(*this, copy, effects, nothing, entry);
+    const bool is_complete = LossTrap::completes([&] { application.run(entry, stopped); });
+    uint64_t step = application.script_calls().first_broken_off();
+    if (step == 0 && !is_complete && copy.has(Feature::lone_lost_values)) step = application.step();
+    if (step == 0 || std::ranges::binary_search(stopped, step)) return stopped;
+    // Without this step, the later ones may have other numbers.
+    std::erase_if(stopped, [&](uint64_t other) { return other > step; });
+    stopped.push_back(step);
+  }
 }
 
 }  // namespace coterie::state

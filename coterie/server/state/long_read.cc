@@ -11,6 +11,7 @@
 #include "coterie/server/state/execution/large_reply.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/lost_values.h"
 
 namespace coterie::state {
 
@@ -29,13 +30,14 @@ bool is_long_read(const State& state, const CommandDefinition& command, uint8_t 
   LargeReplyUse use;
   use.only_cost = true;
   ReplyBuilder errors(0);
-  run_read(state.data(), 0, command, db, args, errors, &use);
+  LossTrap::completes([&] { run_read(state.data(), 0, command, db, args, errors, &use); });
   return use.cost.elements > elements_of_a_turn_max || use.cost.bytes > bytes_of_a_turn_max;
 }
 
 struct LongRead::Impl {
   void reserve_if_large();
   bool write_slice(uint64_t elements);
+  void give_up();  // for a value that cannot be read
 
   std::vector<std::string> words;
   std::vector<std::string_view> args;                // views of `words`
@@ -76,6 +78,11 @@ bool LongRead::Impl::write_slice(uint64_t elements) {
   return all_written && !reply->has_deferred();
 }
 
+void LongRead::Impl::give_up() {
+  reply.emplace().error(unreadable_value_error);
+  large.reply = nullptr;
+}
+
 LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, uint64_t chance, uint32_t user,
                    LongScripts* long_scripts)
@@ -89,9 +96,12 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
     observer->begin(impl_->call.emplace(ObservedCall{command, db, impl_->args}));
   }
   impl_->large.long_scripts = long_scripts;
-  run_read(state.data(), chance, command, db, impl_->args, *impl_->reply, &impl_->large, nullptr,
-           user);
-  if (impl_->large.reply != nullptr) impl_->large.cost = impl_->large.reply->cost();
+  const auto begin = [&] {
+    run_read(state.data(), chance, command, db, impl_->args, *impl_->reply, &impl_->large, nullptr,
+             user);
+    if (impl_->large.reply != nullptr) impl_->large.cost = impl_->large.reply->cost();
+  };
+  if (!LossTrap::completes(begin)) impl_->give_up();
   if (!impl_->call) return;
   // An observer that sees only the first slice gets an estimate of the whole.
   impl_->call->traffic_bytes =
@@ -119,7 +129,9 @@ std::optional<Reply> LongRead::advance(size_t elements) {
     observer->set_origin(impl_->origin);
     observer->resume(*impl_->call);
   }
-  const bool complete = large == nullptr || impl_->write_slice(elements);
+  bool complete = true;
+  if (large != nullptr && !LossTrap::completes([&] { complete = impl_->write_slice(elements); }))
+    impl_->give_up();
   if (observer != nullptr) {
     complete ? observer->end(*impl_->call, impl_->reply->view()) : observer->suspend(*impl_->call);
     observer->clear_origin();

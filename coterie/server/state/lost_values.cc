@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/needed_values.h"
@@ -34,6 +36,35 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .summary = "Names the only hashes from which this entry removes expired fields.",
      .arguments = "[db key ...]"},
 };
+
+bool is_partly_cold(const Value& value) {
+  if (value.is_stored()) return !value.stored().is_cached();
+  if (!value.is(ValueType::stream)) return value.has_stored_leaves();
+  const StreamEntries& entries = value.stream().get().entries;
+  return entries.unstored_bytes() < entries.storable_bytes();
+}
+
+// A cold key that an earlier request has renamed or moved is noticed at that request.
+bool request_may_use_cold_values(const StateData& state, const CommandView& request,
+                                 std::vector<std::string_view>& args,
+                                 std::vector<std::string_view>& keys) {
+  const CommandDefinition* command = command_by_number(request.command());
+  if (command == nullptr || command->kind == CommandClass::internal ||
+      command->reach != Reach::keys || command->keys.empty() || command->nested_at != 0 ||
+      command->wants_values != nullptr)
+    return true;
+  request.args(args);
+  if (!arity_fits(*command, args.size() + command->name_words)) return false;
+  if (command->keys.size() == 1 && (command->keys.front().flags & (key_ow | key_rm)) != 0 &&
+      !uses_contents(*command, args))
+    return false;
+  keys.clear();
+  add_named_keys(*command, args, keys);
+  return std::ranges::any_of(keys, [&](std::string_view key) {
+    const Record* record = state.keyspace.find(request.db(), KeyPlace(key), state.now_ms);
+    return record != nullptr && is_partly_cold(record->value);
+  });
+}
 }  // namespace
 
 bool has_missing_content(const Value& value) {
@@ -48,38 +79,48 @@ bool has_missing_content(const Value& value) {
   return is_missing;
 }
 
-bool meets_lost_value(const StateData& state, const CommandDefinition& command, uint8_t db,
-                      std::span<const std::string_view> args) {
-  const StoredValues* values = state.stored_values.get();
-  if (values == nullptr || !values->has_no_peers || values->are_all_cached()) return false;
-  WantedValues wanted;
-  do {
-    want_values(state, command, db, args, wanted);
-    if (!wanted.try_load()) return true;
-  } while (wanted.take_second_look());
-  if (!values->is_beyond_repair || command.family != Family::stream) return false;
-  // Claims, deletions and trimming read blocks that cannot be foreseen.
-  std::vector<std::string_view> keys;
-  add_named_keys(command, args, keys);
-  return std::ranges::any_of(keys, [&](std::string_view key) {
-    const Record* record = state.keyspace.find(db, KeyPlace(key), state.now_ms);
-    return record != nullptr && has_missing_content(record->value);
+bool is_indexing_held_up(const StateData& state) {
+  if (state.stored_values == nullptr || !state.stored_values->has_no_peers || !is_indexing(state))
+    return false;
+  bool is_held_up = false;
+  state.keyspace.visit_next_to_index(build_rules(state), [&](const Record& record) {
+    is_held_up |= has_missing_content(record.value);
   });
+  return is_held_up && state.has(Feature::lone_lost_values);
 }
 
-void ScriptCalls::stop_by(const StateData& state, const CommandView& stop_calls) {
-  if (!state.has(Feature::lost_values)) return;
-  uint64_t call = 0;
-  for (uint32_t i = 0; i < stop_calls.argc() && parse_unsigned(stop_calls.arg(i), call); ++i) {
-    if (stopped_.empty() || call > stopped_.back()) stopped_.push_back(call);
+bool may_use_cold_values(const StateData& state, const Entry& entry) {
+  if (entry.kind != EntryKind::commands) return false;
+  bool may = !state.waiters.empty();  // a request that serves one does what that one has asked for
+  std::vector<std::string_view> args, keys;
+  (void)each_block(entry.body().view(), [&](const BlockView& block) {
+    if (!block.header().session) return;
+    block.each([&](uint64_t, const CommandView& request) {
+      may = may || request_may_use_cold_values(state, request, args, keys);
+    });
+  });
+  return may;
+}
+
+bool may_build_indexes(const StateData& state, const Entry& entry) {
+  return entry.kind == EntryKind::commands || entry.kind == EntryKind::stamp ||
+         !state.settings.tiering ||
+         !level_has(std::max(state.feature_level, entry.feature_level), Feature::lone_lost_values);
+}
+
+bool uses_values_in_any_entry(const StateData& state) {
+  return state.feeds != nullptr || is_indexing(state);
+}
+
+std::vector<uint64_t> ScriptCalls::listed_in(const StateData& state, const Entry& entry) {
+  std::vector<uint64_t> steps;
+  if (entry.kind != EntryKind::commands || !state.has(Feature::lost_values)) return steps;
+  const auto list = find_leader_command(entry.body().view(), stop_calls_number);
+  uint64_t step = 0;
+  for (uint32_t i = 0; list && i < list->argc() && parse_unsigned(list->arg(i), step); ++i) {
+    if (steps.empty() || step > steps.back()) steps.push_back(step);
   }
-}
-
-bool ScriptCalls::stops(const StateData& state, const CommandDefinition& command, uint8_t db,
-                        std::span<const std::string_view> args) {
-  ++count_;
-  if (probes_ && meets_lost_value(state, command, db, args)) stopped_.push_back(count_);
-  return std::ranges::binary_search(stopped_, count_);
+  return steps;
 }
 
 std::optional<ExpiringHashList> ExpiringHashList::of(const StateData& state, const Entry& entry) {

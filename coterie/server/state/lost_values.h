@@ -3,14 +3,17 @@
 // needed, so they do the same where the values are whole (docs/decisions/0097-files-that-a-start-needs.md).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/entry.h"
+#include "coterie/base/loss_trap.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/values/record.h"
@@ -20,31 +23,52 @@ namespace coterie::state {
 struct StateData;
 
 // Each has a block of session 0, ahead of all requests.
-inline constexpr uint16_t stop_calls_number = 1902;     // args: as ScriptCalls counts them, rising
+inline constexpr uint16_t stop_calls_number =
+    1902;  // args: steps as ScriptCalls counts them, rising
 inline constexpr uint16_t expire_hashes_number = 1903;  // args: pairs of a database and a key
 inline constexpr std::string_view lost_value_error =
     "CLUSTERDOWN a value is damaged on this node's disk: overwrite or delete the keys that the "
     "node's log names";
+inline constexpr std::string_view unreadable_value_error =
+    "CLUSTERDOWN not executed: a value is damaged on this node's disk. Try again, or use another "
+    "node. If the damage stays, overwrite or delete the keys that the node's log names";
 
-// These two depend on the node, so they must not decide what an entry does.
+// These three depend on the node, so they must not decide what an entry does.
 bool has_missing_content(const Value& value);
-// It reads the command's values to find out. Always false on a replica that has peers.
-bool meets_lost_value(const StateData& state, const CommandDefinition& command, uint8_t db,
-                      std::span<const std::string_view> args);
+bool is_indexing_held_up(const StateData& state);  // by a value that is known to be lost
+// False: the entry's requests use only values that are in memory. REQUIRES: it is the state's next entry
+bool may_use_cold_values(const StateData& state, const Entry& entry);
 
-// Counts the commands that the scripts of one entry call, from 1, and knows at which ones they are stopped.
+// False for an entry that has no place for a list of stops.
+bool may_build_indexes(const StateData& state, const Entry& entry);
+// Indexes are built and feeds are written even by an entry without requests.
+bool uses_values_in_any_entry(const StateData& state);
+
+// Counts the steps of one entry from 1, and knows which ones are stopped. Each command that a script calls is
+// a step. With Feature::lone_lost_values, so are each request, each eviction, and these two.
 class ScriptCalls {
  public:
-  void stop_by(const StateData& state, const CommandView& stop_calls);
-  // From now on it stops those that meet a lost value. Only for a read, or on a copy of the state.
+  static constexpr uint64_t indexing_step = 1, expiry_step = 2;
+
+  static std::vector<uint64_t> listed_in(const StateData& state, const Entry& entry);
+  void stop_at(std::vector<uint64_t> steps) { stopped_ = std::move(steps); }  // rising
+  bool stops_next() { return std::ranges::binary_search(stopped_, ++count_); }
+  uint64_t count() const { return count_; }
+
+  // From now on a lost value breaks off a call, as it does within a LossTrap. Only for a read, or on a copy.
   void probe() { probes_ = true; }
-  // For the next call.
-  bool stops(const StateData& state, const CommandDefinition& command, uint8_t db,
-             std::span<const std::string_view> args);
-  const std::vector<uint64_t>& stopped() const { return stopped_; }
+  // Runs a script's call. False: it was broken off.
+  template <class Call>
+  bool completes(const Call& call) {
+    if (!probes_ && !LossTrap::is_set()) return call(), true;
+    if (LossTrap::completes(call)) return true;
+    if (first_broken_off_ == 0) first_broken_off_ = count_;
+    return false;
+  }
+  uint64_t first_broken_off() const { return first_broken_off_; }  // 0: none
 
  private:
-  uint64_t count_ = 0;
+  uint64_t count_ = 0, first_broken_off_ = 0;
   std::vector<uint64_t> stopped_;
   bool probes_ = false;
 };

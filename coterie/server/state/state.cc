@@ -20,6 +20,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
@@ -49,7 +50,7 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, uint64_t chance, uint32_t user) const {
   COTERIE_ASSERT(!impl_->keys_dropped);
   ReplyBuilder reply(0);  // its first element tells the size
-  {
+  const bool is_complete = LossTrap::completes([&] {
     const Observation observation(impl_->observer, definition, db, args, reply);
     if ((definition.number == number::rehearse || definition.number == number::dry_run) &&
         args.size() == 1) {
@@ -68,8 +69,14 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
     } else {
       run_read(*impl_, chance, definition, db, args, reply, nullptr, nullptr, user);
     }
+  });
+  if (is_complete) return reply.take();
+  if (Observer* observer = impl_->observer) {  // so that it forgets the calls that never ended
+    ObservedCall call{definition, db, args};
+    observer->resume(call);
+    observer->suspend(call);
   }
-  return reply.take();
+  return reply_error(unreadable_value_error);
 }
 
 namespace {

@@ -1,11 +1,8 @@
 """Nodes that hold more data than their memory. A ulimit enforces that memory."""
 
 import random
-import re
 import secrets
-import select
 import signal
-import socket
 import subprocess
 import unittest
 
@@ -169,14 +166,8 @@ class Tiering(ClusterTest):
         fill(node, range(50), 5000)
         node.client().save()
         damage(node, value(7, 5000))
-        with socket.create_connection(("127.0.0.1", node.resp_port)) as connection:
-            connection.sendall(b"APPEND 7 more\r\n")
-            stuck = re.compile(r"entry (\d+) waits for a damaged value")
-            wait_until(lambda: stuck.search(node.log_text()) or select.select([connection], [], [], 0)[0], "the damage to be noticed")
-        if found := stuck.search(node.log_text()):  # or else scrubbing was quicker, and the write was refused
-            node.kill()
-            self.coterie("recover", "--data", node.data, "--skip-entry", found[1], "--accept-loss")
-            cluster.start()
+        with self.assertRaisesRegex(redis.ResponseError, "damaged"):
+            node.client().append(7, "more")
         with self.assertRaisesRegex(redis.ResponseError, "damaged"):
             node.client().get(7)
         fill(node, [7], 4000)

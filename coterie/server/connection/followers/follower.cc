@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/loss_trap.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
@@ -51,6 +52,10 @@ void Follower::turn() {
   if (has_ended()) return;
   if (const std::string_view reason = reason_to_end(); !reason.empty()) return end(reason);
   if (ticket_ != 0 || client_.output_bytes() > follower_piece_bytes) return;
+  if (!LossTrap::completes([this] { go_on(); })) end("a stored value cannot be read");
+}
+
+void Follower::go_on() {
   switch (stage_) {
     case Stage::resting:
       return freeze();

@@ -59,6 +59,7 @@ class Follower {
   };
 
   std::string_view reason_to_end();
+  void go_on();
   void enter(Stage stage);
   void mark(Stage stage, std::vector<std::string> words);
   void freeze();

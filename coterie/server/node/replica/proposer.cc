@@ -67,6 +67,7 @@ void Proposer::applied(const Entry& entry) {
 
 void Proposer::after_applying(Now now) {
   follow_time_reset(now);
+  room_by_guard();  // it lets go of the values that the entries have used
   // A transaction or a slot has brought a much later time from another group. Deadlines count from
   // that time, and would stand still until the stamps had reached it.
   if (leads_ && core_.state.now_ms() - clock::LogTime::error_max_ms > log_time_.reading_ms(now) &&
@@ -86,7 +87,7 @@ void Proposer::after_reads() {
 Instant Proposer::next_deadline() const {
   if (!may_propose()) return Instant::never();
   Instant next = batch_closes_at();
-  if (!evictor_.holds_writes(core_.state) && !waits_for_guard())
+  if (!evictor_.holds_writes(core_.state) && room_by_guard() > 0)
     next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_space.is_last()) return next;
   const bool rests = core_.raft.rests();
@@ -117,15 +118,16 @@ void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
                                                         core_.raft.membership().majority() == 1)});
 }
 
-bool Proposer::waits_for_guard() const {
-  return core_.tiering->guard().delays_requests(core_.state, core_.raft.last_index());
+uint64_t Proposer::room_by_guard() const {
+  return core_.tiering->guard().room_bytes(core_.state, core_.raft.last_index(),
+                                           proposals_.bytes());
 }
 
 // For further writes in the log.
 uint64_t Proposer::room_bytes() const {
-  if (!set_aside_.empty() || waits_for_guard()) return 0;
-  return std::min(catch_up_.room_bytes(),
-                  evictor_.room_bytes(core_.state, proposals_.unapplied_bytes()));
+  if (!set_aside_.empty()) return 0;
+  return std::min({room_by_guard(), catch_up_.room_bytes(),
+                   evictor_.room_bytes(core_.state, proposals_.unapplied_bytes())});
 }
 
 // REQUIRES: proposing()
@@ -211,7 +213,7 @@ void Proposer::propose_eviction() {
 }
 
 void Proposer::propose_verdict(Now now) {
-  if (set_aside_.empty() || evictor_.holds_writes(core_.state) || waits_for_guard()) return;
+  if (set_aside_.empty() || evictor_.holds_writes(core_.state) || room_by_guard() == 0) return;
   PayloadBuilder body;
   reserve_entry_header(body);
   if (!set_aside_.decide(now.monotonic, body)) return;
@@ -237,7 +239,8 @@ bool Proposer::overdue() const {
 bool Proposer::may_build_ahead() const {
   constexpr uint64_t entries_ahead_max = 32;
   return core_.state.has(Feature::compact_indexes) && state::is_indexing(core_.state.data()) &&
-         core_.raft.last_index().value < core_.state.applied().value + entries_ahead_max;
+         core_.raft.last_index().value < core_.state.applied().value + entries_ahead_max &&
+         !core_.tiering->guard().holds_up_indexing(core_.state);
 }
 
 // Idle sessions write nothing to a data group. But replicas are compared, old records dropped and files

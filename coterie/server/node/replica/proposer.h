@@ -55,7 +55,7 @@ class Proposer {
  private:
   bool may_propose() const;
   void propose(EntryKind kind, PayloadBuilder& body);
-  bool waits_for_guard() const;
+  uint64_t room_by_guard() const;
   uint64_t room_bytes() const;
   Instant batch_closes_at() const;
   void propose_batches(Now now);

@@ -260,7 +260,7 @@ void Replica::gather_writes() {
       core_.io.log(world::LogLevel::warning,
                    "malformed commands from node " + std::to_string(from.value));
     } else {
-      core_.tiering->guard().expect(core_.state, forward.blocks.view());
+      core_.tiering->guard().expect(core_.state, forward.blocks);
     }
     for (const ForwardRefused& refusal : refusals) {
       if (core_.options.remote_sessions != nullptr) {

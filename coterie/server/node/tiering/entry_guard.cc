@@ -4,58 +4,31 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
-#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::node {
 
 namespace {
 
-constexpr int script_nesting_max = 2;  // a transaction within a routed request
-constexpr int64_t lost_hash_step_ms = 100;
+constexpr int64_t lost_value_step_ms = 100;
 constexpr uint64_t listed_bytes_max = 256u << 10;
 constexpr uint64_t entry_bytes_per_listed_hash = 32;  // so that expiry keeps up with writers
 
-// `words` is room for the work.
-bool runs_a_script(const state::CommandView& request, std::vector<std::string_view>& words,
-                   int depth = 0) {
-  const uint16_t number = request.command();
-  if (number == state::number::exec || number == state::number::routed ||
-      number == state::number::staging) {
-    if (request.argc() != 2 || depth == script_nesting_max) return false;
-    for (std::string_view rest = request.arg(1); !rest.empty();) {
-      const auto inner = state::CommandView::check(rest);
-      if (!inner) break;
-      if (runs_a_script(*inner, words, depth + 1)) return true;
-      rest.remove_prefix(inner->size_bytes());
-    }
-    return false;
-  }
-  const state::CommandDefinition* command = state::command_by_number(number);
-  if (command != nullptr && command->nested_at != 0) {
-    request.args(words);
-    words.insert(words.begin(), command->name);
-    command = state::innermost_request(state::command_table(), {command, words}).command;
-  }
-  return command != nullptr && command->reach == state::Reach::script;
-}
-
-template <class Visit>
-void visit_requests_with_scripts(std::string_view blocks, const Visit& visit) {
-  std::vector<std::string_view> words;
+void fetch_named_values(const state::State& state, std::string_view blocks,
+                        state::WantedValues& wanted) {
+  std::vector<std::string_view> args;
   (void)state::each_block(blocks, [&](const state::BlockView& block) {
     block.each([&](uint64_t, const state::CommandView& request) {
-      if (runs_a_script(request, words)) visit(request);
+      state::want_values(state.data(), request, wanted, args);
     });
   });
+  wanted.fetch();
 }
 
 // Calls visit(db, record) until that returns false.
@@ -85,28 +58,55 @@ Entry with_first_command(Entry entry, uint16_t command, const std::vector<std::s
 
 }  // namespace
 
-bool EntryGuard::guards_scripts(const state::State& state) const {
-  return store_.values()->has_no_peers && !store_.values()->empty() && !state.keys_dropped() &&
-         state.has(Feature::lost_values);
+bool EntryGuard::is_on_duty(const state::State& state) const {
+  return store_.values()->has_no_peers && !store_.values()->are_all_cached() &&
+         !state.keys_dropped() && state.has(Feature::lost_values);
 }
 
-void EntryGuard::expect(const state::State& state, std::string_view blocks) {
-  if (!guards_scripts(state) || store_.values()->are_all_cached()) return;
-  std::vector<std::string_view> args;
-  visit_requests_with_scripts(blocks, [&](const state::CommandView& request) {
-    state::want_values(state.data(), request, declared_, args);
-  });
-  declared_.fetch();
+void EntryGuard::expect(const state::State& state, const Payload& blocks) {
+  if (!is_on_duty(state)) return;
+  expected_.push_back({blocks});
+  expected_bytes_ += blocks.size();
 }
 
-bool EntryGuard::delays_requests(const state::State& state, Index last) {
-  if (!guards_scripts(state)) return false;
-  // An entry can be tried only on the state that it will meet.
-  return store_.damaged().empty() ? !declared_.are_ready() : state.applied() < last;
+uint64_t EntryGuard::room_bytes(const state::State& state, Index last, uint64_t queued_bytes) {
+  const bool is_next = state.applied() >= last;
+  while (is_next && !expected_.empty() &&
+         expected_bytes_ - expected_.front().blocks.size() >= queued_bytes) {
+    expected_bytes_ -= expected_.front().blocks.size();
+    expected_.pop_front();
+  }
+  if (!is_on_duty(state)) return UINT64_MAX;
+  uint64_t held_bytes = 0, waiting_bytes = 0;
+  for (auto& [blocks, values] : expected_) {
+    if (held_bytes < store_.values()->read_ahead_bytes && (!values || values->take_second_look()))
+      fetch_named_values(state, blocks.view(), values ? *values : values.emplace());
+    if (values) held_bytes += values->bytes();
+    // A damaged value never comes.
+    const bool is_ready = values && (values->are_ready() || !store_.damaged().empty());
+    if (waiting_bytes > 0 || !is_ready) waiting_bytes += blocks.size();
+  }
+  if (!is_next) return 0;  // an entry can be tried only on the state that it will meet
+  return waiting_bytes == 0 ? UINT64_MAX : queued_bytes - std::min(queued_bytes, waiting_bytes);
 }
 
-void EntryGuard::end_turn() {
-  if (!store_.damaged().empty() || declared_.are_ready()) declared_.clear();
+auto EntryGuard::stopped_steps(const state::State& state, const Entry& entry) const
+    -> std::optional<std::vector<std::string>> {
+  if (!is_on_duty(state)) return std::nullopt;
+  const bool always_uses_values = state::uses_values_in_any_entry(state.data());
+  std::vector<uint64_t> steps;
+  if (entry.index == state.applied().next()) {
+    if (always_uses_values || state::may_use_cold_values(state.data(), entry))
+      steps = state.calls_meeting_lost_values(entry);
+  } else if (always_uses_values && level_has(entry.feature_level, Feature::lone_lost_values)) {
+    steps = {state::ScriptCalls::indexing_step, state::ScriptCalls::expiry_step};
+  }
+  // Even an empty list tells the replica not to wait for the values that the requests name.
+  if (steps.empty() && store_.damaged().empty()) return std::nullopt;
+  std::vector<std::string> listed;
+  listed.reserve(steps.size());
+  for (const uint64_t step : steps) listed.push_back(std::to_string(step));
+  return listed;
 }
 
 auto EntryGuard::readable_hashes(const state::State& state, const Entry& entry)
@@ -151,18 +151,16 @@ Entry EntryGuard::amend(const state::State& state, Entry entry, bool is_only_vot
     if (const auto hashes = readable_hashes(state, entry))
       entry = with_first_command(entry, state::expire_hashes_number, *hashes);
   }
-  bool is_tried = false;
-  if (guards_scripts(state) && !store_.damaged().empty() && entry.index == state.applied().next())
-    visit_requests_with_scripts(entry.body().view(), [&](const auto&) { is_tried = true; });
-  if (!is_tried) return entry;
-  const std::vector<uint64_t> stopped = state.calls_meeting_lost_values(entry);
-  std::vector<std::string> calls;
-  calls.reserve(stopped.size());
-  for (const uint64_t call : stopped) calls.push_back(std::to_string(call));
-  return with_first_command(entry, state::stop_calls_number, calls);
+  const auto steps = stopped_steps(state, entry);
+  return steps ? with_first_command(entry, state::stop_calls_number, *steps) : entry;
+}
+
+bool EntryGuard::holds_up_indexing(const state::State& state) const {
+  return !store_.damaged().empty() && state::is_indexing_held_up(state.data());
 }
 
 int64_t EntryGuard::next_deadline_ms(const state::State& state) const {
+  if (holds_up_indexing(state)) return state.now_ms() + lost_value_step_ms;
   const int64_t due_ms = state.next_deadline_ms();
   if (!are_due_hashes_lost_ || due_ms > state.now_ms()) return due_ms;
   const state::Keyspace& keys = state.data().keyspace;
@@ -170,7 +168,7 @@ int64_t EntryGuard::next_deadline_ms(const state::State& state) const {
   for (uint8_t db = 0; db < state::databases; ++db) {
     if (keys.due_indexes(db).front()->passed(state.now_ms()) > 0) return due_ms;
   }
-  return state.now_ms() + lost_hash_step_ms;  // the hash hides later deadlines
+  return state.now_ms() + lost_value_step_ms;  // the hash hides later deadlines
 }
 
 }  // namespace coterie::node

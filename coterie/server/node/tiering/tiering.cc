@@ -88,7 +88,6 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
     unstored_after_step_ = keyspace.footprint().unstored;
   }
   values().trim();
-  guard_.end_turn();
   goes_on |= values().free_retired(retired_values_a_turn);
   uint32_t& compactions = options_.memory->compactions;
   if (care_.is_moving()) --compactions;
@@ -290,7 +289,7 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
 void Tiering::fetch_for(const Entry& entry, const state::State& state,
                         state::WantedValues& wanted) {
   state::want_for_any_entry(state.data(), entry, wanted);
-  // An entry that was tried does without the lost values that its scripts declare.
+  // An entry that was tried does without the lost values that its requests name.
   if (entry.kind != EntryKind::commands ||
       state::find_leader_command(entry.body().view(), state::stop_calls_number))
     return wanted.fetch();

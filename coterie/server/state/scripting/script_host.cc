@@ -94,6 +94,13 @@ class StateHost final : public script::Host {
   }
 
   Answer call(Words words, uint64_t steps_left) override {
+    Answer answer{};
+    const bool is_complete =
+        script_calls_.completes([&] { answer = make_call(words, steps_left); });
+    return is_complete ? answer : stop_with(unreadable_value_error);
+  }
+
+  Answer make_call(Words words, uint64_t steps_left) {
     reply_ = {};
     ReplyBuilder reply(64, script_bytes_max(state_));
     const CommandDefinition* command = find(words);
@@ -115,7 +122,7 @@ class StateHost final : public script::Host {
     } else if (state_.shard != nullptr && command->run != nullptr &&
                !script_may_call(state_, *command, words.subspan(command->name_words))) {
       return leave_group();
-    } else if (script_calls_.stops(state_, *command, db_, words.subspan(command->name_words))) {
+    } else if (script_calls_.stops_next()) {
       return stop_with(lost_value_error);
     } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
       return stop_with(out_of_memory_error(state_));
