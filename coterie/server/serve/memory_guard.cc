@@ -11,6 +11,7 @@
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/script/interpreter.h"
 #include "coterie/server/serve/client_listener.h"
+#include "coterie/server/serve/heap_file.h"
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -24,6 +25,7 @@ constexpr Duration look_interval = milliseconds(20);
 constexpr Duration limit_look_interval = seconds(1), socket_look_interval = milliseconds(50);
 // A node that has been ready for so many looks has applied all that it found at its start.
 constexpr int looks_of_a_start = 250;
+constexpr uint64_t limits_in_heap_file = 16;
 
 template <class Number>
 void lower(Number& limit, uint64_t bytes) {
@@ -120,11 +122,19 @@ size_t MemoryGuard::watch_sockets(world::World& world, ClientListener& clients,
   return closed;
 }
 
-void MemoryGuard::start(world::World& world, const std::string& data_directory) {
+void MemoryGuard::start(world::World& world, const std::string& data_directory, bool is_encrypted) {
   log_limit(world);
   looks_while_ready_ = 0;
-  if (const auto death = crash_record_.open(data_directory))
-    world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
+  const auto death = crash_record_.open(data_directory);
+  if (!death) return;
+  world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
+  // The file would hold the data in the clear.
+  if (death->times < 2 || is_encrypted ||
+      !begin_heap_file(data_directory, limits_in_heap_file * allocator_.limit_bytes()))
+    return;
+  world.log(world::LogLevel::warning,
+            "this start uses the disk as further memory. If it gets past the entry, delete what "
+            "does not fit, send SAVE, and restart the node");
 }
 
 void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Instant now) {
@@ -146,8 +156,10 @@ void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Ins
   if (const std::string line = warnings_.observe(*fullest->snapshot()); !line.empty())
     world.log(world::LogLevel::warning, line);
   if (looks_while_ready_ < looks_of_a_start && node.not_ready_reason().empty() &&
-      ++looks_while_ready_ == looks_of_a_start)
+      ++looks_while_ready_ == looks_of_a_start) {
     crash_record_.record_only_fatal_signals();
+    end_heap_file();
+  }
 }
 
 }  // namespace coterie::server

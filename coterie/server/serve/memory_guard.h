@@ -35,7 +35,7 @@ class MemoryGuard {
   void fit(Settings& settings) const;
   node::Allocator& allocator() { return allocator_; }
   // When the node has accepted its data directory, before its first turn. At every start.
-  void start(world::World& world, const std::string& data_directory);
+  void start(world::World& world, const std::string& data_directory, bool is_encrypted);
   // Between turns.
   void watch(world::World& world, const shard::NodeGroups& groups, Instant now) {
     if (now >= next_look_) look(world, groups, now);

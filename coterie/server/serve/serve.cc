@@ -199,7 +199,7 @@ class Server {
     protection_watch_.emplace(*world_, *hub_, node_->control(), hub_->logins(), protections_,
                               options_);
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
-    guard_.start(*world_, options_.data);
+    guard_.start(*world_, options_.data, static_cast<bool>(options_.read_keys));
     return {};
   }
 
