@@ -4,6 +4,7 @@ import array
 import os
 import random
 import subprocess
+import unicodedata
 import unittest
 
 import redis
@@ -42,6 +43,10 @@ def answers(node):
 
 def count(client, query="*"):
     return client.execute_command("FT.SEARCH", "items", query, "LIMIT", 0, 0)[0]
+
+
+def ids(group, number):
+    return " ".join(f"{group}x{one}" for one in range(number))
 
 
 class Search(ImportTest):
@@ -158,6 +163,53 @@ class Search(ImportTest):
             self.assertTrue(client.set("other", "x" * 500_000))
             doctor = subprocess.run([BINARY, "doctor", "--url", node.url()], capture_output=True, text=True)
             self.assertIn("index 'items'", doctor.stdout)
+
+    def small_node(self, flags=(), shards=0):
+        cluster = self.cluster(1, flags, shards=shards, start=False)
+        cluster[1].started_by = ["prlimit", "--core=0", f"--data={200 << 20}"]
+        client = cluster.start()[1].client()
+        wait_until(lambda: client.info("memory")["memory_ceiling"], "the memory ceiling")
+        return cluster, client
+
+    def test_indexes_draw_on_the_memory_of_a_request(self):
+        for shards in 0, 3:
+            _, client = self.small_node(shards=shards)
+            for number in range(40):
+                client.execute_command("FT.CREATE", f"items{number or ''}", "PREFIX", 1, "item:", "SCHEMA", "text", "TEXT")
+            self.assertRaisesRegex(redis.ResponseError, "memory", client.hset, "item:one", "text", ids(0, 50_000))
+            pipeline = client.pipeline().execute_command("ONERROR", "ROLLBACK")
+            for key in range(100):
+                pipeline.hset(f"item:{key}", "text", ids(key, 500))
+            self.assertRaisesRegex(redis.ResponseError, "memory", pipeline.execute)
+            self.assertEqual(client.dbsize(), 0)
+            pipeline = client.pipeline()
+            for key in range(10):
+                pipeline.hset(f"item:{key}", "text", ids(key, 200))
+            self.assertEqual((pipeline.execute(), count(client, "9x7")), ([1] * 10, 1))
+
+    @long_test
+    def test_a_node_gets_past_an_older_entry_whose_indexes_exceed_its_memory(self):
+        cluster, client = self.small_node(["--feature-level-max", "18"])
+        for number in range(8):
+            client.execute_command("FT.CREATE", f"items{number or ''}", "SCHEMA", "text", "TEXT")
+        self.assertRaises(redis.ConnectionError, client.hset, "item:1", "text", ids(0, 200_000))
+        node = cluster[1]
+        node.wait_exit()
+        cluster.flags.clear()
+        node.start().wait_exit()
+        client = cluster.start()[1].client()
+        self.assertIn("uses the disk", node.log_text())
+        wait_until(lambda: client.info("memory")["mem_counted_for_evict"] < 100 << 20, "the indexes to give way")
+        self.assertEqual(count(client, "0x7"), 1)
+
+    def test_folding_finds_each_letter_in_both_forms(self):
+        client = self.cluster(1)[1].client()
+        client.execute_command(*"FT.CREATE items FOLDACCENTS SCHEMA text TEXT NOSTEM".split())
+        letters = [chr(code) for code in [*range(0xac80), *range(0xfb00, 0x11a00)] if unicodedata.category(chr(code))[0] == "L"]
+        words = [f"w{ord(letter)}{letter}" for letter in letters if unicodedata.normalize("NFD", letter) != letter]
+        client.hset("composed", "text", " ".join(words))
+        client.hset("apart", "text", unicodedata.normalize("NFD", " ".join(words)))
+        self.assertEqual([word for word in words if count(client, word) != 2], [])
 
     def test_an_index_counts_for_the_memory_limit(self):
         client = self.cluster(1)[1].client()

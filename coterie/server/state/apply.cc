@@ -153,6 +153,8 @@ class Application {
 
   void remove_expired(uint64_t keys_max, uint64_t fields_max) {
     if (import_holds_expiry(state_)) return;
+    // A key may enter an index when it loses a field of the wrong type.
+    const IndexCharge charge(state_, state_.keyspace, IndexCharge::Excess::deferred);
     const int64_t until_ms = removal_time_ms(state_);
     state_.keyspace.remove_expired(until_ms, keys_max, [this](uint8_t db, std::string_view key) {
       announce(db, key, Keyspace::Loss::expired_key);
@@ -361,7 +363,9 @@ void raise_level(StateData& state, uint16_t level) {
     state.settings.ceiling_is_nominal = state.settings.memory_ceiling > 0;
   }
   state.settings.raise_to(level);
+  const bool had_charged_indexing = state.has(Feature::charged_indexing);
   state.feature_level = level;
+  if (!had_charged_indexing && state.has(Feature::charged_indexing)) defer_outgrown_indexes(state);
   if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);
 }
 

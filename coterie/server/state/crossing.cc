@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -54,6 +55,7 @@ Crossed cross(Execution& x, Keyspace keys, uint64_t bytes_max) {
   context.creations = nullptr;
   context.undo = nullptr;
   context.journal = nullptr;
+  const IndexCharge charge(x.state(), keys, IndexCharge::Excess::discarded);
   run_handler(x);
   context = original;
   Crossed crossed{.reply = x.reply().take()};

@@ -22,6 +22,7 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/containers/reclaim_pace.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/transaction.h"
@@ -148,6 +149,15 @@ bool has_room_for_values(Execution& x) {
   return false;
 }
 
+bool may_grow_indexes(const Execution& x) {
+  const CommandDefinition& command = x.command();
+  if (x.keyspace().indexes().empty() || !x.has(Feature::charged_indexing) ||
+      !may_feed_indexes(command))
+    return false;
+  const KeyRange range = plain_key_range(command.keys);
+  return !range.whole || range.last != 1 || x.keyspace().indexes_covering(x.arg(0)) > 0;
+}
+
 void run_with_pins(Execution& x) {
   const auto pins = pin_named_values(x.state(), x.command(), x.db(), x.args());
   x.command().run(x);
@@ -165,6 +175,14 @@ Execution::Context reading_context(const StateData& state) {
   Execution::Context context = blank_context;
   fill_for_reading(context, state);
   return context;
+}
+
+bool may_feed_indexes(const CommandDefinition& command) {
+  if (!command.has(flag_write) || command.keys.empty()) return false;
+  if (command.family == Family::hash || command.family == Family::json) return true;
+  return (command.family == Family::generic || command.family == Family::server) &&
+         (command.has(flag_denyoom) || command.quota == QuotaUse::renamed_key ||
+          command.quota == QuotaUse::moved_key);
 }
 
 void run_function(Execution& execution) {
@@ -447,16 +465,28 @@ void Executor::run_guarded_write(Execution& x) {
   const bool guarded = state_.has(Feature::memory_limits) && (command.flags & flag_denyoom) == 0 &&
                        answers_with_data(command) && command.family != Family::scripting &&
                        x.reply().size() == 0 && may_take_too_much(state_, x);
-  if (!guarded) return run_function(x);
+  // A committed step sees no limits, and is charged as a whole (group_executor_steps.cc).
+  const bool is_committed = fixed_chance_ && data_limit_bytes(state_) == 0;
+  const bool is_acknowledged = in_eventual_ || is_standby(state_);
+  const bool feeds_indexes = !is_committed && may_grow_indexes(x);
+  std::optional<IndexCharge> charge;
+  if (feeds_indexes) {
+    charge.emplace(state_, state_.keyspace,
+                   is_acknowledged ? IndexCharge::Excess::deferred : IndexCharge::Excess::refused);
+  }
+  const bool may_be_refused = feeds_indexes && !is_acknowledged;
+  if (!guarded && !may_be_refused) return run_function(x);
   std::optional<Undo> undo;
   begin_undo(undo);
   x.context().undo = &*undo;
   run_function(x);
   x.context().undo = nullptr;
-  if (!x.reply().too_large()) return;
+  const std::string refusal = may_be_refused ? charge->refusal() : "";
+  if (refusal.empty() && !(guarded && x.reply().too_large())) return;
   roll_back(*undo);
+  if (may_be_refused) charge->ask_again();
   x.reply().take();
-  x.reply().error(reply_refused_error(x.reply().bytes_max()));
+  x.reply().error(refusal.empty() ? reply_refused_error(x.reply().bytes_max()) : refusal);
 }
 
 void Executor::begin_undo(std::optional<Undo>& undo) {

@@ -207,6 +207,9 @@ Execution::Context reading_context(const StateData& state);
 // and copying it just after it was written would take as long as the handler of GET.
 extern const Execution::Context blank_context;
 
+// Whether the command can bring content into an index of that key.
+bool may_feed_indexes(const CommandDefinition& command);
+
 // Calls the handler of a command whose arity fits.
 void run_handler(Execution& execution);
 // The same, unless the command is part of a rehearsal, which then executes it.

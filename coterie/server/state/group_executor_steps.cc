@@ -5,6 +5,7 @@
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
@@ -88,6 +89,7 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
 }
 
 Reply GroupExecutor::run_step(const Step& step) {
+  const IndexCharge charge(state_, state_.keyspace, IndexCharge::Excess::deferred);
   if (const auto* command = std::get_if<CommandStep>(&step)) return run_command_step(*command);
   if (const auto* result = std::get_if<ResultStep>(&step)) {
     run_result_step(*result);

@@ -198,10 +198,8 @@ class Search(RefusalTest):
         self.refused("FT.CREATE other SCHEMA t TAG", "db != 0|database 0")
 
     def test_what_an_index_keeps_of_a_key(self):
-        self.ask(("HSET", "doc:1", "t", "w" * 65_536))
-        self.assertIn("more than 65535 bytes", str(self.ask("FT.INFO i")))
-        self.ask("DEL doc:1", ("HSET", "doc:2", "t", " ".join(f"{i}{'w' * 999}" for i in range(4200))))
-        self.assertIn("exceed 4194304 bytes", str(self.ask("FT.INFO i")))
+        self.refused(("HSET", "doc:1", "t", "w" * 65_536), "more than 65535 bytes")
+        self.refused(("HSET", "doc:2", "t", " ".join(f"{i}{'w' * 999}" for i in range(4200))), "exceed 4194304 bytes")
         self.assertEqual(self.ask("FT.SEARCH i * NOCONTENT"), [0])
 
     def test_a_query(self):

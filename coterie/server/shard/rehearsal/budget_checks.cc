@@ -1,6 +1,7 @@
 // See budget_checks.h.
 #include "coterie/server/shard/rehearsal/budget_checks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/server/state/all_commands.h"
@@ -8,6 +9,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -26,11 +28,29 @@ void note_growth(Pass& pass, GroupId group, state::BudgetUse growth) {
     pass.stop();
 }
 
+uint64_t bytes_for_indexes(Pass& pass, const Call& call, const KeyNames& keys) {
+  const state::StateData& scratch = pass.scratch();
+  if (scratch.keyspace.indexes().empty() || !scratch.has(Feature::charged_indexing) ||
+      !state::may_feed_indexes(call.command))
+    return 0;
+  uint64_t bytes = 0, indexes = 0;
+  for (const std::string_view arg : call.args) bytes += arg.size();
+  for (const std::string_view key : keys) {
+    indexes = std::max<uint64_t>(indexes, scratch.keyspace.indexes_covering(key));
+    const state::Record* record = scratch.keyspace.find(call.db, state::KeyPlace(key), INT64_MIN);
+    bytes += pass.is_remote(key) ? pass.about(key).bytes
+             : record != nullptr ? state::Keyspace::record_bytes(*record)
+                                 : 0;
+  }
+  return bytes * indexes;
+}
+
 std::optional<Reply> run_and_measure(Pass& pass, const Call& call, const KeyNames& keys,
                                      state::BudgetUse& growth) {
   if (pass.ledger() == nullptr || call.outer.context().writable == nullptr)
     return pass.run_here(call);
   BudgetLedger& ledger = *pass.ledger();
+  if (!ledger.overlooks_indexing(bytes_for_indexes(pass, call, keys))) return std::nullopt;
   const state::BudgetUse before = ledger.use_of(keys);
   ledger.update(ledger.local_budget(call.args));
   Reply reply = pass.run_here(call);

@@ -10,6 +10,9 @@ namespace coterie::shard::rehearsal {
 bool admits(Pass& pass, const state::CommandView& request);
 // For the last step. It stops the pass if the budget of the group is far too small.
 void note_growth(Pass& pass, GroupId group, state::BudgetUse growth);
+// The scratch state builds no indexes. So this is how much content the command may give them to read, by the sizes
+// of its keys and arguments.
+uint64_t bytes_for_indexes(Pass& pass, const Call& call, const KeyNames& keys);
 // None: it would grow too much here, and has done nothing.
 std::optional<Reply> run_and_measure(Pass& pass, const Call& call, const KeyNames& keys,
                                      state::BudgetUse& growth);

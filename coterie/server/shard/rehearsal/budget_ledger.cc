@@ -76,6 +76,17 @@ uint64_t BudgetLedger::local_budget(std::span<const std::string_view> args) cons
          state::bytes_above(state::working_bytes(scratch_) / 4, not_below_zero(total_.bytes));
 }
 
+// A word of a few bytes can take a few hundred. No key of the largest size here is too large for an index.
+bool BudgetLedger::overlooks_indexing(uint64_t bytes) {
+  constexpr uint64_t growth_of_a_byte = 48, bytes_of_command_max = 60'000;
+  if (bytes == 0) return true;
+  if (bytes > bytes_of_command_max ||
+      (overlooked_bytes_ + bytes) * growth_of_a_byte > state::working_bytes(scratch_) / 4)
+    return false;
+  overlooked_bytes_ += bytes;
+  return true;
+}
+
 state::BudgetUse BudgetLedger::use_of(uint8_t db, std::string_view key, int64_t bytes) const {
   state::BudgetUse use{bytes};
   if (scratch_.quotas == nullptr) return use;

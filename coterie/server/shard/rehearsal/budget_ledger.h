@@ -27,6 +27,8 @@ class BudgetLedger {
   // By how much a command may grow a value here. Beyond that it is tried at the owner, whose nodes have
   // memory set aside for it.
   uint64_t local_budget(std::span<const std::string_view> args) const;
+  // Whether indexes may get so much more content without being measured. Otherwise the owner tries the command.
+  bool overlooks_indexing(uint64_t bytes);
 
   state::BudgetUse use_of(std::span<const std::string_view> keys) const;  // in the scratch state
   state::BudgetUse use_of(uint8_t db, std::string_view key, int64_t bytes) const;
@@ -53,6 +55,7 @@ class BudgetLedger {
   std::vector<Entry> entries_;
   std::map<GroupId, state::BudgetUse> by_group_, wanted_;
   state::BudgetUse total_;
+  uint64_t overlooked_bytes_ = 0;
 };
 
 }  // namespace coterie::shard

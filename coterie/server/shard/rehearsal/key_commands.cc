@@ -40,6 +40,8 @@ Reply run_with_keys(Pass& pass, const Call& call) {
   KeyNames keys;
   state::add_named_keys(call.command, call.args, keys);
   if (keys.empty() || !pass.know(keys)) return pass.run_here(call);
+  constexpr uint64_t steps_of_indexed_byte = 8;
+  call.outer.note_work(steps_of_indexed_byte * bytes_for_indexes(pass, call, keys));
   if (Reply refusal = refusal_of_move(pass, call, keys[0]); !refusal.empty()) return refusal;
   const GroupId group = pass.about(keys[0]).group;
   if (std::ranges::all_of(keys,

@@ -168,6 +168,7 @@ void bitop(Execution& x) {
     // A result in one piece is made first, and then copied into its key.
     if (!x.may_grow(estimate_of_string(size))) return;
     if (size <= Limits::value_bytes_max && !x.may_use(size)) return;
+    if (x.has(Feature::charged_work)) x.note_work(size / 4);
     store_combined_bits(x, *operation, sources, size);
     x.notify(EventClass::string, "set", x.arg(1));
   }

@@ -289,7 +289,7 @@ Result<void> xautoclaim(Execution& x) {
   for (uint64_t attempts = 10 * count; attempts > 0 && left > 0 && claim.found() < count;
        --attempts, --left) {
     claim.attempt(next());
-    x.note_work(40);
+    x.note_work(x.has(Feature::charged_work) ? 120 : 40);
   }
   x.reply().array(3);
   write_id(x.reply(), next());

@@ -41,6 +41,10 @@ class BudgetCheck {
   // For rehearsals. The budget counts from now on, and the transaction's keys have grown by `grown_bytes`.
   void rebase(uint64_t budget, int64_t grown_bytes);
   std::optional<int64_t> grown_bytes() const { return grown_bytes_; }
+  std::optional<uint64_t> budget_left() const {
+    if (!options_.budget) return std::nullopt;
+    return bytes_above(began_bytes_ + *options_.budget, own_bytes(state_));
+  }
   // Whether a command has failed for the budget since the last call. That is no doubt.
   bool take_overrun() { return std::exchange(overrun_, false); }
   uint64_t take_asked_bytes() {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/search/index.h"
@@ -74,6 +75,14 @@ bool is_tiny(const StateData& state, const search::Index& index) {
          nearest_limit(state).bytes / 256;
 }
 
+// The groups of a node do not learn in time what the others take, so each gets its part.
+uint64_t room_without_asking(const StateData& state) {
+  if (!state.has(Feature::charged_indexing)) return search::any_room;
+  const uint64_t room = std::min(room_to_grow(state), search::any_room);
+  const uint64_t reserved = std::min(room, own_bytes(state) - counted_bytes(state));
+  return reserved + (room - reserved) / state.groups_with_names;
+}
+
 }  // namespace
 
 Payload encode_indexes(const Keyspace& keys) {
@@ -103,6 +112,11 @@ void write_indexes(const StateData& state, snapshot::FrameWriter& frame) {
     frame.put(index->widening.added);
     write_backlog(index->widening.backlog, frame);
   }
+  for (const auto& index : state.keyspace.indexes()) {
+    if (!state.has(Feature::charged_indexing)) break;
+    frame.put(index->pause.room);
+    frame.put(index->pause.slot_bytes);
+  }
   frame.end();
 }
 
@@ -114,6 +128,9 @@ bool read_indexes(StateData& state, snapshot::FrameReader& in) {
   }
   for (search::Index& index : *indexes) {
     if (!in.at_end() && !read_progress(in, index)) return false;
+  }
+  for (search::Index& index : *indexes) {
+    if (!in.at_end()) index.pause = {in.get<uint64_t>(), in.get<uint64_t>()};
   }
   state.keyspace.set_indexes(*std::move(indexes));
   return true;
@@ -127,7 +144,7 @@ search::BuildRules build_rules(const StateData& state) {
                         !std::ranges::all_of(state.keyspace.indexes(), [&](const auto& index) {
                           return index->widening.added == 0 || is_tiny(state, *index);
                         });
-  return {bytes_a_step, true, has_room, has_room && !is_short};
+  return {bytes_a_step, true, has_room, has_room && !is_short, room_without_asking(state)};
 }
 
 bool is_indexing(const StateData& state) {
@@ -137,9 +154,48 @@ bool is_indexing(const StateData& state) {
 void continue_indexing(StateData& state, const search::BuildRules& rules) {
   const size_t number = state.keyspace.index_some(rules);
   const search::Index& index = *state.keyspace.indexes()[number];
-  if (index.build == search::Index::Build::first && is_short_of_memory(state) &&
-      !is_tiny(state, index))
+  if (index.build == search::Index::Build::first &&
+      (index.pause.room > 0 || (is_short_of_memory(state) && !is_tiny(state, index))))
     state.keyspace.give_up_index(number);
+}
+
+void defer_outgrown_indexes(StateData& state) {
+  for (size_t i = state.keyspace.indexes().size(); i-- > 0 && room_to_grow(state) == 0;) {
+    if (!is_tiny(state, *state.keyspace.indexes()[i])) state.keyspace.defer_index(i);
+  }
+}
+
+IndexCharge::IndexCharge(const StateData& state, Keyspace& keys, Excess excess) : state_(state) {
+  if (keys.indexes().empty() || !state.has(Feature::charged_indexing)) return;
+  keys_ = &keys;
+  outer_ = keys.charge_to(&account_);
+  counted_before_ = counted_bytes(state);
+  account_.defers = excess == Excess::deferred;
+  account_.is_overdrawn = excess == Excess::discarded;
+  account_.steps = 4 * keys.indexes().size();  // for their prefixes
+  const auto budget =
+      state.budget_check != nullptr ? state.budget_check->budget_left() : std::nullopt;
+  // In a dry run, the budget must be what a command fails for.
+  const uint64_t room = std::max(budget.value_or(0), room_to_grow(state));
+  account_.room = account_.defers ? room_without_asking(state) : std::min(room, search::any_room);
+}
+
+IndexCharge::~IndexCharge() {
+  if (keys_ != nullptr) keys_->charge_to(outer_);
+}
+
+std::string IndexCharge::refusal() {
+  if (keys_ == nullptr) return {};
+  std::exchange(keys_, nullptr)->charge_to(outer_);
+  if (!account_.misfit.empty()) return account_.misfit;
+  if (!account_.is_overdrawn && (account_.grown <= 0 || has_room_for(state_, 1))) return {};
+  wanted_bytes_ = 1 + std::max(static_cast<uint64_t>(account_.grown),
+                               bytes_above(counted_bytes(state_), counted_before_));
+  return std::string(out_of_memory_error(state_));
+}
+
+void IndexCharge::ask_again() const {
+  if (wanted_bytes_ > 0) has_room_for(state_, wanted_bytes_);
 }
 
 }  // namespace coterie::state

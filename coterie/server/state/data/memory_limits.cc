@@ -321,6 +321,12 @@ bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered) {
   return has_room_for(state, only_ceiling_matters ? bytes_above(bytes, tiered) : bytes);
 }
 
+uint64_t room_to_grow(const StateData& state) {
+  if (data_limit_bytes(state) == 0) return UINT64_MAX;
+  const uint64_t reserved = own_bytes(state) - counted_bytes(state);
+  return bytes_above(hard_limit_bytes(state) + reserved, bytes_on_node(state));
+}
+
 bool is_out_of_memory_for_names(const StateData& state) { return !has_room_for(state, 1); }
 
 std::string_view out_of_memory_error(const StateData& state) {

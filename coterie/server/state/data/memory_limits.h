@@ -93,6 +93,9 @@ bool has_outgrown(const StateData& state, uint64_t counted_before);
 bool has_room_for(const StateData& state, uint64_t bytes);
 // The same, if `tiered` of these bytes need no memory. That counts from level 18 on.
 bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered);
+// What is left below that bound, for work that learns its size as it goes. It includes what transactions have
+// reserved, and asks no BudgetCheck. UINT64_MAX: there is no limit.
+uint64_t room_to_grow(const StateData& state);
 // Whether ONCE and FENCE are refused whatever command they hold, since their tables would grow.
 bool is_out_of_memory_for_names(const StateData& state);
 // The error for all of these, which names the limit that was reached.

@@ -270,6 +270,12 @@ class Keyspace {
   void visit_next_to_index(const search::BuildRules& rules,
                            const std::function<void(const Record&)>& visit) const;
   void give_up_index(size_t number);  // for lack of memory
+  void defer_index(size_t number);    // likewise, but it is filled again as far as there is room
+  size_t indexes_covering(std::string_view key) const;
+  // Like the watcher, the account belongs to this object. nullptr: none. Returns the earlier one.
+  search::IndexAccount* charge_to(search::IndexAccount* account) {
+    return std::exchange(account_, account);
+  }
   // What the indexes take besides their documents. No footprint includes it.
   uint64_t dictionary_bytes() const { return dictionary_bytes_; }
   // As put() into database 0, for a snapshot. With `documents`, the value is not read. False: these are not its
@@ -362,10 +368,15 @@ class Keyspace {
                       const search::Touched& touched = {});
   void set_document(size_t number, uint16_t slot, std::string_view key,
                     const search::Document* document);
+  void update_index(size_t number, uint16_t slot, std::string_view key, const Record* record);
+  // False: it has not begun, for lack of room.
+  bool set_document(size_t number, uint16_t slot, const search::Document& document,
+                    search::IndexAccount& account);
+  void remove_documents(size_t number, std::span<const uint16_t> of_slots);
   search::Index& index_for_write(size_t number);
   void clear_index(size_t number);  // its backlog then has all keys
   void release_documents();         // without changing any sum
-  void add_to_backlogs(const std::bitset<slots>& arrived);
+  void add_to_backlog(size_t number, const std::bitset<slots>& arrived);
   size_t first_with_backlog(const search::BuildRules& rules) const;
   bool defragment_indexes(Mover& mover);
 
@@ -378,6 +389,7 @@ class Keyspace {
   SharedPrefixRules rules_;
   std::shared_ptr<ChangedKeys> changes_;
   KeyspaceWatcher* watcher_ = nullptr;
+  search::IndexAccount* account_ = nullptr;
 };
 
 template <class Visit>

@@ -14,12 +14,22 @@ namespace {
 
 constexpr uint64_t bytes_of_passed_key = 64;
 
-// Calls visit(slot, place, record) for the keys of the next step, and returns what is left of the backlog that is
-// due. The keys stay as they are.
+// With the dictionary, which the estimate of the first edition lacks.
+int64_t bytes_of(const search::Index& index) {
+  return static_cast<int64_t>(index.postings.totals().bytes + index.postings.dictionary().bytes());
+}
+
+// For entering it into the lists, or removing it.
+uint64_t steps_for(const search::NumberedDocument* document) {
+  return document == nullptr ? 0 : 48 * uint64_t{document->words} + 4 * uint64_t{document->bytes};
+}
+
+// Calls visit(slot, place, record) for the keys of the next step, until it returns false. Returns what is left of
+// the backlog that is due. The keys stay as they are.
 template <class Visit>
 search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index,
                              const search::BuildRules& rules, const Visit& visit) {
-  const search::Backlog backlog = index.backlog.empty() ? index.widening.backlog : index.backlog;
+  const search::Backlog backlog = index.due_backlog();
   search::Backlog::Slots left = *backlog.slots;
   uint64_t place = backlog.next_place, work = 0;
   for (uint16_t slot = backlog.begun_slot, turns = 0; turns < slots;
@@ -32,7 +42,8 @@ search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index,
         return {std::make_shared<const search::Backlog::Slots>(left), slot, place};
       const Record& record = **table->at(rank);
       work += index.is_about(record) ? Keyspace::record_bytes(record) : bytes_of_passed_key;
-      if (index.is_about(record)) visit(slot, place, record);
+      if (index.is_about(record) && !visit(slot, place, record))
+        return {std::make_shared<const search::Backlog::Slots>(left), slot, place};
     }
     left.reset(slot);
   }
@@ -100,6 +111,7 @@ void Keyspace::clear_index(size_t number) {
   search::Index& index = index_for_write(number);
   index.backlog = search::Backlog::of_everything();
   index.widening = {};
+  index.pause = {};
   dictionary_bytes_ -= index.postings.shared_bytes(*index.schema);
   std::exchange(index.postings, {})
       .documents()
@@ -111,10 +123,20 @@ void Keyspace::clear_index(size_t number) {
       });
 }
 
-void Keyspace::give_up_index(size_t number) {
+void Keyspace::defer_index(size_t number) {
   clear_index(number);
-  index_for_write(number).build = search::Index::Build::failed;
   changes_ = nullptr;  // snapshots hold the documents of stored values
+}
+
+void Keyspace::give_up_index(size_t number) {
+  defer_index(number);
+  index_for_write(number).build = search::Index::Build::failed;
+}
+
+size_t Keyspace::indexes_covering(std::string_view key) const {
+  size_t count = 0;
+  for (const auto& index : indexes()) count += index->schema->has_prefix_of(key) ? 1u : 0u;
+  return count;
 }
 
 void Keyspace::release_documents() {
@@ -134,21 +156,85 @@ void Keyspace::set_document(size_t number, uint16_t slot, std::string_view key,
   resize(0, slot, key, {.heap = index.postings.totals().bytes - before});
 }
 
+bool Keyspace::set_document(size_t number, uint16_t slot, const search::Document& document,
+                            search::IndexAccount& account) {
+  const search::Index& index = index_for_write(number);
+  if (uint64_t bytes = 0;
+      !index.postings.has_room_for(*index.schema, document, account.left(), bytes))
+    return account.grown += static_cast<int64_t>(bytes), false;
+  account.grown -= bytes_of(index);
+  set_document(number, slot, document.key(), &document);
+  account.grown += bytes_of(index);
+  return true;
+}
+
+void Keyspace::remove_documents(size_t number, std::span<const uint16_t> of_slots) {
+  search::Index& index = index_for_write(number);
+  std::vector<std::string_view> keys;
+  for (const uint16_t slot : of_slots) {
+    if (slot_table(0, slot) == nullptr) continue;
+    page_for_write(0, slot);
+    visit_slot(0, slot, 0, [&](const Record& record) {
+      if (const search::NumberedDocument* document = index.postings.find(record.key())) {
+        resize(0, slot, record.key(), Footprint() - Footprint{.heap = document->bytes});
+        keys.push_back(record.key());
+      }
+      return true;
+    });
+  }
+  dictionary_bytes_ -= index.postings.shared_bytes(*index.schema);
+  index.postings.remove(*index.schema, keys);
+  dictionary_bytes_ += index.postings.shared_bytes(*index.schema);
+}
+
+// `record`: nullptr if the index is not about it.
+void Keyspace::update_index(size_t number, uint16_t slot, std::string_view key,
+                            const Record* record) {
+  search::IndexAccount unlimited{.defers = true};
+  search::IndexAccount& account = account_ != nullptr ? *account_ : unlimited;
+  const search::Index& index = index_for_write(number);
+  const search::NumberedDocument* old = index.postings.find(key);
+  const int64_t before = bytes_of(index), grown_before = account.grown;
+  account.steps += steps_for(old);
+  if (record == nullptr) {
+    set_document(number, slot, key, nullptr);
+    account.grown += bytes_of(index) - before;
+    return;
+  }
+  search::Document::Effort effort;
+  const auto document =
+      search::Document::of(*index.schema, key, record->value, INT64_MIN,
+                           index.fields_of(slot, RecordTraits::place({key})), &effort);
+  account.steps += effort.steps;
+  // A key that is left out already may change, so that it can be made smaller piece by piece.
+  if (effort.is_too_large && !account.defers && (old == nullptr || !old->has_failed)) {
+    account.misfit = search::misfit_error(*index.schema, document.failure());
+    account.is_overdrawn = true;
+    return;
+  }
+  if (set_document(number, slot, document, account)) {
+    account.steps += steps_for(index.postings.find(key));
+    if (account.grown <= std::max(grown_before, static_cast<int64_t>(account.room))) return;
+  }
+  account.is_overdrawn = !account.defers;
+  if (!account.defers) return;
+  remove_documents(number, {&slot, 1});
+  add_to_backlog(number, std::bitset<slots>().set(slot));
+  changes_ = nullptr;  // snapshots hold the documents of stored values
+  account.grown = grown_before + bytes_of(index) - before;
+}
+
 void Keyspace::update_indexes(std::string_view key, const Record* record,
                               const search::Touched& touched) {
-  for (size_t i = 0; i < indexes_->size(); ++i) {
+  for (size_t i = 0; i < indexes_->size() && (account_ == nullptr || !account_->is_overdrawn);
+       ++i) {
     const search::Index& index = *(*indexes_)[i];
     if (!index.schema->has_prefix_of(key)) continue;
     const uint16_t slot = slot_of(key);
-    const uint64_t place = RecordTraits::place({key});
-    if (index.backlog.has(slot, place)) continue;
-    if (record == nullptr || !index.is_about(*record)) {
-      set_document(i, slot, key, nullptr);
-    } else if (index.may_be_changed_by(touched)) {
-      const auto document = search::Document::of(*index.schema, key, record->value, INT64_MIN,
-                                                 index.fields_of(slot, place));
-      set_document(i, slot, key, &document);
-    }
+    const bool is_about = record != nullptr && index.is_about(*record);
+    if (!index.backlog.has(slot, RecordTraits::place({key})) &&
+        (!is_about || index.may_be_changed_by(touched)))
+      update_index(i, slot, key, is_about ? record : nullptr);
   }
 }
 
@@ -198,41 +284,57 @@ Footprint Keyspace::footprint_in_indexes(uint8_t db, const Record& record) const
   return sum;
 }
 
-void Keyspace::add_to_backlogs(const std::bitset<slots>& arrived) {
-  if (arrived.none()) return;
-  for (size_t i = 0; i < indexes().size(); ++i) {
-    search::Backlog& backlog = index_for_write(i).backlog;
-    backlog.slots = std::make_shared<const search::Backlog::Slots>(
-        backlog.empty() ? arrived : arrived | *backlog.slots);
-    if (arrived[backlog.begun_slot]) backlog.next_place = 0;
-  }
+void Keyspace::add_to_backlog(size_t number, const std::bitset<slots>& arrived) {
+  search::Backlog& backlog = index_for_write(number).backlog;
+  backlog.slots = std::make_shared<const search::Backlog::Slots>(
+      backlog.empty() ? arrived : arrived | *backlog.slots);
+  if (arrived[backlog.begun_slot]) backlog.next_place = 0;
 }
 
 size_t Keyspace::first_with_backlog(const search::BuildRules& rules) const {
   const auto all = indexes();
+  const auto may_go_on = [&](const search::Index& index) {
+    return index.pause.room <= rules.room || index.build == search::Index::Build::first ||
+           slot_bytes(0, index.due_backlog().begun_slot) < index.pause.slot_bytes;
+  };
   size_t number = 0;
-  while (number < all.size() && !all[number]->has_work(rules)) ++number;
+  while (number < all.size() && !(all[number]->has_work(rules) && may_go_on(*all[number])))
+    ++number;
   return number;
 }
 
 void Keyspace::visit_next_to_index(const search::BuildRules& rules,
                                    const std::function<void(const Record&)>& visit) const {
   walk_backlog(*this, *indexes()[first_with_backlog(rules)], rules,
-               [&](uint16_t, uint64_t, const Record& record) { visit(record); });
+               [&](uint16_t, uint64_t, const Record& record) { return visit(record), true; });
 }
 
 size_t Keyspace::index_some(const search::BuildRules& rules) {
   const size_t number = first_with_backlog(rules);
   search::Index& index = index_for_write(number);
   const bool widens = index.backlog.empty();
+  search::IndexAccount account{rules.room};
+  index.pause = {};
+  const auto document_of = [&](const Record& record, size_t fields) {
+    return search::Document::of(*index.schema, record.key(), record.value, INT64_MIN, fields);
+  };
+  std::vector<const Record*> of_place;  // a backlog has all of them, or none
+  std::pair<uint16_t, uint64_t> last;
   // A page that this copies stays alive in the keyspace that shares it.
   const search::Backlog left =
       walk_backlog(*this, index, rules, [&](uint16_t slot, uint64_t place, const Record& record) {
-        const auto document =
-            search::Document::of(*index.schema, record.key(), record.value, INT64_MIN,
-                                 widens ? index.widening.added : index.fields_of(slot, place));
+        if (std::exchange(last, std::pair(slot, place)) != std::pair(slot, place)) of_place.clear();
         note_change(KeyPlace(record.key()), &record);
-        set_document(number, slot, record.key(), &document);
+        const size_t fields = widens ? index.widening.added : index.fields_of(slot, place);
+        if (set_document(number, slot, document_of(record, fields), account))
+          return of_place.push_back(&record), true;
+        for (const Record* other : of_place) {
+          const auto earlier = document_of(*other, index.widening.settled);
+          set_document(number, slot, other->key(), widens ? &earlier : nullptr);
+        }
+        index.pause = {static_cast<uint64_t>(account.grown + account.grown / 4),
+                       slot_bytes(0, slot)};
+        return false;
       });
   (widens ? index.widening.backlog : index.backlog) = left;
   if (left.empty()) index.build = search::Index::Build::complete;

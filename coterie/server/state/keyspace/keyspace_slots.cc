@@ -111,10 +111,11 @@ void Keyspace::take_slots(const Keyspace& arrived) {
     own.hashes.by_last_field.merge(other.hashes.by_last_field);
     own.hashes.by_last_field_and_key.merge(other.hashes.by_last_field_and_key);
   }
-  add_to_backlogs(unindexed);
+  for (size_t i = 0; i < indexes().size() && unindexed.any(); ++i) add_to_backlog(i, unindexed);
 }
 
 void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
+  for (size_t i = 0; i < indexes().size(); ++i) remove_documents(i, dropped);
   DroppedTables tables;
   for (uint8_t db = 0; db < databases; ++db) {
     if (records(db) == 0) continue;
@@ -130,10 +131,6 @@ void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
         });
       }
       if (slot_table(db, slot) == nullptr) continue;
-      if (db == 0 && indexes_ != nullptr)
-        visit_slot(db, slot, 0, [&](const Record& record) {
-          return update_indexes(record.key(), nullptr), true;
-        });
       tables.push_back(exchange_table(db, slot, {}, {}));
       if (meter_ != nullptr) measure_table(meter_for_write(), db, slot, tables.back(), -1);
     }

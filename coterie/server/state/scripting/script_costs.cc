@@ -2,11 +2,13 @@
 // memory that they add; what they remove was paid for when it was added. Listed here are those that
 // can work long and show nothing for it, so that a loop of them ends too. The numbers are format.
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/scripting/script_host.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -102,6 +104,31 @@ uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& c
   if (cost.unit == CostUnit::nothing || (cost.notes_work && state.has(Feature::noted_work)))
     return steps;
   return steps + cost.steps_per_unit * units_of(cost.unit, state, db, command, words);
+}
+
+uint64_t StoredReads::steps_of(const StateData& state, uint8_t db, const CommandDefinition& command,
+                               script::Words words) {
+  constexpr uint64_t steps_per_read = 600, bytes_per_step = 8, block_bytes = 16u << 10;
+  if (!state.settings.tiering || !state.has(Feature::charged_work) ||
+      !uses_contents(command, words.subspan(command.name_words)))
+    return 0;
+  uint64_t steps = 0;
+  for (const size_t at : find_keys(command.keys, words).value_or(std::vector<size_t>{})) {
+    const KeyPlace place(words[at]);
+    const Record* record = state.keyspace.find(db, place, state.now_ms);
+    const uint64_t bytes =
+        record == nullptr ? 0 : record->footprint().storable_at(state.feature_level);
+    if (bytes == 0) continue;
+    const bool is_recent =
+        std::exchange(recent_[place.hash % recent_.size()], place.hash) == place.hash;
+    // Of a larger value, each call may need another block.
+    if (record->value.can_be_stored() && bytes <= 64 * block_bytes) {
+      steps += is_recent ? 0 : steps_per_read + bytes / bytes_per_step;
+    } else {
+      steps += steps_per_read + (is_recent ? 0 : std::min(bytes, block_bytes) / bytes_per_step);
+    }
+  }
+  return steps;
 }
 
 }  // namespace coterie::state

@@ -14,6 +14,7 @@
 #include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/definitions.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -275,11 +276,24 @@ class StateHost final : public script::Host {
     const uint64_t bytes_before = changes ? state_.keyspace.footprint().nominal : 0;
     Execution execution(context, command, db_, args, reply);
     memory_.before(context, command, db_, words);
-    run_function(execution);
+    execution.note_work(stored_reads_.steps_of(state_, db_, command, words));
+    changes ? run_charged(execution) : run_function(execution);
     memory_.after(context, command, words);
     accesses_.after_command();
     const uint64_t bytes = changes ? state_.keyspace.footprint().nominal : 0;
     return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
+  }
+
+  // The error makes call() stop the script, which undoes the command.
+  void run_charged(Execution& x) {
+    IndexCharge charge(state_, *x.context().writable, IndexCharge::Excess::refused);
+    run_function(x);
+    x.note_work(charge.steps());
+    const std::string error = charge.refusal();
+    if (error.empty()) return;
+    charge.ask_again();
+    x.reply().take();
+    x.reply().error(error);
   }
 
   void answer(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
@@ -352,6 +366,7 @@ class StateHost final : public script::Host {
   std::optional<Undo> undo_;  // from the first change on
   ScriptMemory memory_{state_};
   ScriptAccesses accesses_{state_};
+  StoredReads stored_reads_;
   Reply reply_;
 };
 

@@ -2,6 +2,7 @@
 // the undoing of all when it exceeds a budget.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 
@@ -41,5 +42,16 @@ void run_script(Execution& execution, script::Invocation invocation, std::option
 // Its reply and the memory that it takes are counted afterwards (script_costs.cc).
 uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& command,
                   script::Words words);
+
+// With tiering, a value may have to come from the disk. Whether it does differs between replicas, so a script pays
+// for each that it has not used lately.
+class StoredReads {
+ public:
+  uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& command,
+                    script::Words words);
+
+ private:
+  std::array<uint64_t, 16> recent_ = {};  // hashes of keys
+};
 
 }  // namespace coterie::state

@@ -39,6 +39,10 @@ auto Dictionary::Cache::slot_for(std::string_view word) -> KnownWord& {
   return slots[(hash ^ hash >> 16) & (slots.size() - 1)];
 }
 
+uint64_t Dictionary::bytes_to_add(std::string_view term) const {
+  return terms_.find(term) != nullptr ? 0 : bytes_of_term(term);
+}
+
 TermId Dictionary::add(std::string_view term) {
   if (const NamedNumber* known = terms_.find(term)) return known->number;
   const TermId id = free_ids_.empty() ? static_cast<TermId>(terms_.size() + 1)

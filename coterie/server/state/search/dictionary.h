@@ -43,6 +43,8 @@ class Dictionary {
   // What the terms take, with the first blocks of their lists. It depends only on them, and is format.
   uint64_t bytes() const { return bytes_; }
 
+  uint64_t bytes_to_add(std::string_view term) const;  // 0: it is there
+
   // These add what is missing. A stem stays as long as any of its words.
   Word add_word(std::string_view word);
   TermId add(std::string_view term);  // a tag or a failure

@@ -26,6 +26,12 @@ void append_number(std::string& out, Number number) {
 
 size_t header_bytes(size_t fields) { return 4 * (fields + 4); }
 
+std::string sorted_form(const Field& field, std::string_view text, size_t bytes_max) {
+  if (!field.is_sortable || field.is_unnormalized || field.is_case_sensitive)
+    return std::string(text.substr(0, bytes_max));
+  return lower_case(text).substr(0, bytes_max);
+}
+
 class DocumentBuilder {
  public:
   DocumentBuilder(const Schema& schema, size_t fields, std::string_view key,
@@ -41,20 +47,31 @@ class DocumentBuilder {
 
   // Returns why it cannot be indexed, or nothing.
   std::string add_fields(const Value& value, int64_t now_ms) {
-    json::Budget budget;
     for (const Field& field : fields_) {
       begin_part();
       field_ = &field;
       if (!schema_.is_json) {
         if (const auto text = value.hash().find(field.identifier, now_ms)) add_string(text->view());
-      } else if (const auto matches = field.path.find(value.json().root(), budget)) {
+      } else if (const auto matches = field.path.find(value.json().root(), budget_)) {
         for (const json::Match& match : *matches) add_node(*match.node, true);
       } else {
         fault_ = "has a path that takes too much work";
+        is_too_large_ = true;
       }
       if (!goes_on()) return "the field " + shown(field.name) + " " + fault_;
     }
     return {};
+  }
+
+  void skip_words() { skips_words_ = true; }
+  // Whether the words could not have made it fail.
+  bool is_far_from_limits() const {
+    return read_bytes_ < limits::term_bytes / 4 &&
+           packed_.size() + vectors_.size() < limits::document_bytes / 2;
+  }
+  Document::Effort effort() const {
+    return {200 + 32 * fields_.size() + 8 * budget_.used + read_bytes_ + vectors_.size(),
+            is_too_large_};
   }
 
   Document finish() {
@@ -71,13 +88,17 @@ class DocumentBuilder {
   // True: this is the field's first value.
   bool note_presence() { return !std::exchange(is_present_, true) && (packed_ += '\1', true); }
   bool goes_on() {
-    if (packed_.size() + vectors_.size() > limits::document_bytes)
+    if (packed_.size() + vectors_.size() > limits::document_bytes) {
       fault_ = fmt::format("makes the index of this key exceed {} bytes", limits::document_bytes);
+      is_too_large_ = true;
+    }
     return fault_.empty();
   }
   void add_item(std::string_view item) {
-    if (item.size() > limits::term_bytes)
+    if (item.size() > limits::term_bytes) {
       fault_ = fmt::format("has a word or tag of more than {} bytes", limits::term_bytes);
+      is_too_large_ = true;
+    }
     append_item(packed_, item);
   }
   void add_double(double number) {
@@ -107,6 +128,7 @@ class DocumentBuilder {
   }
 
   void add_string(std::string_view text) {
+    read_bytes_ += text.size();
     if (field_->type == FieldType::vector) return add_vector(text);
     if (field_->type == FieldType::geo) return add_place(text);
     if (field_->type == FieldType::numeric) {
@@ -115,12 +137,7 @@ class DocumentBuilder {
       return;
     }
     const bool is_first = note_presence();
-    if (is_first) {
-      const bool is_raw =
-          !field_->is_sortable || field_->is_unnormalized || field_->is_case_sensitive;
-      const std::string folded = is_raw ? std::string() : lower_case(text);
-      add_item((is_raw ? text : folded).substr(0, limits::sorted_bytes));
-    }
+    if (is_first) add_item(sorted_form(*field_, text, limits::sorted_bytes));
     if (field_->is_indexed)
       field_->type == FieldType::tag ? add_tags(text) : add_words(text, is_first);
   }
@@ -136,6 +153,7 @@ class DocumentBuilder {
   }
 
   void add_words(std::string_view text, bool is_first) {
+    if (skips_words_) return;
     if (!is_first) add_item({}), add_item({});
     packed_.reserve(packed_.size() + std::min(2 * text.size(), limits::document_bytes));
     Tokenizer words(text, schema_.rules);
@@ -189,9 +207,10 @@ class DocumentBuilder {
   const std::span<const Field> fields_;
   const Field* field_ = nullptr;
   std::string packed_, vectors_, fault_;
-  size_t parts_ = 0;
+  json::Budget budget_;
+  size_t parts_ = 0, read_bytes_ = 0;
   uint32_t words_ = 0;
-  bool is_present_ = false;
+  bool is_present_ = false, is_too_large_ = false, skips_words_ = false;
 };
 
 }  // namespace
@@ -203,11 +222,41 @@ void append_item(std::string& items, std::string_view item) {
 }
 
 Document Document::of(const Schema& schema, std::string_view key, const Value& value,
-                      int64_t now_ms, size_t fields) {
+                      int64_t now_ms, size_t fields, Effort* effort) {
   DocumentBuilder builder(schema, fields, key);
   const std::string failure = builder.add_fields(value, now_ms);
+  if (effort != nullptr) *effort = builder.effort();
   return failure.empty() ? builder.finish()
                          : DocumentBuilder(schema, fields, key, failure).finish();
+}
+
+Document Document::without_words(const Schema& schema, std::string_view key, const Value& value,
+                                 int64_t now_ms) {
+  DocumentBuilder builder(schema, SIZE_MAX, key);
+  builder.skip_words();
+  const bool is_valid = builder.add_fields(value, now_ms).empty() && builder.is_far_from_limits();
+  return is_valid ? builder.finish() : of(schema, key, value, now_ms);
+}
+
+std::string Document::whole_sorted_text(const Schema& schema, uint16_t field, const Value& value,
+                                        int64_t now_ms) {
+  const Field& own = schema.fields[field];
+  if (!schema.is_json) {
+    const auto text = value.hash().find(own.identifier, now_ms);
+    return text ? sorted_form(own, text->view(), SIZE_MAX) : "";
+  }
+  std::string first;
+  const auto look = [&](uint32_t, const std::string_view*, const json::Node& node) {
+    if (node.is(json::Kind::string)) first = sorted_form(own, node.as_string(), SIZE_MAX);
+    return first.empty();
+  };
+  json::Budget budget;
+  const auto matches = own.path.find(value.json().root(), budget);
+  for (size_t i = 0; matches && i < matches->size() && first.empty(); ++i) {
+    const json::Node& node = *(*matches)[i].node;
+    node.is(json::Kind::array) ? node.visit(0, look) : look(0, nullptr, node);
+  }
+  return first;
 }
 
 bool Document::has_fields_from(size_t first, const Schema& schema, const Value& value) {

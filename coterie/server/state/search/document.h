@@ -53,10 +53,21 @@ class Numbers {
 
 // Copies share their memory. May be moved by memmove.
 struct Document {
+  struct Effort {
+    uint64_t steps = 0;  // of a script
+    bool is_too_large = false;
+  };
+
   // Of the first `fields` fields. Those that have expired by `now_ms` are left out.
   // REQUIRES: the value has the schema's type
   static Document of(const Schema& schema, std::string_view key, const Value& value, int64_t now_ms,
-                     size_t fields = SIZE_MAX);
+                     size_t fields = SIZE_MAX, Effort* effort = nullptr);
+  // As of(), but it may lack the words of its texts, which take the most time.
+  static Document without_words(const Schema& schema, std::string_view key, const Value& value,
+                                int64_t now_ms);
+  // All of the text that sorted_text() begins. REQUIRES: the value is that of such a document
+  static std::string whole_sorted_text(const Schema& schema, uint16_t field, const Value& value,
+                                       int64_t now_ms);
   // Whether the value has something for a field from `first` on, or could have.
   static bool has_fields_from(size_t first, const Schema& schema, const Value& value);
   bool fits(size_t fields) const;  // for bytes from a snapshot

@@ -55,6 +55,11 @@ bool Index::is_about(const Record& record) const {
          schema->has_prefix_of(record.key()) && record.value.elements() > 0;
 }
 
+std::string misfit_error(const Schema& schema, std::string_view failure) {
+  return "OOM the index " + shown(schema.name()) + " cannot hold this key, because " +
+         std::string(failure) + ": shorten that field, or keep it out of the index";
+}
+
 std::string failed_index_error(const Schema& schema) {
   return "OOM the index " + shown(schema.name()) +
          " did not fit into memory, and was given up: make room, and then use FT.DROPINDEX and "

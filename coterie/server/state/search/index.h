@@ -46,6 +46,11 @@ struct Widening {
   Backlog backlog = {};
 };
 
+// The next key of a backlog did not fit. The build goes on when there is this room, or the key's slot is smaller.
+struct Pause {
+  uint64_t room = 0, slot_bytes = 0;
+};
+
 // It is replicated, except for the form of its postings.
 struct Index {
   enum class Build : uint8_t {
@@ -58,6 +63,7 @@ struct Index {
   bool is_about(const Record& record) const;
   bool may_be_changed_by(const Touched& touched) const;
   bool has_work(const BuildRules& rules) const;
+  const Backlog& due_backlog() const { return backlog.empty() ? widening.backlog : backlog; }
   size_t fields_of(uint16_t slot, uint64_t place) const;  // that the document of such a key has
   void widen_from(size_t fields);  // begins a pass, unless the schema has no more
 
@@ -67,9 +73,11 @@ struct Index {
   Widening widening = {};
   Build build = Build::complete;
   Postings postings = {};
+  Pause pause = {};
 };
 
-std::string failed_index_error(const Schema& schema);  // for a query
+std::string failed_index_error(const Schema& schema);                      // for a query
+std::string misfit_error(const Schema& schema, std::string_view failure);  // for a write
 
 }  // namespace search
 

@@ -180,6 +180,29 @@ bool InvertedLists::set(TermId term, const Occurrences& posting) {
   return !postings.empty() || block_up_to(term, UINT32_MAX, rank) != nullptr;
 }
 
+std::vector<TermId> InvertedLists::remove(std::span<const uint32_t> ids) {
+  settle();
+  std::vector<TermId> emptied;
+  std::vector<Occurrences> postings;
+  for (uint64_t rank = blocks_.size(), other = 0; rank-- > 0;) {
+    const PostingBlock& block = *blocks_.at(rank);
+    const uint32_t* gone = std::lower_bound(ids.data(), ids.data() + ids.size(), block.first_id);
+    const uint32_t* end = std::upper_bound(gone, ids.data() + ids.size(), block.last_id);
+    if (gone == end) continue;
+    postings.clear();
+    decode_block(block, postings);
+    const auto is_gone = [&](const Occurrences& one) {
+      return std::binary_search(gone, end, one.id);
+    };
+    if (std::erase_if(postings, is_gone) == 0) continue;
+    const TermId term = blocks_.erase_at(rank).term;
+    add_blocks(blocks_, term, postings, 0, 4 * full_block_bytes);
+    if (postings.empty() && block_up_to(term, UINT32_MAX, other) == nullptr)
+      emptied.push_back(term);
+  }
+  return emptied;
+}
+
 uint64_t InvertedLists::documents_with(TermId term) const {
   settle();
   uint64_t sum = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -91,6 +92,9 @@ class InvertedLists {
   void append(TermId term, const Occurrences& posting);
   // A count of 0 removes the posting. False: the list is empty now.
   bool set(TermId term, const Occurrences& posting);
+  // Removes these documents in one pass over all lists, and returns the terms that have none left.
+  // REQUIRES: the ids rise
+  std::vector<TermId> remove(std::span<const uint32_t> ids);
 
   uint64_t documents_with(TermId term) const;
   Cursor cursor(TermId term) const { return settle(), Cursor(*this, term); }

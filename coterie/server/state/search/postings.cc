@@ -2,15 +2,20 @@
 #include "coterie/server/state/search/postings.h"
 
 #include <bit>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/containers/heap_estimate.h"
+#include "coterie/server/state/search/words.h"
 #include "coterie/server/state/values/geohash.h"
 
 namespace coterie::state::search {
 
 namespace {
+
+constexpr uint64_t bytes_of_number = 34;
 
 uint64_t place_of_number(double number) {
   const auto bits = std::bit_cast<uint64_t>(number + 0.0);
@@ -128,7 +133,7 @@ void Postings::add_tags(const Schema& schema, const Document& document, std::vec
 NumberedDocument Postings::numbered(const Schema& schema, const Document& document,
                                     std::vector<Use>& uses) {
   uint32_t frequency_max = 0;
-  uses.reserve(document.length() + 8);
+  uses.reserve(std::min<size_t>(document.length() + 8, 4'096));
   const auto number_words = [&](uint16_t field, std::string_view terms, std::string& out) {
     UseCounter counter(uses, field, terms.size() / 2);  // a word takes five bytes at least
     const size_t begin = out.size();
@@ -187,14 +192,14 @@ Document Postings::plain(const Schema& schema, const NumberedDocument& document)
 uint64_t Postings::estimate_of(const Schema& schema, const Document& plain,
                                const NumberedDocument& document,
                                const std::vector<Use>& uses) const {
-  constexpr uint64_t of_number = 34, of_word = 48, of_tag = 64, of_posting = 4;
+  constexpr uint64_t of_word = 48, of_tag = 64, of_posting = 4;
   uint64_t bytes =
       estimate::slab_bytes(plain.key().size()) + estimate::slab_bytes(plain.vectors.size());
   uint64_t size = plain.packed.size();
   for (size_t i = 0; i < plain.fields(); ++i) {
     const Field& own = schema.fields[i];
     const auto field = static_cast<uint16_t>(i);
-    if (has_numbers(own)) bytes += of_number * plain.numbers(field).size();
+    if (has_numbers(own)) bytes += bytes_of_number * plain.numbers(field).size();
     if (own.type == FieldType::vector && plain.has(field)) {
       const bool counts_outline =
           schema.is_second_edition && own.dimensions >= outlined_dimensions_least;
@@ -258,6 +263,67 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
   count(now, 1);
   if (old == nullptr) ids_.insert({Bytes(key), id});
   *documents_.find_or_insert(id, id).first = std::move(now);
+}
+
+void Postings::remove(const Schema& schema, std::span<const std::string_view> keys) {
+  constexpr uint64_t share_for_a_pass = 32;
+  if (keys.size() * share_for_a_pass < documents_.size()) {
+    for (const std::string_view key : keys) set(schema, key, nullptr);
+    return;
+  }
+  std::vector<uint32_t> ids;
+  std::map<TermId, std::string> tags;
+  for (const std::string_view key : keys) {
+    const NumberedDocument old = documents_.take(ids_.take(key).number);
+    std::vector<Use> uses;
+    add_tags(schema, old, uses);
+    for (const Use& use : uses) tags.try_emplace(use.term, term_of(Space::tag, use.field, use.tag));
+    if (old.has_failed) dictionary_.remove(term_of(Space::failure, 0, key));
+    change_numbers(schema, old.id, &old, nullptr);
+    change_sketches(schema, old.id, &old, nullptr);
+    count(old, -1);
+    ids.push_back(old.id);
+  }
+  std::ranges::sort(ids);
+  for (const TermId term : lists_.remove(ids)) {
+    if (const auto tag = tags.find(term); tag != tags.end()) {
+      dictionary_.remove(tag->second);
+    } else if (dictionary_.saved_word(term).first.starts_with(static_cast<char>(Space::word))) {
+      dictionary_.remove_word(term);
+    }
+  }
+}
+
+bool Postings::has_room_for(const Schema& schema, const Document& document, uint64_t room,
+                            uint64_t& bytes) const {
+  constexpr uint64_t growth_of_a_byte_max = 64;
+  if (document.packed.size() * growth_of_a_byte_max <= room) return true;
+  bytes = 0;
+  std::set<std::string> added;
+  const auto add = [&](const std::string& term) {
+    const uint64_t own = dictionary_.bytes_to_add(term);
+    return own > 0 && added.insert(term).second && (bytes += own, true);
+  };
+  const NumberedDocument* old = find(document.key());
+  for (size_t i = 0; i < document.fields(); ++i) {
+    const auto field = static_cast<uint16_t>(i);
+    const FieldType type = schema.fields[i].type;
+    if (has_numbers(schema.fields[i])) {
+      const size_t now = document.numbers(field).size();
+      bytes += bytes_of_number * (now - std::min(now, old ? old->numbers(field).size() : 0));
+    }
+    if (type > FieldType::text) continue;
+    for (Items terms = document.terms(field); !terms.at_end() && bytes <= room;) {
+      const std::string text(terms.next());
+      if (type == FieldType::tag) {
+        add(term_of(Space::tag, field, text));
+      } else if (terms.next(); !text.empty() && add(term_of(Space::word, 0, text))) {
+        if (const std::string stem = stem_of(text); stem != text)
+          add(term_of(Space::stem, 0, stem));
+      }
+    }
+  }
+  return bytes <= room;
 }
 
 bool Postings::restore(const Schema& schema, NumberedDocument document) {

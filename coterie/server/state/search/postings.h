@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,6 +64,11 @@ class Postings {
   const NumberedDocument* find(std::string_view key) const;
   // `document`: nullptr removes the key.
   void set(const Schema& schema, std::string_view key, const Document* document);
+  // The same for many keys, which is quicker. REQUIRES: it has each, and they differ
+  void remove(const Schema& schema, std::span<const std::string_view> keys);
+  // Whether set() may begin, since the new terms and numbers take at most `room`. Otherwise `bytes` exceeds that.
+  bool has_room_for(const Schema& schema, const Document& document, uint64_t room,
+                    uint64_t& bytes) const;
 
   Document plain(const Schema& schema, const NumberedDocument& document) const;  // as it was set
 

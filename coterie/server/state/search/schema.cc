@@ -155,7 +155,8 @@ void parse_index_option(Arguments& in, Schema& schema) {
         in.choice("LANGUAGE", Words(languages).first(schema.is_second_edition ? 3 : 1)) > 0;
   } else if (in.option("STOPWORDS")) {
     auto& all = schema.stop_words.emplace();
-    for (const std::string_view word : in.counted("STOPWORDS")) all.insert(lower_case(word));
+    for (const std::string_view word : in.counted("STOPWORDS"))
+      all.insert(schema.rules.joins_forms ? std::string(word) : lower_case(word));
   } else if (!schema.is_second_edition || !take_option_of_second_edition(in, schema)) {
     in.refuse_option();
   }
@@ -174,7 +175,9 @@ Result<SharedSchema> Schema::parse(Words words) {
   }
   auto schema = std::make_shared<Schema>();
   schema->words.assign(words.begin(), words.end());
-  schema->rules.knows_unicode = schema->is_second_edition = in.option(second_edition_mark);
+  schema->rules.joins_forms = in.option(third_edition_mark);
+  schema->rules.knows_unicode = schema->is_second_edition =
+      schema->rules.joins_forms || in.option(second_edition_mark);
   while (!in.at_end() && !in.option("SCHEMA")) parse_index_option(in, *schema);
   if (schema->rules.folds_accents && schema->stop_words) {
     for (const std::string& word : std::exchange(*schema->stop_words, {}))

@@ -30,6 +30,8 @@ inline constexpr std::string_view algorithm_names[] = {"FLAT", "HNSW", "SVS-VAMA
 inline constexpr std::string_view languages[] = {"english", "chinese", "japanese"};
 // From level 18 on, FT.CREATE puts this word after the name.
 inline constexpr std::string_view second_edition_mark = "_EDITION2";
+// From level 19 on, it puts this one instead if the index folds accents.
+inline constexpr std::string_view third_edition_mark = "_EDITION3";
 
 struct Field {
   std::string identifier, name;

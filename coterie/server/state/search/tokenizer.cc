@@ -72,6 +72,11 @@ bool Tokenizer::take_wide_character() {
   rest_.remove_prefix(bytes.size());
   if (role == Role::letter || stands_alone) word_ += bytes, is_ascii_ = false;
   is_ideograph_ = role == Role::ideograph;
+  const auto sees_voicing_mark = [&] {
+    return rest_.starts_with("\u3099") || rest_.starts_with("\u309a");
+  };
+  for (; rules_.joins_forms && is_ideograph_ && sees_voicing_mark(); rest_.remove_prefix(3))
+    word_ += rest_.substr(0, 3);
   is_after_punctuation_ |= role == Role::punctuation;
   return !stands_alone;
 }
@@ -111,6 +116,8 @@ std::string_view Tokenizer::next() {
 }
 
 std::string normal_form(std::string_view word, TextRules rules) {
+  // The marks go first, because the lower case of one of them is a letter.
+  if (rules.joins_forms) return in_one_form(without_accents(lower_case(without_accents(word))));
   return rules.folds_accents ? without_accents(lower_case(word)) : lower_case(word);
 }
 

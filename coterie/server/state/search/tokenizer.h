@@ -11,6 +11,7 @@ struct TextRules {
   bool knows_unicode = false;      // otherwise each character beyond ASCII is a letter
   bool folds_accents = false;      // é is e
   bool splits_ideographs = false;  // each character of Chinese and Japanese is a word
+  bool joins_forms = false;        // a character equals its decomposition. REQUIRES: folds_accents
 };
 
 class Tokenizer {

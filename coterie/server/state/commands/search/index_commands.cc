@@ -42,7 +42,8 @@ class Definitions {
     const BuildRules rules = build_rules(x_.state());
     keys.set_indexes(std::move(all), rules);
     // So a small index is ready at once.
-    const BuildRules first_step{.is_compact = rules.is_compact, .may_widen = rules.may_widen};
+    const BuildRules first_step{
+        .is_compact = rules.is_compact, .may_widen = rules.may_widen, .room = rules.room};
     if (keys.has_backlog(first_step) && x_.context().rehearsal == nullptr)
       keys.index_some(first_step);
     x_.reply().simple("OK");
@@ -56,10 +57,13 @@ class Definitions {
 };
 
 Result<SharedSchema> schema_to_create(const StateData& state, Words args) {
-  if (same_word(args[1], second_edition_mark))
+  if (same_word(args[1], second_edition_mark) || same_word(args[1], third_edition_mark))
     return refusal("ERR the option " + shown(args[1]) + " is not supported here");
   std::vector<std::string_view> words(args.begin(), args.end());
   if (state.has(Feature::compact_indexes)) words.insert(words.begin() + 1, second_edition_mark);
+  COTERIE_TRY(schema, Schema::parse(words));
+  if (!schema->rules.folds_accents || !state.has(Feature::exact_search)) return schema;
+  words[1] = third_edition_mark;
   return Schema::parse(words);
 }
 

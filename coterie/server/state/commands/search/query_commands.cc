@@ -22,6 +22,7 @@ struct PartQuestion {
   uint64_t search = 0;     // 0: the answer cannot be put off
   bool is_strict = false;  // so that all groups read the query alike while the level rises
   uint64_t dialect_above_first = 0, timeout_ms = 0;  // the defaults, likewise
+  bool is_exact = false;                             // like `is_strict`
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -30,12 +31,12 @@ namespace {
 
 // In the order of SearchRequest::Kind.
 constexpr uint16_t query_numbers[] = {1510, 1511, 1512, 1514, 1515};
-constexpr uint64_t script_steps_a_unit = 16;
+constexpr uint64_t script_steps_a_unit = 16, steps_of_part = 200;
 
 SearchRequest::Rules query_rules(const StateData& state) {
   return {state.has(Feature::strict_queries),
           static_cast<uint64_t>(state.settings.search_default_dialect),
-          static_cast<uint64_t>(state.settings.search_timeout)};
+          static_cast<uint64_t>(state.settings.search_timeout), state.has(Feature::exact_search)};
 }
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
@@ -103,10 +104,25 @@ class SearchReply final : public LargeReply {
   std::optional<Answer> answer_;
 };
 
+// What it takes to read a request and to prepare its scan, however little that finds.
+void note_preparation(const Execution& x) {
+  constexpr uint64_t of_any_query = 2'000, of_field = 100, of_word = 100, of_byte = 16;
+  constexpr size_t parsed_bytes_max = 4'096;  // a longer argument is likely to be a vector
+  uint64_t steps = of_any_query + 4 * x.keyspace().indexes().size();
+  for (const std::string_view arg : x.args())
+    steps += of_word + arg.size() + of_byte * std::min(arg.size(), parsed_bytes_max);
+  if (const auto index = x.keyspace().find_index(x.arg(0)))
+    steps += of_field * index->schema->fields.size();
+  x.note_work(steps);
+}
+
 Result<void> ft_query(Execution& x) {
+  if (x.has(Feature::charged_work)) note_preparation(x);
   COTERIE_TRY(request,
               parse_request(x.keyspace(), x.command(), x.db(), x.args(), query_rules(x.state())));
+  if (x.has(Feature::charged_work)) x.note_work(steps_of_part * request.query.parts);
   if (request.kind == SearchRequest::Kind::info) {
+    if (x.has(Feature::charged_work)) x.note_work(slots);  // it may count the keys of each
     const Findings figures = figures_of(x.keyspace(), *x.keyspace().index_with(request.schema));
     write_info(*request.schema, {&figures, 1}, x.reply());
   } else {
@@ -120,9 +136,9 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
   using Kind = SearchRequest::Kind;
   COTERIE_TRY(schema, Schema::parse_stored(question.definition));
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
-  return SearchRequest::parse(
-      std::min(Kind{question.kind}, Kind::hybrid), schema, args,
-      {question.is_strict, question.dialect_above_first + 1, question.timeout_ms});
+  return SearchRequest::parse(std::min(Kind{question.kind}, Kind::hybrid), schema, args,
+                              {question.is_strict, question.dialect_above_first + 1,
+                               question.timeout_ms, question.is_exact});
 }
 
 Result<void> search_part(Execution& x) {
@@ -276,6 +292,7 @@ Gathering::Gathering(const StateData& control, const CommandDefinition& command,
   impl_->question.is_strict = rules.is_strict;
   impl_->question.dialect_above_first = rules.dialect - 1;
   impl_->question.timeout_ms = rules.timeout_ms;
+  impl_->question.is_exact = rules.is_exact;
 }
 
 Gathering::~Gathering() = default;

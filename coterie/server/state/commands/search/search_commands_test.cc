@@ -55,7 +55,7 @@ TEST_F(Search, AParameterMayHaveSeveralWords) {
 
 TEST_F(Search, NoSyntaxIsTakenForSomethingElse) {
   for (const char* query : {"@t:{*}", "@t:{**}", "@t:{$p*}", "$p*", "@w:*", "@w:(*)", "@t:{w'r?d'}",
-                            "-@t:{w\"r?d\"}", "@t:{\"\"}", "@w:\"\""})
+                            "-@t:{w\"r?d\"}", "@t:{%rad%}", "@t:{\"\"}", "@w:\"\""})
     EXPECT_THAT(found(query), ::testing::StartsWith("Syntax error")) << query;
   run("hset d t home\\bin w route-66");
   run("hset e t homebin w route");
@@ -76,7 +76,11 @@ TEST_F(Search, InTheFirstDialectFieldsAndSignsReachFurther) {
                                           {"-@t:{red} @n:[1 2]", "*[:2 $b $c ]"},
                                           {"(-@t:{red}) @n:[1 2]", "*[:1 $b ]"},
                                           {"run* barks|cats", "*[:2 $a $b ]"},
-                                          {"@w:the cats", "*[:2 $a $c ]"},
+                                          {"@w:the cats", "*[:1 $c ]"},
+                                          {"@w:dog cat*", "*[:0 ]"},
+                                          {"@w:do* %cats%", "*[:0 ]"},
+                                          {"@w:(dog) cat*", "*[:1 $a ]"},
+                                          {"@w:dog @x:cat*", "*[:1 $a ]"},
                                           {"-barks -über", "*[:1 $a ]"}})
     EXPECT_EQ(run("ft.search i", {query, "NOCONTENT", "SORTBY", "n"}), keys) << query;
 }

@@ -79,8 +79,8 @@ class SearchModel : public Search {
   }
 
   Words request() {
-    constexpr const char* scorers[] = {"BM25STD", "BM25STD",       "BM25STD.TANH",
-                                       "TFIDF",   "TFIDF.DOCNORM", "DISMAX"};
+    constexpr const char* scorers[] = {
+        "BM25STD", "BM25STD", "BM25STD.TANH", "TFIDF.NOSLOP", "TFIDF.DOCNORM.NOSLOP", "DISMAX"};
     constexpr const char* groups =
         "ADDSCORES APPLY split(@t) AS x GROUPBY 1 @x REDUCE SUM 1 @__score REDUCE FIRST_VALUE 1 @b "
         "REDUCE STDDEV 1 @n REDUCE RANDOM_SAMPLE 2 @n 2";
@@ -185,7 +185,7 @@ TEST_F(SearchModel, RankingSkipsWhatCannotReachTheBest) {
                    {"search", "rare|often", "NOCONTENT", "LIMIT", "0", "2", "SCORER", scorer}, 100)
         .effort;
   };
-  EXPECT_LT(2 * effort("BM25STD"), effort("TFIDF"));  // which has no bounds
+  EXPECT_LT(2 * effort("BM25STD"), effort("TFIDF.NOSLOP"));  // which has no bounds
 }
 
 TEST_F(SearchModel, TheMemoryOfAnAggregationFollowsWhatItKeeps) {

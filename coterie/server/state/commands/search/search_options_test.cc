@@ -100,6 +100,34 @@ TEST_F(Search, EachScorer) {
     EXPECT_EQ(best(scorer), score) << scorer;
 }
 
+TEST_F(Search, NoScorerStandsInForAnother) {
+  const auto scored = [&](const std::string& query, const std::string& scorer) {
+    return run("ft.search i", {query, "NOCONTENT", "SCORER", scorer});
+  };
+  EXPECT_THAT(scored("dog", "BM25"), HasSubstr("use BM25STD"));
+  EXPECT_EQ(scored("barking", "TFIDF"), "*[:1 $b ]");
+  for (const char* query : {"dog barks", "bark*"}) {
+    EXPECT_THAT(scored(query, "TFIDF.DOCNORM"), HasSubstr("TFIDF.DOCNORM.NOSLOP")) << query;
+    EXPECT_EQ(scored(query, "TFIDF.DOCNORM.NOSLOP"), "*[:1 $b ]") << query;
+  }
+  EXPECT_THAT(run("ft.search i 北京 LANGUAGE chinese"), HasSubstr("give it to FT.CREATE"));
+}
+
+TEST_F(Search, LongTextsAreSortedWhole) {
+  run("ft.create h PREFIX 1 h SCHEMA u TEXT SORTABLE");
+  run("ft.create j ON JSON SCHEMA $.u AS u TAG");
+  int number = 0;
+  for (const std::string end : {"C", "a", "", "b"}) {
+    const std::string text = std::string(256, 'x') + end;
+    run("hset h" + std::to_string(++number), {"u", text});
+    run("json.set j" + std::to_string(number), {"$", R"({"u":[null,")" + text + R"("]})"});
+  }
+  EXPECT_EQ(run("ft.search h * NOCONTENT SORTBY u"), "*[:4 $h3 $h2 $h4 $h1 ]");
+  EXPECT_EQ(run("ft.search j * NOCONTENT SORTBY u DESC LIMIT 0 2"), "*[:4 $j4 $j2 ]");
+  EXPECT_THAT(run("ft.search h * NOCONTENT SORTBY u DESC WITHSORTKEYS LIMIT 0 1"),
+              HasSubstr("xc "));
+}
+
 TEST_F(Search, FiltersAndSortKeys) {
   EXPECT_EQ(run("ft.search i dog NOCONTENT FILTER n (1 +inf"), "*[:1 $b ]");
   EXPECT_EQ(run("ft.search i * NOCONTENT GEOFILTER g 10 50 1 km"), "*[:1 $a ]");
@@ -186,6 +214,36 @@ TEST_F(Search, TextAsPeopleWriteIt) {
     EXPECT_EQ(count("folded", query), "1") << query;
   for (const char* query : {"京北", "门東"}) EXPECT_EQ(count("folded", query), "0") << query;
   EXPECT_THAT(run("ft.search folded 北京 HIGHLIGHT"), HasSubstr("我爱<b>北京</b>天安门"));
+}
+
+TEST_F(Search, FoldingJoinsComposedAndDecomposedLetters) {
+  run("ft.create words FOLDACCENTS SCHEMA f TEXT");
+  run("ft.create signs FOLDACCENTS LANGUAGE japanese SCHEMA f TEXT");
+  for (const auto& [composed, apart] :
+       std::map<std::string, std::string>{{"МУЗЕ\u0419", "музеи\u0306"},
+                                          {"\u30c7ータ", "テ\u3099ータ"},
+                                          {"\ud55c", "\u1112\u1161\u11ab"},
+                                          {"\u1fb3", "α\u0345"},
+                                          {"\u0623\u064e", "\u0627\u064e\u0654"}}) {
+    run("hset x f", {composed}), run("hset y f", {apart}), run("hset z f テータ");
+    for (const std::string index : {"words ", "signs "}) {
+      for (const std::string& query : {composed, apart})
+        EXPECT_EQ(run("ft.search " + index + query + " NOCONTENT"), "*[:2 $x $y ]") << query;
+    }
+  }
+  reload();
+}
+
+TEST(SearchBelowLevel19, AnIndexKeepsItsFolding) {
+  LogDriver log;
+  log.feature_level = 18;
+  const SessionId session = log.open(1);
+  log.run(session, {"ft.create", "old", "FOLDACCENTS", "SCHEMA", "w", "TEXT"});
+  log.run(session, {"hset", "a", "w", "музей"});
+  EXPECT_THAT(log.run(session, {"ft.search", "old", "музей", "SCORER", "BM25"}), StartsWith("?"));
+  log.feature_level = 19;
+  log.run(session, {"hset", "b", "w", "музей"});
+  EXPECT_THAT(log.run(session, {"ft.search", "old", "музей"}), HasSubstr("total_results\r\n:2"));
 }
 
 TEST(SearchBelowLevel18, AnIndexKeepsItsRulesForWords) {

@@ -164,6 +164,8 @@ bool pay_for_scan(Execution& x, const HashValue& set, const ElementChoice& choic
   constexpr uint64_t bytes_of_any_result = 96;
   if (!x.may_use(std::min(choice.count, set.size()) * bytes_of_any_result)) return false;
   x.note_work(16 * set.size() * ElementScan::work_of_each(set, choice));
+  if (x.has(Feature::charged_work))  // for the vector that the others are compared with
+    x.note_work(2 * set.content_bytes() / std::max<uint64_t>(set.size(), 1));
   return true;
 }
 

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "coterie/server/state/search/document.h"
+#include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/row.h"
 
 namespace coterie::state::search {
@@ -17,10 +20,16 @@ struct Hit {
   double score = 0;
 };
 
+// Whether it may be only the beginning of a field's text.
+inline bool may_be_cut(const Datum& indexed) { return indexed.text.size() == limits::sorted_bytes; }
+
 class BestHits {
  public:
-  BestHits(uint64_t count_max, bool descending)
-      : count_max_(count_max), hits_(ByRank{descending}) {}
+  // Gives the whole of a rank that may be cut. Hits do not keep it, so that their size stays bounded.
+  using WholeRank = std::function<Datum(const Document&)>;
+
+  BestHits(uint64_t count_max, bool descending, WholeRank whole = {})
+      : count_max_(count_max), hits_(ByRank{descending, std::move(whole)}) {}
 
   // REQUIRES: count_max is not 0
   void offer(Datum rank, const Document& document, double score) {
@@ -46,10 +55,13 @@ class BestHits {
       return is_before(one.rank, one.document, other);
     }
     bool is_before(const Datum& rank, const Document& document, const Hit& other) const {
-      const int order = compare(rank, other.rank, descending);
+      int order = compare(rank, other.rank, descending);
+      if (order == 0 && whole && may_be_cut(rank))
+        order = compare(whole(document), whole(other.document), descending);
       return order != 0 ? order < 0 : document.key() < other.document.key();
     }
     bool descending;
+    WholeRank whole;
   };
 
   uint64_t count_max_;

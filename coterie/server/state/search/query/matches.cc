@@ -31,7 +31,8 @@ Matches::Matches(const SearchRequest& request, const Keyspace& keys, const Index
     : request_(request),
       postings_(index.postings),
       is_widening_(index.widening.added > 0),
-      counted_(keys, index, now_ms, values, needs_added_fields(request, index)) {}
+      counted_(keys, index, now_ms, values, needs_added_fields(request, index),
+               query_.has_words() || !query_.is_exact) {}
 
 uint64_t Matches::work_of_each() const {
   const Postings::Totals& totals = postings_.totals();
@@ -182,7 +183,12 @@ void Matches::offer(const Document& document, double score, int64_t& work, BestH
     if (const auto distance = matcher_.distance(to, document, worst.value_or(HUGE_VAL)))
       hits.offer(Datum::of(double{*distance}), document, score);
   } else if (request_.sorted_by) {
-    hits.offer(indexed_datum(request_, matcher_, *request_.sorted_by, document), document, score);
+    Datum rank = indexed_datum(request_, matcher_, *request_.sorted_by, document);
+    if (query_.is_exact && may_be_cut(rank)) {  // a tie reads both values
+      const int64_t reading = 16 + document.length() / 8;
+      work -= reading, correction_ += reading;
+    }
+    hits.offer(std::move(rank), document, score);
   } else if (!request_.from_key || document.key() > *request_.from_key) {
     hits.offer(request_.ranks_by_score() ? Datum::of(score) : Datum(), document, score);
   }

@@ -40,7 +40,7 @@ class QueryParser {
       required_.insert(required_.begin(), std::move(query_.condition));
       query_.condition = {all_of, std::move(required_)};
     }
-    query_.is_strict = options_.is_strict;
+    query_.is_strict = options_.is_strict, query_.is_exact = options_.is_exact;
     return std::move(query_);
   }
 
@@ -364,15 +364,21 @@ class QueryParser {
       std::erase_if(fields,
                     [&](uint16_t one) { return schema_.fields[one].type != FieldType::text; });
     for (const uint16_t field : fields) require(field, FieldType::text);
-    if (in_field_ && has_wide_prefixes())
+    if (in_field_ && (has_wide_prefixes() || options_.is_exact))
       std::erase_if(fields, [&](uint16_t one) { return std::ranges::count(*texts_, one) == 0; });
     const bool was_in_field = std::exchange(in_field_, true);
     const auto outer =
         std::exchange(texts_, std::make_shared<const std::vector<uint16_t>>(std::move(fields)));
-    Condition inner = has_wide_prefixes() ? alternatives() : operand();
+    Condition inner = has_wide_prefixes() ? after_wide_field() : operand();
     in_field_ = was_in_field;
     texts_ = outer;
     return inner;
+  }
+  // The field also covers the words that follow its first, whatever their form.
+  Condition after_wide_field() {
+    constexpr std::string_view others = "@(-~\"";
+    const bool is_word = has_operand() && others.find(in_.rest[0]) == others.npos;
+    return options_.is_exact && is_word ? sequence_up_to(others) : alternatives();
   }
   Condition if_indexed(uint16_t field, Condition condition) const {
     return schema_.fields[field].is_indexed ? std::move(condition) : Condition{any_of};
@@ -418,6 +424,8 @@ class QueryParser {
         if (!is_blank(in_.rest[at]))
           end = std::min((at += in_.rest[at] == '\\' ? 1u : 0u) + 1, in_.rest.size());
       }
+      if (options_.is_exact && end > 2 && in_.rest[0] == '%' && in_.rest[end - 1] == '%')
+        return in_.refuse("a tag cannot be fuzzy: use *, or a backslash before %"), Condition();
       text = unescaped_tag(std::exchange(in_.rest, in_.rest.substr(end)).substr(0, end));
       if (text.empty() && !star_before) in_.refuse("expected a tag");
     }

@@ -43,6 +43,18 @@ bool Query::uses_field_from(size_t first) const {
   return uses(uses, condition) || std::ranges::any_of(vectors, is_late, &Nearness::field);
 }
 
+// A word may be followed by its stem, and by the word that equals that stem.
+bool Query::has_several_words() const {
+  size_t words = 0;
+  for (size_t i = 0; i < patterns.size(); ++i) {
+    const bool is_stem =
+        i > 0 && patterns[i - 1].space == Space::stem && patterns[i - 1].text == patterns[i].text;
+    if (patterns[i].space == Space::word && !is_stem)
+      words += patterns[i].form == Pattern::Form::exact ? 1u : 2u;
+  }
+  return words > 1;
+}
+
 bool Query::has_words() const {
   return std::ranges::any_of(patterns, [](const Pattern& one) { return one.space != Space::tag; });
 }

@@ -82,12 +82,14 @@ struct Query {
     uint64_t dialect = 1;
     bool is_verbatim = false;
     bool is_strict = true;  // Feature::strict_queries
+    bool is_exact = true;   // Feature::exact_search
   };
   // Any text will do. An error names the offset.
   static Result<Query> parse(std::string_view text, const Schema& schema, const Options& options);
 
   const Nearness* distance_named(std::string_view name) const;  // nullptr: there is none
   bool has_words() const;
+  bool has_several_words() const;  // which a wildcard may stand for too
   bool uses_field_from(size_t first) const;
 
   Condition condition;
@@ -95,7 +97,7 @@ struct Query {
   std::vector<Nearness> vectors;
   std::optional<uint64_t> nearest;  // KNN, for the last of `vectors`
   size_t parts = 0;
-  bool is_strict = true;
+  bool is_strict = true, is_exact = true;
 };
 
 }  // namespace coterie::state::search

@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/hybrid_options.h"
+#include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state::search {
 
@@ -24,6 +25,7 @@ class RequestParser {
         in_(args),
         steps_(in_, request.steps, rules.is_strict, request.kind != Kind::search) {
     options_.is_strict = rules.is_strict;
+    options_.is_exact = rules.is_exact;
     options_.dialect = request.kind == Kind::hybrid ? 2 : rules.dialect;
     request.timeout_ms = rules.timeout_ms;
   }
@@ -64,7 +66,10 @@ class RequestParser {
     } else if (in_.option("SCORER")) {
       scorer_ = in_.word("SCORER");
     } else if (in_.option("LANGUAGE")) {  // the rules are those of the index
-      in_.choice("LANGUAGE", Words(languages).first(options_.is_strict ? std::size(languages) : 1));
+      const size_t known = options_.is_strict ? std::size(languages) : 1;
+      if (in_.choice("LANGUAGE", Words(languages).first(known)) > 0 && options_.is_exact &&
+          !schema_.rules.splits_ideographs)
+        in_.refuse("ERR the index does not have this LANGUAGE: give it to FT.CREATE");
     } else if (in_.option("TIMEOUT")) {
       request_.timeout_ms = std::min<uint64_t>(in_.number("TIMEOUT", 0, INT64_MAX), UINT32_MAX);
     } else if (in_.option("PARAMS")) {
@@ -178,11 +183,26 @@ class RequestParser {
     constexpr std::string_view scorers[] = {"BM25STD",      "BM25",    "BM25STD.TANH",
                                             "BM25STD.NORM", "TFIDF",   "TFIDF.DOCNORM",
                                             "DISMAX",       "DOCSCORE"};
+    constexpr std::string_view without_distance = ".NOSLOP";
+    const size_t name_bytes = scorer_.size() - std::min(scorer_.size(), without_distance.size());
+    const bool ignores_distance =
+        options_.is_exact && same_word(scorer_.substr(name_bytes), without_distance);
+    if (ignores_distance) scorer_ = scorer_.substr(0, name_bytes);
     Arguments scorer(Words(&scorer_, 1));
     const size_t chosen =
         scorer.choice("SCORER", Words(scorers).first(options_.is_strict ? std::size(scorers) : 2));
     in_.check(scorer.outcome());
     request_.scoring = static_cast<Scoring>(std::max<size_t>(chosen, 1) - 1);
+    if (options_.is_exact && chosen == 1)
+      in_.refuse("ERR the scorer BM25 has an outdated formula, and is not supported: use BM25STD");
+    const bool is_tfidf =
+        request_.scoring == Scoring::tfidf || request_.scoring == Scoring::tfidf_over_length;
+    if (options_.is_exact && is_tfidf && !ignores_distance && request_.query.has_several_words()) {
+      in_.refuse(fmt::format(
+          "ERR {0} divides by the distance between the words, which is not supported: use "
+          "BM25STD, or {0}{1} for scores without it",
+          scorers[chosen], without_distance));
+    }
     if (request_.scoring == Scoring::bm25_over_best && !request_.ranks_by_score())
       in_.refuse("ERR BM25STD.NORM needs results in the order of their scores: use BM25STD");
   }

@@ -59,6 +59,7 @@ struct SearchRequest {
   struct Rules {
     bool is_strict = true;  // Feature::strict_queries
     uint64_t dialect = 1, timeout_ms = 0;
+    bool is_exact = true;  // Feature::exact_search
   };
 
   // `args`: those after the name of the index.

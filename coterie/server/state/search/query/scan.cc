@@ -46,7 +46,7 @@ uint64_t Scan::estimate() {
   if (!matches_.look_up(work)) return much;
   stage_ = Stage::statistics;
   const uint64_t count = matches_.candidates();
-  if (count > 0 && request_.reads_values() && setting_.values != nullptr &&
+  if (count > 0 && (request_.reads_values() || whole_rank_) && setting_.values != nullptr &&
       !setting_.values->are_all_cached())
     return much;
   return matches_.work_of_matching() + (by_vector_ != nullptr ? by_vector_->estimate() : 0) +
@@ -56,9 +56,10 @@ uint64_t Scan::estimate() {
 Result<bool> Scan::advance(int64_t& work, bool may_wait) {
   if (setting_.index->build == Index::Build::failed)
     return refusal(failed_index_error(*request_.schema));
+  may_fail_alone_ = setting_.values != nullptr && (may_wait || setting_.values->has_no_peers);
   while (stage_ != Stage::done) {
     COTERIE_TRY(is_done, advance_stage(work, may_wait));
-    if (wanted_.are_beyond_repair())
+    if (lacks_value_ || wanted_.are_beyond_repair())
       return refusal("ERR the value of a result is damaged: run `coterie doctor`");
     if (!is_done) return false;
     const bool only_counts = stage_ == Stage::statistics && request_.needs_statistics() &&
@@ -104,6 +105,24 @@ const Value& Scan::value_of(const Hit& hit) const {
   return setting_.keys.find(0, KeyPlace(hit.document.key()), INT64_MIN)->value;
 }
 
+BestHits::WholeRank Scan::whole_rank() {
+  const std::optional<Source>& by = request_.sorted_by;
+  if (!request_.query.is_exact || !by || !by->reads_field() ||
+      request_.schema->fields[by->number].type > FieldType::text)
+    return {};
+  return [this](const Document& document) {
+    const Value& value = setting_.keys.find(0, KeyPlace(document.key()), INT64_MIN)->value;
+    WantedValues wanted;
+    if (may_fail_alone_) want_content(value, 0, 0, wanted);
+    if (lacks_value_ || !wanted.try_load()) return lacks_value_ = true, Datum();
+    const auto field = static_cast<uint16_t>(request_.sorted_by->number);
+    Datum whole =
+        Datum::of(Document::whole_sorted_text(*request_.schema, field, value, setting_.now_ms));
+    if (setting_.values != nullptr) setting_.values->trim();
+    return whole;
+  };
+}
+
 // Those of the next hits. True: they are there.
 bool Scan::fetch_values() {
   constexpr size_t values_max = 128;
@@ -128,6 +147,9 @@ std::optional<Row> Scan::take_row(int64_t& work, bool may_wait, bool is_shown) {
   if (is_shown)
     load_cells(request_, matches_.matcher(), hit.document, value, setting_.now_ms,
                setting_.bytes_max, row);
+  if (Datum& sorted = request_.sorts_again() ? row.sorted : row.rank;
+      whole_rank_ && may_be_cut(sorted))
+    sorted = whole_rank_(hit.document);
   if (setting_.values != nullptr) setting_.values->trim();
   work -= work_of_any_row + static_cast<int64_t>(row.bytes()) / loaded_bytes_a_unit;
   best_.remove_first();

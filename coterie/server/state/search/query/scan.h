@@ -65,16 +65,18 @@ class Scan {
   std::optional<Row> take_row(int64_t& work, bool may_wait, bool is_shown);
   const Value& value_of(const Hit& hit) const;
   bool fetch_values();
+  BestHits::WholeRank whole_rank();
 
   const SearchRequest& request_;
   const Setting setting_;
   Matches matches_{request_, setting_.keys, *setting_.index, setting_.now_ms,
                    setting_.values.get()};
   Stage stage_ = Stage::terms;
-  BestHits best_{hits_max(), request_.is_rank_descending()};
+  const BestHits::WholeRank whole_rank_ = whole_rank();  // of the text that is sorted by
+  BestHits best_{hits_max(), request_.is_rank_descending(), whole_rank_};
   std::optional<LeadingSteps> leading_;
   std::unique_ptr<Scan> by_vector_;  // the other side of FT.HYBRID
-  bool has_all_matches_ = false;
+  bool has_all_matches_ = false, may_fail_alone_ = false, lacks_value_ = false;
   WantedValues wanted_;
   uint64_t bytes_ = 0;
   Findings findings_;

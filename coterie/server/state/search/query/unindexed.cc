@@ -13,7 +13,9 @@ uint64_t Unindexed::count_most() const {
 
 Document Unindexed::document_of(const Record& record, int64_t& work) const {
   constexpr int64_t work_of_any_key = 8, bytes_for_each_step = 16;
-  Document present = Document::of(*index_.schema, record.key(), record.value, now_ms_);
+  Document present =
+      with_words_ ? Document::of(*index_.schema, record.key(), record.value, now_ms_)
+                  : Document::without_words(*index_.schema, record.key(), record.value, now_ms_);
   if (values_ != nullptr) values_->trim();
   work -=
       work_of_any_key + static_cast<int64_t>(Keyspace::record_bytes(record)) / bytes_for_each_step;

@@ -19,12 +19,13 @@ class Unindexed {
 
   // The references outlive it, and do not change. `values` may be nullptr.
   Unindexed(const Keyspace& keys, const Index& index, int64_t now_ms, StoredValues* values,
-            bool with_added_fields)
+            bool with_added_fields, bool with_words = true)
       : keys_(keys),
         index_(index),
         now_ms_(now_ms),
         values_(values),
-        widens_(with_added_fields && index.widening.added > 0) {}
+        widens_(with_added_fields && index.widening.added > 0),
+        with_words_(with_words) {}
 
   uint64_t count_most() const;
   // Visits each key once, and takes what that costs from `work`. True: it is done.
@@ -42,7 +43,7 @@ class Unindexed {
   const Index& index_;
   int64_t now_ms_;
   StoredValues* values_;
-  bool widens_;
+  bool widens_, with_words_;
   size_t list_ = 0;  // of deadlines
   int64_t next_ms_ = INT64_MIN;
   std::string next_key_;
