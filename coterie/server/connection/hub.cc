@@ -67,6 +67,7 @@ std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& hos
 void Hub::turn(Now now) {
   set_time(now);
   follow_cluster_size();
+  pubsub().stop_awaiting_replies();
   measurements().response_times.end_input(now.monotonic);
   if (traffic().sample_if_due(now.monotonic)) {
     close_idle(*this);
@@ -122,6 +123,7 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, node::Response>> replies)
     scheduler().check_load();
   }
   end_answers();
+  pubsub().stop_awaiting_replies();
 }
 
 void Hub::on_published(const Payload& channel, const Payload& message) {
@@ -132,6 +134,21 @@ void Hub::on_published(const Payload& channel, const Payload& message) {
 void Hub::on_shard_published(const Payload& channel, const Payload& message) {
   logins().follow_users();
   pubsub().deliver(channel.view(), message.view(), Audience::shard);
+}
+
+// As in Redis, the end of its connection is how a listener learns that it has missed something.
+void Hub::on_gap(node::Gap gap) {
+  size_t closed = 0;
+  for (const auto& [id, client] : clients().all()) {
+    const bool subscribes =
+        gap == node::Gap::commands_and_messages && client->subscriptions().any();
+    if (client->closed() || !(subscribes || client->info().monitor)) continue;
+    failovers().close(*client);
+    ++closed;
+  }
+  if (closed == 0) return;
+  warn("subscribers or monitors closed, because this node may have missed something for them: " +
+       std::to_string(closed));
 }
 
 void Hub::on_key_accesses() {

@@ -50,6 +50,7 @@ class Hub final : public node::ClientSink, public Services {
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_replies(std::span<std::pair<node::Ticket, node::Response>> replies) override;
   void on_published(const Payload& channel, const Payload& message) override;
+  void on_gap(node::Gap gap) override;
   state::Activity* key_activity() override { return &activity(); }
   state::LongScripts* long_scripts() override { return &scheduler().long_scripts(); }
   void on_key_accesses() override;

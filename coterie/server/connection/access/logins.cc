@@ -226,10 +226,11 @@ void Logins::follow(Client& client) {
   info.account = std::move(account);
 }
 
-// A client that only asks gets the replies that it is owed, such as that of its own ACL DELUSER.
+// A client gets the replies that it is owed, such as that of its own ACL DELUSER, and nothing else.
 void Logins::revoke(Client& client) {
   log_out(client);
-  if (listens(client) || client.pipeline().blocked()) return failovers_.close(client);
+  if (client.pipeline().blocked() || (listens(client) && !client.pipeline().waiting()))
+    return failovers_.close(client);
   client.close_when_sent();
 }
 

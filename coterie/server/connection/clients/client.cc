@@ -65,8 +65,14 @@ void Client::push(const Reply& message) {
 }
 
 void Client::deliver(const Payload& message) {
-  if (closed_) return;
+  if (closed_ || (ending_ && !info_.authenticated)) return;  // its login was revoked
   outbox_.push_bytes(message);
+  check_output();
+  host_.touch();
+}
+
+void Client::stop_awaiting_reply() {
+  outbox_.stop_awaiting_reply();
   check_output();
   host_.touch();
 }

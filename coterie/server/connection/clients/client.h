@@ -60,6 +60,9 @@ class Client : public PipelineOwner {
   void deliver(const Payload& message);
   void on_answer(uint64_t sequence, Reply reply);
   void end_answers();  // after Pipeline::take_answer
+  // As deliver(), but behind the next reply, or at stop_awaiting_reply().
+  void deliver_behind_reply(const Payload& message) { outbox_.push_behind_reply(message); }
+  void stop_awaiting_reply();
   // See Outbox. REQUIRES: no command is under way
   void withhold_output(uint64_t until) { outbox_.withhold_until(until); }
   bool release_output(uint64_t up_to);  // true: nothing is withheld any more

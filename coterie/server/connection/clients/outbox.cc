@@ -8,6 +8,18 @@ void Outbox::withhold(Payload bytes) {
   withheld_.emplace_back(withheld_until_, std::move(bytes));
 }
 
+void Outbox::push_behind_reply(const Payload& bytes) {
+  withheld_bytes_ += bytes.size();
+  behind_reply_.push_back(bytes);
+}
+
+void Outbox::stop_awaiting_reply() {
+  for (const Payload& bytes : std::exchange(behind_reply_, {})) {
+    withheld_bytes_ -= bytes.size();
+    push_bytes(bytes);
+  }
+}
+
 void Outbox::release(uint64_t up_to) {
   auto next = withheld_.begin();
   for (; next != withheld_.end() && next->first <= up_to; ++next) {
@@ -23,6 +35,7 @@ void Outbox::release(uint64_t up_to) {
 void Outbox::clear() {
   output_.clear();
   withheld_.clear();
+  behind_reply_.clear();
   withheld_bytes_ = 0;
 }
 

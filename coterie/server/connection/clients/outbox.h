@@ -12,14 +12,23 @@ namespace coterie::server {
 
 class Outbox {
  public:
-  void add(const Reply& reply, resp::Protocol protocol) { output_.add(reply, protocol); }
+  void add(const Reply& reply, resp::Protocol protocol) {
+    output_.add(reply, protocol);
+    if (!behind_reply_.empty()) [[unlikely]]
+      stop_awaiting_reply();
+  }
   // These two go behind what is withheld. `bytes` are already in the client's protocol.
   void push(const Reply& message, resp::Protocol protocol) {
     withholds() ? withhold(resp::convert(message, protocol)) : add(message, protocol);
   }
   void push_bytes(const Payload& bytes) {
+    if (awaits_reply()) return push_behind_reply(bytes);
     withholds() ? withhold(bytes) : output_.add_bytes(bytes);
   }
+  // These bytes, and all that are pushed after them, wait for the next add() or stop_awaiting_reply().
+  void push_behind_reply(const Payload& bytes);
+  bool awaits_reply() const { return !behind_reply_.empty(); }
+  void stop_awaiting_reply();
 
   // What is pushed from now on waits until release() is called with this number or a higher one.
   // The numbers rise.
@@ -40,7 +49,8 @@ class Outbox {
 
   Output output_;
   std::vector<std::pair<uint64_t, Payload>> withheld_;  // each with the number that it waits for
-  size_t withheld_bytes_ = 0;
+  std::vector<Payload> behind_reply_;
+  size_t withheld_bytes_ = 0;    // of both
   uint64_t withheld_until_ = 0;  // 0: nothing is withheld
 };
 

@@ -104,6 +104,7 @@ class ReplyQueue {
     at(sequence).guess = guess;
   }
   // Valid until the next push or pop. REQUIRES: the element is still in the queue
+  const PendingReply& front() const { return queue_[front_]; }
   PendingReply& at(uint64_t sequence) {
     return queue_[front_ + static_cast<size_t>(sequence - first_)];
   }

@@ -109,6 +109,26 @@ void PubSub::deliver_sentinel_event(std::string_view channel, std::string_view m
     deliver(channel, message, Audience::without_wildcard, youngest);
 }
 
+// A node has the messages of an entry before its replies, but Redis answers the publisher first.
+void PubSub::hand_to(Client& client, const Payload& message) {
+  if (client.closed() || !client.info().authenticated) return;
+  const ReplyQueue& replies = client.pipeline().replies();
+  const state::CommandDefinition* next = replies.empty() ? nullptr : replies.front().timed;
+  if (next == nullptr || client.outbox().awaits_reply() ||
+      !(next->reach == state::Reach::script || next->has(state::flag_runs_transaction) ||
+        next->has(state::flag_pubsub)))
+    return client.deliver(message);
+  client.deliver_behind_reply(message);
+  awaiting_replies_.push_back(client.info().id);
+  context_.want_turn();
+}
+
+void PubSub::stop_awaiting_replies() {
+  for (const ClientId id : std::exchange(awaiting_replies_, {})) {
+    if (Client* client = clients_.find(id)) client->stop_awaiting_reply();
+  }
+}
+
 void PubSub::deliver(std::string_view channel, std::string_view message, Audience audience,
                      ClientId youngest) {
   const bool shard = audience == Audience::shard;
@@ -122,7 +142,7 @@ void PubSub::deliver(std::string_view channel, std::string_view message, Audienc
         const auto key = notified_key(channel, message);
         if (key && !may_hear_of(client->info(), *key)) continue;
       }
-      client->deliver(form.in(client->info().protocol));
+      hand_to(*client, form.in(client->info().protocol));
       ++counters_.messages_delivered;
     }
   };

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "coterie/server/connection/pubsub/subscription_reports.h"
 #include "coterie/server/connection/pubsub/subscriptions.h"
@@ -38,8 +39,12 @@ class PubSub {
                ClientId youngest = UINT64_MAX);
   void deliver_sentinel_event(std::string_view channel, std::string_view message,
                               ClientId youngest);
+  // A message waits behind the reply of a command that may have published it, but only until this is
+  // called: after the replies of a turn, and in the next turn if there were none.
+  void stop_awaiting_replies();
 
  private:
+  void hand_to(Client& client, const Payload& message);
   std::string no_room_error(Subscription kind, std::string_view name) const;
   void remove_all(Client& client, Client* waiting);
 
@@ -48,6 +53,7 @@ class PubSub {
   Counters& counters_;
   Subscriptions& subscriptions_;
   SubscriptionReports& subscription_reports_;
+  std::vector<ClientId> awaiting_replies_;
 };
 
 }  // namespace coterie::server

@@ -85,16 +85,18 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
   options.raft.seed = io_.entropy();
   options.activity = sink_.key_activity();
   options.long_scripts = sink_.long_scripts();
-  replica_ = Replica::start(io_, log_, std::move(recovery), std::move(snapshot), record, options,
-                            {.published =
-                                 [this](const Payload& channel, const Payload& message) {
-                                   publish({channel, message});
-                                 },
-                             .shard_published =
-                                 [this](const Payload& channel, const Payload& message) {
-                                   publish({channel, message, true});
-                                 }},
-                            tiering_);
+  replica_ =
+      Replica::start(io_, log_, std::move(recovery), std::move(snapshot), record, options,
+                     {.published =
+                          [this](const Payload& channel, const Payload& message) {
+                            publish({channel, message});
+                          },
+                      .shard_published =
+                          [this](const Payload& channel, const Payload& message) {
+                            publish({channel, message, true});
+                          },
+                      .skipped_entries = [this] { sink_.on_gap(Gap::commands_and_messages); }},
+                     tiering_);
   replica_->observe_by(sink_.observer());
   replica_->set_replicas_of_node(replicas_of_node_);
   replica_->set_parameters(parameters_);

@@ -44,6 +44,9 @@ class Tickets {
   Ticket next_ = 1;
 };
 
+// What a node will never learn of, and so cannot pass on to its clients.
+enum class Gap : uint8_t { commands, commands_and_messages };
+
 class ClientSink {
  public:
   virtual ~ClientSink() = default;
@@ -62,6 +65,8 @@ class ClientSink {
   virtual state::Observer* observer() { return nullptr; }
   // A message published anywhere in the cluster, at its place in the log.
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
+  // Before anything that follows the gap. Nothing need have been in it.
+  virtual void on_gap(Gap /*gap*/) {}
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
   virtual state::Activity* key_activity() { return nullptr; }
   // Where the node notes long scripts; it outlives the node. nullptr: nobody can kill them.

@@ -384,6 +384,7 @@ void Replica::on_state_replaced() {
   proposer_.set_aside().clear();
   key_reports_.follow(core_.state);
   refuse_skipped_reads();
+  if (callbacks_.skipped_entries) callbacks_.skipped_entries();
   session_.reconcile(core_.state, core_.io.now());
 }
 

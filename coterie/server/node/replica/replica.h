@@ -35,6 +35,7 @@ class Replica {
   struct Callbacks {
     std::function<void(const Payload& channel, const Payload& message)> published;
     std::function<void(const Payload& channel, const Payload& message)> shard_published = {};
+    std::function<void()> skipped_entries = {};  // a snapshot has taken their place
   };
 
   // `recovery` is what log.open() gave, and `snapshot` what its snapshot holds, if it has one; the

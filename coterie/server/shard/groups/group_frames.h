@@ -146,6 +146,9 @@ struct KeptReply {
 struct Attached {
   std::optional<uint64_t> last_applied = {};  // none: the session is closed
   Index applied = {};
+  bool lacks_messages = false;  // there may be some after Attach::told that were not repeated
+
+  static constexpr size_t wire_fields_min = 2;
 };
 struct Advanced {
   SessionId session = {};
@@ -160,12 +163,13 @@ struct GapRefused {
   uint64_t pass = 0;
   uint64_t expected = 0;
 };
-// What one entry has to say to the clients of all nodes.
+// What one entry has to say to the clients of all nodes. Without messages: the link has all up to here.
 struct Notices {
   Index index = {};  // 0: reads have caused them
   std::vector<state::Published> published = {};
   std::vector<state::MessageMark> follows = {};  // see message_order.h
-  uint64_t users = 0;  // the version of the group's catalog, if that has users
+  uint64_t users = 0;    // the version of the group's catalog, if that has users
+  bool is_last = false;  // the group owns no slots, and so may end without a further word
 
   static constexpr size_t wire_fields_min = 3;
 };

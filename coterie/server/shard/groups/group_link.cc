@@ -352,6 +352,11 @@ void GroupLink::on_attached(const Attached& attached, Now now) {
     const auto found = kept_.find(number);
     return found == kept_.end() ? std::nullopt : std::optional(found->second);
   };
+  if (attached.lacks_messages) {
+    clients_.on_gap(node::Gap::commands_and_messages);
+  } else if (!kept_.empty()) {  // their traces went with the last stream
+    clients_.on_gap(node::Gap::commands);
+  }
   session_.reconcile(attached.last_applied, kept, now);
   kept_.clear();
   session_.send_again();
@@ -400,6 +405,8 @@ void GroupLink::tell_clients(Executed&& executed) {
 
 void GroupLink::tell_clients(const Notices& notices, Instant now) {
   told_ = std::max(told_, notices.index);
+  has_last_notices_ = notices.is_last;
+  if (notices.published.empty()) return;
   if (options_.messages == nullptr) return deliver_notices(clients_, notices);
   options_.messages->receive(options_.group, notices, now);
 }

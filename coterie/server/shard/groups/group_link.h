@@ -117,6 +117,8 @@ class GroupLink {
   void note_reached(Index applied) {
     reached_ = std::max(reached_, applied);
   }  // by this node's replica
+  // Whether the group could end now without this node having missed a message.
+  bool has_last_notices() const { return has_last_notices_; }
   // Requests that wait in the state do not count.
   bool idle() const { return session_.pending_bytes() == 0 && reads_.empty(); }
   // Idle, and the session has no request of its own either, such as one that accepts an offer.
@@ -183,6 +185,7 @@ class GroupLink {
   bool was_reachable_ = false;
   std::map<uint64_t, Reply> kept_;  // until it is attached
   Index told_;                      // see Attach
+  bool has_last_notices_ = false;
 
   std::deque<OwnReplies> own_replies_;  // they wait for what only the stream brings
   Index own_replies_taken_;

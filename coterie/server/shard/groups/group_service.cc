@@ -172,6 +172,7 @@ void GroupService::attach_link(Stream& stream, const Attach& attach) {
     if (attach.told && notices.index > attach.told) add_event(stream, notices);
   }
   Attached attached{.applied = state().applied()};
+  attached.lacks_messages = attach.told < history_after_ || (!attach.told && !history_.empty());
   if (const auto view = state().session(attach.session)) {
     attached.last_applied = view->last_applied;
     stream.told = {attach.session, view->last_applied, false};
@@ -298,6 +299,7 @@ void GroupService::publish(Notices notices) {
   history_.push_back(std::move(notices));
   while (history_bytes_ > history_bytes_max) {
     history_bytes_ -= bytes_of_notices(history_.front());
+    history_after_ = std::max(history_after_, history_.front().index);
     history_.pop_front();
   }
 }
@@ -368,6 +370,8 @@ void GroupService::report_executed() {
 
 void GroupService::applied(const state::State& state, const state::ApplyEffects& effects) {
   report_executed();
+  if (std::exchange(last_applied_, state.applied()).next() != state.applied())
+    history_after_ = Index(state.applied().value - 1);  // a snapshot came before
   if (auto own = own_replies_.applied(state, effects); own && !term_)
     transport_.hand_over(id_, group_.cluster(), *std::move(own));
   if (!effects.published.empty()) {
@@ -428,6 +432,17 @@ void GroupService::tell_counts(Stream& stream, Instant now) {
                              .evicted = std::exchange(stream.evicted, 0)});
 }
 
+// A new leader may have begun with a snapshot. A link that is known to be past it has missed nothing.
+void GroupService::tell_silence(Stream& stream, Instant now) {
+  if (!stream.replica || stream.noticed == state().applied()) return;
+  const auto& shard = state().data().shard;
+  const bool is_last = shard == nullptr || shard->owned.none();
+  if (!is_last && now < stream.notice_at) return;
+  stream.notice_at = now + status_interval;
+  stream.noticed = state().applied();
+  add_event(stream, Notices{.index = stream.noticed, .is_last = is_last});
+}
+
 // Events are encoded only when there is room, so that those that wait share their bytes with the state.
 void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
   while (!stream.events.empty() && stream.end.has_room()) {
@@ -468,6 +483,7 @@ bool GroupService::flush(Instant now) {
       continue;
     }
     tell_counts(stream, now);
+    tell_silence(stream, now);
     send_events(node, stream, now);
     more |= regulate_reads(node, stream);
   }

@@ -82,6 +82,8 @@ class GroupService final : public node::RemoteSessions {
     uint64_t evicted = 0;
     Instant tell_counts_at = {INT64_MIN};
     Interests interests = {};
+    Index noticed = {};  // of its last Notices
+    Instant notice_at = {INT64_MIN};
     bool reads_pause = false;
     std::vector<RemoteRead> paused_reads = {};
   };
@@ -107,6 +109,7 @@ class GroupService final : public node::RemoteSessions {
   static void add_event(Stream& stream, LinkEvent event);
   bool tell_progress(Stream& stream);
   static void tell_counts(Stream& stream, Instant now);
+  void tell_silence(Stream& stream, Instant now);
   void send_events(NodeId node, Stream& stream, Instant now);
 
   Transport& transport_;
@@ -131,6 +134,8 @@ class GroupService final : public node::RemoteSessions {
   std::vector<std::string_view> args_;
   std::deque<Notices> history_;
   uint64_t history_bytes_ = 0;
+  Index history_after_;  // it has all messages of later entries
+  Index last_applied_;
   Instant announce_at_ = Instant::never();
   node::FreeSpace told_space_;
 };

@@ -43,7 +43,8 @@ void MessageOrder::receive(GroupId from, const Notices& notices, Instant now) {
   held_bytes_ += bytes;
 }
 
-void MessageOrder::forget(GroupId group) {
+void MessageOrder::forget(GroupId group, bool has_all) {
+  if (!has_all) clients_.on_gap(node::Gap::commands_and_messages);
   advance(group, Index(UINT64_MAX));
   sources_[group].arrival = 0;
 }
@@ -67,6 +68,7 @@ void MessageOrder::turn(Instant now) {
     const Held first = std::move(next->front());
     next->pop_front();
     held_bytes_ -= first.bytes;
+    if (waits) clients_.on_gap(node::Gap::commands_and_messages);
     if (knows_users_of(first.notices)) deliver_notices(clients_, first.notices);
   }
 }

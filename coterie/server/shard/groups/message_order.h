@@ -8,7 +8,7 @@
 // A message waits only for so long, because the group that it waits for may be down.
 //
 // It also waits until this node knows the users as its group did, since a subscriber may have lost its
-// permission. If that takes too long, it is dropped.
+// permission. If that takes too long, it is dropped. Either is a gap (node::ClientSink::on_gap).
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,8 @@ class MessageOrder {
   // No more messages up to this index will come from the group.
   void advance(GroupId group, Index index) { sources_[group].received = index; }
   void know_users(uint64_t catalog) { users_ = catalog; }
-  void forget(GroupId group);  // it has left the map, or has gone back in time
+  // It has left the map, or has gone back in time. `has_all`: no message of it can be missing here.
+  void forget(GroupId group, bool has_all);
   bool holds_any() const { return held_bytes_ > 0; }
   void turn(Instant now);  // delivers what need not wait any longer
 

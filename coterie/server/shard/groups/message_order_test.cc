@@ -13,6 +13,7 @@ struct MessageLog : node::ClientSink {
   void on_published(const Payload& /*channel*/, const Payload& message) override {
     text += message.view();
   }
+  void on_gap(node::Gap /*gap*/) override { text += "|"; }
 
   std::string text;
 };
@@ -34,8 +35,21 @@ TEST(MessageOrder, AMessageWaitsUntilTheNodeKnowsTheUsers) {
   order.turn(start + seconds(5));
   EXPECT_EQ(delivered.text, "ab");
   order.turn(start + seconds(60));
-  EXPECT_EQ(delivered.text, "ab");
+  EXPECT_EQ(delivered.text, "ab|");
   EXPECT_FALSE(order.holds_any());
+}
+
+TEST(MessageOrder, AGapComesBeforeAMessageThatHasWaitedInVain) {
+  MessageLog delivered;
+  MessageOrder order(delivered, seconds(1));
+  const Instant start{0};
+  order.advance(GroupId(3), Index(6));
+  order.receive(GroupId(2), {Index(1), {{{}, Payload::copy_of("a")}}, {{GroupId(3), Index(7)}}},
+                start);
+  order.turn(start);
+  EXPECT_EQ(delivered.text, "");
+  order.turn(start + seconds(1));
+  EXPECT_EQ(delivered.text, "|a");
 }
 
 }  // namespace

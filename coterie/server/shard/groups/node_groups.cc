@@ -91,6 +91,7 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
   if (map_) reconciler_.note_forgotten_groups(*map_, *map);
   in_doubt_ = groups_in_doubt(*map);
   for (const state::GroupRecord& record : map->groups) drop_outdated_link(record);
+  const GroupId known = map_ ? map_->last_group : state::control_group;
   replaced_maps_.push_back(std::exchange(map_, std::move(map)));
   for (const state::GroupRecord& record : map_->groups) {
     if (record.id != state::control_group) link_to(record.id).follow(record);
@@ -104,7 +105,7 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     messages_.receive(state::control_group, {entry, {one}, follows}, world_.now().monotonic);
   });
   for (GroupId group(2); group <= map_->last_group; group = group.next()) {
-    if (has_left(group) && find_link(group) == nullptr) messages_.forget(group);
+    if (has_left(group) && find_link(group) == nullptr) messages_.forget(group, group <= known);
   }
   tend_at_ = Instant{INT64_MIN};
   world_.want_turn();
@@ -135,7 +136,7 @@ void NodeGroups::drop_outdated_link(const state::GroupRecord& record) {
   link->take_answers(answers_);
   abandon_calls(record.id);
   links_.erase(record.id);
-  messages_.forget(record.id);
+  messages_.forget(record.id, false);
   run_ = 0;
 }
 
@@ -537,7 +538,7 @@ void NodeGroups::tend(Instant now) {
     const auto& [group, link] = *links_.nth(i);
     if (link->leader(now) || !has_left(group) || !link->idle()) continue;
     abandon_calls(group);
-    messages_.forget(group);
+    messages_.forget(group, link->has_last_notices());
     links_.erase(links_.nth(i));
   }
 }

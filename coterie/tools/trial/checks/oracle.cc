@@ -190,8 +190,7 @@ void Oracle::look(const raft::Raft& machine, const state::State& state) {
     progress = {machine.incarnation(), {}, {}};
   if (broken_ || state.applied() == progress.applied) return;
   if (machine.snapshot().index > progress.applied)
-    ever_skipped_.push_back(
-        progress.skipped.emplace_back(progress.applied, machine.snapshot().index));
+    progress.skipped.emplace_back(progress.applied, machine.snapshot().index);
   progress.applied = state.applied();
   if (leads_to(state)) return;
   fail(fmt::format("node {} holds another state at index {} than the committed entries lead to",
@@ -538,11 +537,6 @@ bool Oracle::changed(const workload::model::Key& key, Position after, Position u
 
 std::span<const Oracle::Published> Oracle::published_after(Index index) const {
   return {std::ranges::upper_bound(published_, index, {}, &Published::index), published_.end()};
-}
-
-bool Oracle::skipped_by_any(Index index) const {
-  return std::ranges::any_of(
-      ever_skipped_, [&](auto range) { return range.first < index && index <= range.second; });
 }
 
 bool Oracle::skipped(NodeId node, Index index) const {

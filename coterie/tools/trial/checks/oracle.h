@@ -132,7 +132,6 @@ class Oracle {
   std::span<const Published> published_after(Index index) const;
   // Whether the node has passed over the entry, by installing a snapshot.
   bool skipped(NodeId node, Index index) const;
-  bool skipped_by_any(Index index) const;
   const std::vector<Oracle*>& of_all_groups() const { return shared_.oracles_; }
 
   uint64_t answers_checked = 0;
@@ -182,7 +181,6 @@ class Oracle {
   std::vector<uint64_t> digests_;  // likewise
   std::map<JudgedState::Request, Unanswered> unanswered_;
   std::vector<Published> published_;
-  std::vector<std::pair<Index, Index>> ever_skipped_;  // by any node, in any of its lives
   std::map<NodeId, Progress> progress_;
   // An entry may have left every node's memory by the time that it is committed.
   std::map<std::pair<Index, Term>, Entry> proposed_;

@@ -155,7 +155,6 @@ void ConnectionCheck::arrived(Index applied) {
   awaits_ = true;
   for (const auto& [index, message] : oracle_.published_after(before)) {
     if (index > applied) break;
-    if (oracle_.skipped(node_, index)) continue;
     const std::string kind = message.sharded ? "smessage" : "message";
     if (subscriptions_[kind].contains(message.channel))
       awaited_.push_back({index, {kind, message.channel, message.text}});
@@ -222,8 +221,7 @@ void ConnectionCheck::find_in_groups(const Words& message) {
     return fail(fmt::format("receives \"{}\" again, or out of its group's order", text));
   for (size_t between = std::exchange(known->second, rank) + 1; between < rank; ++between) {
     const Oracle::Published& missed = groups[group]->published_after({})[between];
-    // A leader that has got its state from a snapshot cannot repeat the messages before it.
-    if (is_wanted(missed.message) && !groups[group]->skipped_by_any(missed.index))
+    if (is_wanted(missed.message))
       fail(fmt::format("receives \"{}\", but has missed \"{:.100}\"", text, missed.message.text));
   }
 }
@@ -363,8 +361,8 @@ void ConnectionCheck::look_at_watched(const Request& request, Position executed)
 
 void ConnectionCheck::look_at_backlog() {
   if (!awaited_.empty() && awaited_.front().index <= settled_) {
-    fail(fmt::format("has not received the message on {} that its node applied in entry {}",
-                     awaited_.front().message[1], awaited_.front().index));
+    fail(fmt::format("has not received the message on {} of entry {}", awaited_.front().message[1],
+                     awaited_.front().index));
   }
   if (oracle_.is_sharded() || owed_at_snapshot_ > 0) return;
   for (const auto& [key, read_at] : cache_) {

@@ -4,7 +4,7 @@
 // - a reply is the one that the command got in the log, or that a read gets at some moment between
 //   request and reply; the commands of a pipeline take effect in their order;
 // - a transaction is not executed after a watched key has changed;
-// - a subscriber receives the messages that its node applies: all, once, and in the order of the log;
+// - while it is connected, a subscriber receives all messages, once, and in the order of the log;
 // - a tracking client is told when a key that it has read changes.
 //
 // In a sharded cluster a reply may also be that of a transaction across groups (checks/transactions.h),

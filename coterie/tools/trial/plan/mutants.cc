@@ -234,6 +234,7 @@ constexpr MutantDescription descriptions[] = {
      "a write is checked only against the users that its node knew"},
     {"acl-read-checked-by-connection-only", "node",
      "a read is checked only against the users that its node knew"},
+    {"subscriber-outlives-gap", "node", "a subscriber stays after its node has skipped messages"},
     {"acl-subscriber-stays", "server/connection",
      "a subscriber stays after its user has lost the channel"},
 };
