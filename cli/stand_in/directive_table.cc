@@ -18,7 +18,7 @@ constexpr DirectiveRule directive_rule_rows[] = {
      "where Redis' data are loaded from, and where the node keeps its own"},
     {Treatment::translated, "save appendonly", "every write is kept, unless both are off"},
     {Treatment::translated, "user aclfile",
-     "they replace the users at each start, as long as the node is alone"},
+     "a start applies what has changed in them since the last one"},
     {Treatment::translated, "daemonize pidfile supervised",
      "the command returns, and systemd is told, once the node is ready"},
     {Treatment::translated, "logfile loglevel log-format",

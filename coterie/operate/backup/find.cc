@@ -34,6 +34,10 @@ void as_arguments_of_acl(std::vector<std::string_view>& args) {
     args[0] = "DELUSER";
   } else if (args[0] == state::user_change::set && args.size() > 1) {
     args = {"SETUSER", args[1]};
+  } else if (args[0] == state::user_change::start) {
+    args = {"(a node's configuration)"};
+  } else if (args[0] == state::user_change::saved) {
+    args = {"SAVE"};
   } else {
     args = {args[0] == state::user_change::reset ? "--reset-default-user" : "LOAD"};
   }

@@ -325,6 +325,8 @@ class Server {
         {.not_ready_reason = [this]() -> std::optional<std::string> {
            std::string reason = node_->not_ready_reason();
            if (reason.empty()) reason = node_->control().drain_reason();
+           if (reason.empty() && hub_->logins().users_pending() && !options_.witness)
+             reason = "its users are not known or in force yet";
            // Load balancers choose by this page.
            if (reason.empty() && options_.witness)
              reason = "this node is a witness, and serves no clients";

@@ -39,7 +39,8 @@ const CommandDefinition* sent_as(const CommandDefinition& internal,
   if (internal.number != number::change_users) return find_subcommand(*outer, args[0]);
   if (args[0] == user_change::set) return find_subcommand(*outer, "setuser");
   if (args[0] == user_change::remove) return find_subcommand(*outer, "deluser");
-  return args[0] == user_change::load ? find_subcommand(*outer, "load") : nullptr;
+  const bool loads = args[0] == user_change::load || args[0] == user_change::load_at;
+  return loads ? find_subcommand(*outer, "load") : nullptr;
 }
 
 std::string error_in_transaction(const Permission& permission) {

@@ -1,6 +1,7 @@
 // See turn_runner.h.
 #include "coterie/server/turn/turn_runner.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,7 @@ void TurnRunner::end_turn() {
 }
 
 void TurnRunner::after_replies() {
+  if (insists_ && has_parameters()) insists_ = false;
   if (hub_.has_work()) world_.want_turn();
 }
 
@@ -35,6 +37,14 @@ bool TurnRunner::can_announce() const {
   const node::Catalog* state = node_.catalog();
   return state != nullptr && state::is_known_at(configure_command(), state->feature_level()) &&
          !node_.control().is_witness() && node_.control().not_ready_reason().empty();
+}
+
+// As in Redis, the directives of a lone stand-in hold at each start, whatever CONFIG SET has said.
+bool TurnRunner::is_overridden(const state::SettingValues& values) const {
+  return insists_ && hub_.nodes() == 1 && std::ranges::any_of(values, [&](const auto& one) {
+           const state::ClusterSetting* setting = state::find_cluster_setting(one.first);
+           return setting != nullptr && setting->print(node_.catalog()->settings()) != one.second;
+         });
 }
 
 std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
@@ -47,8 +57,9 @@ std::optional<state::SettingValues> TurnRunner::unannounced_parameters() const {
     const state::ClusterSetting* setting = state::find_cluster_setting(one.first);
     return setting != nullptr && setting->feature_level > state->feature_level();
   });
-  if (recorded == started_with.end() ? known.empty() : recorded->second == known)
-    return std::nullopt;
+  const bool is_recorded =
+      recorded == started_with.end() ? known.empty() : recorded->second == known;
+  if (is_recorded && !is_overridden(known)) return std::nullopt;
   return known;
 }
 
@@ -59,6 +70,8 @@ void TurnRunner::announce_parameters() {
   if (!values) return;
   const std::string node = std::to_string(self_.value);
   std::vector<std::string_view> args{node};
+  // After a start without any values, all of them are new.
+  if (is_overridden(*values)) node_.router().write({}, configure_command(), 0, args, {});
   for (const auto& [name, text] : *values) args.insert(args.end(), {name, text});
   node_.router().write({}, configure_command(), 0, args, {});
 }

@@ -45,6 +45,7 @@ class TurnRunner final : public world::Process {
 
  private:
   bool can_announce() const;
+  bool is_overridden(const state::SettingValues& values) const;
   std::optional<state::SettingValues> unannounced_parameters() const;  // REQUIRES: can_announce()
   void announce_parameters();
 
@@ -55,6 +56,7 @@ class TurnRunner final : public world::Process {
   const state::SettingValues parameters_;
   Instant turn_time_{0};
   Instant announce_at_{0};
+  bool insists_ = hub_.settings().stand_in != StandIn::no;  // until its parameters have held once
 };
 
 }  // namespace coterie::server

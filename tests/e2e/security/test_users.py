@@ -186,7 +186,7 @@ class Users(ClusterTest):
             self.assertEqual(node.client().get("k"), "v")
         cluster.wait_same_state()
 
-    def test_the_file_makes_only_the_first_users(self):
+    def test_an_unchanged_file_makes_only_the_first_users(self):
         cluster = self.cluster(count=1, start=False)
         node, file = cluster[1], cluster.directory / "users.acl"
         first = b"\xef\xbb\xbfuser default off\r\nuser admin on >the-admin-password ~* &* +@all\r\nuser ann on nopass +ping\r\n"
@@ -229,6 +229,47 @@ class Users(ClusterTest):
         acl(node, "SETUSER default off")
         self.assertRegex(restart("--reset-default-user", "first"), "^-NOAUTH")
         self.assertEqual(node.log_text().count("the default user is reset"), 1)
+
+    def test_a_changed_configuration_is_applied_once_and_undoes_no_revocation(self):
+        cluster = self.cluster(start=False, shards=1)
+        file, password = cluster.directory / "users.acl", cluster.directory / "password"
+        cluster.flags, cluster.client_options = ["--aclfile", str(file), "--requirepass-file", str(password)], ADMIN
+        cluster.login_flags = ["--user", "admin", "--password-file", str(password)]
+
+        def configure(*names):
+            file.write_text("user admin on >the-admin-password ~* &* +@all\n" + "".join(f"user {name} on >{name} +ping\n" for name in names))
+
+        def restart(node):
+            node.terminate()
+            cluster.wait_ready([node.start()])
+            return wait_until(lambda: acl(node, "USERS"), "the users")
+
+        def logs_in(*login):
+            return [Line(self, node).ask("AUTH", *login) == "+OK" for node in cluster.nodes]
+
+        configure("ann", "ben", "cat")
+        password.write_text("first")
+        cluster.start()
+        acl(cluster[1], "DELUSER ben")
+        acl(cluster[1], "SETUSER eve on")
+        acl(cluster[1], "SETUSER default >own -@admin")
+        self.assertEqual(restart(cluster[1]), ["admin", "ann", "cat", "default", "eve"])
+        self.assertEqual(logs_in("own"), [True] * 3)
+
+        configure("ben", "cat", "dan")
+        password.write_text("second")
+        self.assertEqual(restart(cluster[1]), ["admin", "cat", "dan", "default", "eve"])
+        self.assertEqual([logs_in("ann", "ann"), logs_in("own"), logs_in("second")], [[False] * 3, [False] * 3, [True] * 3])
+        acl(cluster[1], "DELUSER dan")
+        acl(cluster[1], "SETUSER default resetpass >third")
+        self.assertEqual(restart(cluster[2]), ["admin", "cat", "default", "eve"])
+        self.assertEqual(logs_in("second"), [False] * 3)
+
+        for command, names in (("SAVE", ()), ("LOAD", ("fay",))):  # the file then returns to what it was at the start
+            configure("ben", "cat", "dan", *names)
+            acl(cluster[2], command)
+            configure("ben", "cat", "dan")
+            self.assertEqual(restart(cluster[2]), ["admin", "ben", "cat", "dan", "default"])
 
 
 if __name__ == "__main__":

@@ -126,6 +126,28 @@ class Configuration(StandInTest):
             wait_until(lambda: "Ready to accept" in self.log.read_text(), "the start")
             self.kill(server)
 
+    def test_a_protected_default_user_does_not_keep_changed_users_out(self):
+        for password in ("first", "second"):
+            server = self.start("--user", "default", "off", "--user", "ann", "on", f">{password}", "~*", "+@all")
+            self.assertTrue(self.client(username="ann", password=password).set("key", 1))
+            self.kill(server)
+
+    def test_a_new_requirepass_replaces_what_acl_has_set(self):
+        server = self.start("--requirepass", "first")
+        self.client(password="first").execute_command("ACL SETUSER default >own")
+        for configured, valid, void in (("second", "second", "own"), ("second", "later", "second")):
+            self.kill(server)
+            server = self.start("--requirepass", configured)
+            self.assertRaises(redis.RedisError, self.client(password=void).ping)
+            self.client(password=valid).execute_command("ACL SETUSER default resetpass >later")
+
+    def test_directives_hold_at_each_start(self):
+        for _ in range(2):
+            server = self.start("--maxmemory-policy", "noeviction")
+            self.assertEqual(self.client().config_get("maxmemory-policy"), {"maxmemory-policy": "noeviction"})
+            self.client().config_set("maxmemory-policy", "allkeys-lru")
+            self.kill(server)
+
 
 class Data(StandInTest):
     def files_of_redis(self):

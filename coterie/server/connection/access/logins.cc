@@ -209,7 +209,7 @@ void Logins::follow_users() {
   if (state == nullptr || state->users() == known_users_.followed) return;
   known_users_.followed = state->users();
   for (const auto& [id, client] : clients_.all()) follow(*client);
-  if (!refreshing_.empty()) context_.want_turn();
+  if (!refreshing_.empty() || !configured_.is_done()) context_.want_turn();
 }
 
 // As in Redis, a confirmed login outlasts its password, and `off`.

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/connection/access/configured_start.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/client.h"
@@ -104,6 +105,8 @@ class Logins {
   // and READONLY reads.
   Progress readiness(Client& client, const state::CommandDefinition& command);
 
+  ConfiguredStart& configured() { return configured_; }
+
   // --- For the hub.
   // After the state has changed, and before anything of that is sent to a client.
   void follow_users();
@@ -117,16 +120,12 @@ class Logins {
                         std::string_view error);
   void follow(Client& client);
   void revoke(Client& client);
-  bool awaits_file() const;  // the users of --aclfile have yet to be applied
-  bool has_users_of_file() const;
   bool is_catching_up() const;  // since its start, and the cluster is in reach
   bool is_never_behind() const;
   bool can_refresh() const;
   bool is_default_open_to(std::string_view remote) const;  // by the users that the node knows
   void begin_refresh();
   void end_refresh();
-  bool has_announcements() const;
-  void announce_start();
 
   const NodeContext& context_;
   const Clients& clients_;
@@ -137,13 +136,12 @@ class Logins {
   Permissions& permissions_;
   bool starting_ = true;
   bool caught_up_ = false;
-  bool file_is_settled_ = false;  // AclFile::replaces_users has nothing left to do
-  bool began_empty_ = false;      // the node had no replica when it was started
-  node::Ticket refresh_ = 0;      // 0: none is under way
-  bool refreshed_ = false;        // the last one has succeeded
+  bool began_empty_ = false;  // the node had no replica when it was started
+  node::Ticket refresh_ = 0;  // 0: none is under way
+  bool refreshed_ = false;    // the last one has succeeded
   Instant refresh_until_;
   std::vector<ClientId> refreshing_, next_refresh_;
-  Instant announce_at_{0};
+  ConfiguredStart configured_{context_, known_users_};
 };
 
 }  // namespace coterie::server

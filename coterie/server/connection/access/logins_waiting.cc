@@ -1,4 +1,4 @@
-// See logins.h: how a node finds out that it knows the users, and what it does about them at its start.
+// See logins.h: how a node finds out that it knows the users.
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -6,7 +6,6 @@
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::server {
@@ -15,42 +14,16 @@ namespace {
 
 using Refresh = ClientInfo::Refresh;
 
-constexpr Duration announce_users_interval = seconds(1);
-
 // What no replica checks when it is executed, and could show or change something of value.
 bool is_decided_here(const ClientInfo& client, const state::CommandDefinition& command) {
   if (!is_local(command)) return client.stale_reads && command.has(state::flag_readonly);
   return command.has(state::flag_admin) || local_part(command).merge_rule != nullptr;
 }
 
-bool are_the_users(const std::vector<std::string>& pairs, const state::Users& users) {
-  size_t others = 0;
-  for (size_t i = 0; i < pairs.size(); i += 2) {
-    const state::SharedAccount account = users.named(pairs[i]);
-    if (account == nullptr || state::acl::describe(account->rules) != pairs[i + 1]) return false;
-    others += account->id != 0 ? 1 : 0;
-  }
-  const bool names_default = others < pairs.size() / 2;
-  return others + 1 == users.all().size() &&
-         (names_default || state::acl::describe(users.default_user()->rules) ==
-                               state::acl::describe(state::acl::unrestricted_user()));
-}
-
 }  // namespace
 
-bool Logins::awaits_file() const {
-  const AclFile& file = context_.settings().acl_file;
-  return !file.path.empty() && (!has_users() || (file.replaces_users && !file_is_settled_));
-}
-
-bool Logins::has_users_of_file() const {
-  const AclFile& file = context_.settings().acl_file;
-  const auto pairs = state::users_in_file(file.text_at_start, file.path, context_.commands());
-  return pairs && are_the_users(*pairs, users());
-}
-
 bool Logins::users_pending() const {
-  return starting_ && (awaits_file() || context_.view().freshness().users_pending);
+  return starting_ && (configured_.is_awaited() || context_.view().freshness().users_pending);
 }
 
 bool Logins::guards_start() const {
@@ -71,9 +44,13 @@ bool Logins::is_catching_up() const {
 }
 
 std::string Logins::users_unknown_error() const {
-  if (awaits_file())
-    return "LOADING not executed: the users of --aclfile are not known yet. That needs a majority, "
-           "and this version on all nodes";
+  if (configured_.is_awaited()) {
+    const std::string& refusal = configured_.refusal();
+    return fmt::format(
+        "LOADING not executed: the users of --aclfile, or a new --requirepass, are not in force "
+        "yet. {}",
+        refusal.empty() ? "That needs a majority, and this version's feature level" : refusal);
+  }
   return "LOADING not executed: this node has just started, and knows the users when it has caught "
          "up with a majority";
 }
@@ -119,18 +96,16 @@ void Logins::end_of_applying() {
   follow_users();
   const node::Freshness freshness = context_.view().freshness();
   const bool caught_up = freshness.applied_round > 0 || freshness.next_round == 0;
-  if (starting_ && caught_up && context_.settings().acl_file.replaces_users)
-    file_is_settled_ = context_.nodes() > 1 || has_users_of_file();
-  if (starting_ && caught_up && !awaits_file()) starting_ = false;
+  if (starting_ && caught_up && !configured_.is_awaited()) starting_ = false;
   known_users_.confirmed_round =
       !starting_ && context_.nodes() == 1 ? UINT64_MAX : freshness.applied_round;
-  if (caught_up && !std::exchange(caught_up_, true) && has_announcements()) context_.want_turn();
+  if (caught_up && !std::exchange(caught_up_, true)) context_.want_turn();
 }
 
 void Logins::turn() {
   if (starting_ && context_.view().catalog() == nullptr) began_empty_ = true;
   const Instant now = context_.now().monotonic;
-  if (caught_up_ && now >= announce_at_) announce_start();
+  if (caught_up_ && !configured_.is_done()) configured_.turn(starting_);
   if (!refreshing_.empty()) {
     if ((refresh_ != 0 || users_pending()) && now < refresh_until_) return;
     end_refresh();
@@ -152,7 +127,7 @@ void Logins::begin_refresh() {
 }
 
 void Logins::on_reply(node::Ticket ticket, const Reply& reply) {
-  if (ticket != refresh_) return;
+  if (ticket != refresh_) return configured_.on_reply(ticket, reply);
   refresh_ = 0;
   refreshed_ = !is_error(reply);
   context_.want_turn();
@@ -166,42 +141,6 @@ void Logins::end_refresh() {
     client->info().refresh = refreshed_ ? Refresh::done : Refresh::failed;
     scheduler_.schedule(*client);
   }
-}
-
-bool Logins::has_announcements() const {
-  const Settings& settings = context_.settings();
-  return !settings.acl_file.path.empty() || !settings.reset_default_user.empty();
-}
-
-// Asks again until the state shows the effect. The state sees to it that each has an effect only once.
-void Logins::announce_start() {
-  const Settings& settings = context_.settings();
-  announce_at_ = Instant::never();
-  if (!has_announcements()) return;
-  const auto pairs = state::users_in_file(settings.acl_file.text_at_start, settings.acl_file.path,
-                                          context_.commands());
-  std::vector<std::string_view> args;
-  if (awaits_file() && pairs) {
-    args.push_back(has_users() ? state::user_change::load : state::user_change::seed);
-    args.insert(args.end(), pairs->begin(), pairs->end());
-  } else if (const std::string& label = settings.reset_default_user;
-             !label.empty() && !users().was_reset_by(label)) {
-    args = {state::user_change::reset, label};
-    context_.warn("--reset-default-user: the default user is reset, and may do everything");
-  } else {
-    if (!settings.acl_file.path.empty() && pairs && !are_the_users(*pairs, users()))
-      context_.warn(
-          fmt::format("the cluster's users differ from {}, and stay as they are: send ACL LOAD to "
-                      "replace them, "
-                      "or ACL SAVE to update the file",
-                      settings.acl_file.path));
-    return;
-  }
-  announce_at_ = context_.now().monotonic + announce_users_interval;
-  const state::CommandDefinition& change = *state::command_by_number(state::number::change_users);
-  const node::NodeView& view = context_.view();
-  if (view.leader() && state::is_known_at(change, view.catalog()->feature_level()))
-    context_.gateway().write({}, change, 0, args, {});
 }
 
 }  // namespace coterie::server

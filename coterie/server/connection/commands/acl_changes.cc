@@ -29,6 +29,15 @@ const state::CommandDefinition& change_users_command() {
   return *state::command_by_number(state::number::change_users);
 }
 
+bool remembers_files(const NodeContext& context) {
+  const node::Catalog* state = context.view().catalog();
+  return state != nullptr && state->has(Feature::configured_logins);
+}
+
+void put_before(ChangeWords& pairs, std::string_view how, const NodeContext& context) {
+  pairs.insert(pairs.begin(), {std::string(how), std::to_string(context.node().value)});
+}
+
 Result<ChangeWords> setuser_words(const NodeContext& context, Words args) {
   COTERIE_CHECK(state::acl::check_user_name(args[0]));
   COTERIE_TRY(words, state::acl::prepare_rules(args.subspan(1),
@@ -49,7 +58,11 @@ Result<ChangeWords> load_words(const NodeContext& context) {
                             "active ACL rules was performed",
                             words.error().message));
   }
-  words->emplace(words->begin(), state::user_change::load);
+  if (remembers_files(context)) {
+    put_before(*words, state::user_change::load_at, context);
+  } else {
+    words->emplace(words->begin(), state::user_change::load);
+  }
   return words;
 }
 
@@ -89,6 +102,7 @@ Outcome run_acl_change(LocalCall& call) {
   const std::vector<std::string_view> args(words->begin(), words->end());
   pipeline.ask_log(change_users_command(), 0, args, if_level_too_low(users_need_upgrade_error));
   pipeline.hold_what_follows();
+  call.services.logins().configured().follow_first_change();
   return Outcome::done;
 }
 
@@ -102,17 +116,30 @@ void queue_acl_change(Services& services, Transaction& transaction, Words words)
 Outcome run_acl_save(LocalCall& call) {
   const AclFile& file = call.services.settings().acl_file;
   if (file.path.empty()) return call.refuse(no_acl_file_error);
-  if (waits_for_users(call)) return Outcome::held;
+  Pipeline& pipeline = call.client.pipeline();
+  if ((!call.in_transaction && pipeline.reads_under_way()) || waits_for_users(call))
+    return Outcome::held;
   std::string text;
   for (const state::SharedAccount& account : call.services.logins().users().all())
     text += fmt::format("user {} {}\n", account->name, state::acl::describe(account->rules));
   // The node would not start with a file that it cannot load.
-  const auto loadable = state::users_in_file(text, file.path, call.services.commands());
+  Result<ChangeWords> loadable = state::users_in_file(text, file.path, call.services.commands());
   if (!loadable) return call.refuse("ERR The ACLs were not saved: " + loadable.error().message);
-  const Result<void> written = file.write(text);
-  return written ? call.ok()
-                 : call.refuse("ERR There was an error trying to save the ACLs: " +
-                               written.error().message);
+  if (const Result<void> written = file.write(text); !written)
+    return call.refuse("ERR There was an error trying to save the ACLs: " +
+                       written.error().message);
+  // The next start must see what is taken out of this file. Without a majority it is saved all the same.
+  if (!remembers_files(call.services)) return call.ok();
+  put_before(*loadable, state::user_change::saved, call.services);
+  const std::vector<std::string_view> args(loadable->begin(), loadable->end());
+  if (call.in_transaction || call.services.failovers().majority_lost()) {
+    call.services.gateway().write({}, change_users_command(), 0, args, {});
+    return call.ok();
+  }
+  const auto to_ok = [](const Reply& /*answer*/) { return reply_ok(); };
+  pipeline.ask_log(change_users_command(), 0, args,
+                   std::make_unique<ReplyPlan>(FunctionPlan{to_ok}));
+  return Outcome::done;
 }
 
 }  // namespace coterie::server

@@ -120,8 +120,8 @@ inline constexpr int64_t slow_log_length_max = 100'000;
 // The file of --aclfile. The errors name it.
 struct AclFile {
   std::string path;             // empty: there is none
-  std::string text_at_start;    // makes the first users of a cluster that has never had any
-  bool replaces_users = false;  // as in Redis, it also does so at each start of a single node
+  std::string text_at_start;    // see access/configured_start.h
+  bool replaces_users = false;  // all of them, if the cluster does not know the node's last start
   std::function<Result<std::string>()> read;
   std::function<Result<void>(std::string_view text)> write;
 };

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
 #include "coterie/base/digest.h"
 #include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/format/batch.h"
@@ -14,6 +15,8 @@
 namespace coterie::state {
 
 namespace {
+
+constexpr uint32_t id_of_no_user = Caller::confirmed;  // in an encoding, the accounts end here
 
 template <class Accounts>
 auto place_of_name(Accounts& by_name, std::string_view name) {
@@ -43,6 +46,11 @@ std::string Account::encoded() const {
   out.put_bytes(name);
   out.put_bytes(acl::describe(rules));
   return std::string(bytes.view());
+}
+
+const ConfiguredLogins::OfNode* ConfiguredLogins::of(uint64_t node) const {
+  const auto found = std::ranges::find(nodes, node, &OfNode::node);
+  return found == nodes.end() ? nullptr : &*found;
 }
 
 Users::Users() {
@@ -134,6 +142,7 @@ bool Users::remove(std::string_view name) {
 std::optional<Users> Users::replaced_by(const Users& primary) const {
   Users next;
   next.resets_ = resets_;
+  next.configured_ = configured_;
   next.serial_ = std::max(serial_, primary.serial_);
   const uint32_t lock = next.serial_ + 1;
   if (lock == Caller::confirmed) return std::nullopt;
@@ -165,6 +174,10 @@ std::string Users::encode() const {
   out.put(static_cast<uint32_t>(resets_.size()));
   for (const std::string& label : resets_) out.put_bytes(label);
   for (const Slot& slot : by_id_) bytes.append(slot.account->encoded());
+  if (!configured_.nodes.empty()) {
+    out.put(id_of_no_user);
+    out.put_bytes(to_wire(configured_).view());
+  }
   return std::string(bytes.view());
 }
 
@@ -179,6 +192,12 @@ Result<Users> Users::decode(std::string_view bytes) {
   for (bool first = true; first || !in.at_end(); first = false) {
     Account account;
     account.id = in.get<uint32_t>();
+    if (!first && account.id == id_of_no_user) {
+      auto configured = from_wire<ConfiguredLogins>(Payload::copy_of(in.get_bytes()));
+      if (!configured || configured->nodes.empty() || !in.ok() || !in.at_end()) return malformed();
+      users.configured_ = *std::move(configured);
+      break;
+    }
     account.locked_at = in.get<uint32_t>();
     account.name = in.get_bytes();
     auto rules = acl::parse_user(in.get_bytes());
@@ -199,6 +218,7 @@ uint64_t Users::digest() const {
   digest.add(uint64_t{serial_});
   for (const std::string& label : resets_) digest.add(label);
   for (const Slot& slot : by_id_) digest.add(slot.digest);
+  if (!configured_.nodes.empty()) digest.add(to_wire(configured_).view());
   return digest.value();
 }
 

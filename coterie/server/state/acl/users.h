@@ -37,6 +37,28 @@ struct Account {
 };
 using SharedAccount = std::shared_ptr<const Account>;
 
+// What the configurations of the nodes have said of logins, as digests. It tells a configuration that
+// was changed from one that is merely out of date (user_changes.h). Empty below feature level 19.
+struct ConfiguredLogins {
+  static constexpr size_t nodes_max = 256;  // beyond: the one that was changed longest ago goes
+  struct OfNode {
+    uint64_t node = 0;
+    uint64_t file = 0, password = 0;  // 0: none
+
+    bool operator==(const OfNode&) const = default;
+  };
+  struct Line {
+    uint64_t name = 0, rules = 0;
+  };
+
+  const OfNode* of(uint64_t node) const;  // nullptr: nothing is known of it
+
+  std::vector<OfNode> nodes;
+  // The file and the password that had an effect last.
+  std::vector<Line> lines;
+  uint64_t password = 0;
+};
+
 class Users {
  public:
   static constexpr size_t users_max = 10'000;
@@ -67,6 +89,9 @@ class Users {
   bool was_reset_by(std::string_view label) const;
   void note_reset(std::string_view label);
 
+  const ConfiguredLogins& configured() const { return configured_; }
+  ConfiguredLogins& configured() { return configured_; }
+
   // For snapshots (docs/formats/state-snapshot.md) and digests.
   std::string encode() const;
   static Result<Users> decode(std::string_view bytes);
@@ -87,6 +112,7 @@ class Users {
   uint32_t serial_ = 0;
   uint64_t bytes_ = 0;
   std::vector<std::string> resets_;  // the oldest first
+  ConfiguredLogins configured_;
 };
 
 // `users`: those of a state, which has none until one is changed.
