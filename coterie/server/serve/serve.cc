@@ -20,6 +20,7 @@
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/http/startup_server.h"
+#include "coterie/server/net/files/unnamed_files.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/serve/addresses.h"
@@ -53,6 +54,7 @@ constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
 constexpr uint64_t small_segment_bytes = 1u << 20;
+constexpr uint64_t plenty_of_descriptors = 16'384;
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
 int exit_code_of(Fault fault) {
@@ -122,7 +124,9 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   // Tests start many stand-ins, and wait for each.
   const StandIn stand_in = options.node_parameters.stand_in;
   if (stand_in != StandIn::no) node.log.first_segment_bytes_max = small_segment_bytes;
-  if (stand_in == StandIn::temporary) node.log.segment_bytes = small_segment_bytes;
+  // Each of its segments takes a descriptor.
+  if (stand_in == StandIn::temporary && world::raise_descriptor_limit() >= plenty_of_descriptors)
+    node.log.segment_bytes = small_segment_bytes;
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.tiering.on = options.tiering;
@@ -154,7 +158,9 @@ class Server {
     const std::vector<std::string> warnings = settle_addresses(options_);
     world::NetOptions net = net_options(options_, shares_);
     net.filter = filters_.peers();
-    COTERIE_TRY(world, world::NetWorld::open(std::move(net)));
+    const bool is_temporary = options_.node_parameters.stand_in == StandIn::temporary;
+    COTERIE_TRY(world,
+                world::NetWorld::open(std::move(net), is_temporary ? &unnamed_files_ : nullptr));
     world_ = std::move(world);
     for (const std::string& warning : warnings) world_->log(world::LogLevel::warning, warning);
     if (shares_.clients < options_.clients_max) {
@@ -432,6 +438,7 @@ class Server {
   ProtectionBoard protections_{options_.node};
   uint64_t refused_counted_ = 0;
   ProcessMemory memory_;
+  world::UnnamedFiles unnamed_files_;
   std::unique_ptr<world::NetWorld> world_;
   std::optional<TlsPorts> tls_;
   std::unique_ptr<ThisProcess> process_;

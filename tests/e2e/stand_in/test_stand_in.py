@@ -12,7 +12,7 @@ import unittest
 import redis
 
 from certificates import Authority
-from harness import BINARY, PATIENCE_S, free_ports, wait_until
+from harness import BINARY, PATIENCE_S, files_below, free_ports, wait_until
 from importing import ImportTest, contents, fill, raw
 
 DEBIAN_CONF = "/etc/redis/redis.conf"
@@ -158,10 +158,13 @@ class Data(StandInTest):
         for end in (signal.SIGKILL, signal.SIGTERM):
             server = self.start("--save", "", "--appendonly", "no")
             self.assertEqual(self.client().incr("n"), 1)
+            for _ in range(3):  # over several segments
+                self.client().set("large", b"a value" + os.urandom(1 << 20))
             self.assertRaisesRegex(redis.ResponseError, "data end with it", self.client().save)
             self.assertRaises(redis.ResponseError, self.client().config_set, "appendonly", "yes")
             server.send_signal(end)
             server.wait()
+            self.assertEqual([path for path, content in files_below(self.temporary).items() if b"a value" in content], [])
         self.assertEqual((len(os.listdir(self.temporary)), os.listdir(self.dir)), (1, []))
 
     def test_servers_in_one_folder_keep_their_own_data(self):
