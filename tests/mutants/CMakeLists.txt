@@ -55,6 +55,7 @@ if(COTERIE_MUTANTS)
   include(link_bugs.cmake)
   include(distance_bugs.cmake)
   include(standby_bugs.cmake)
+  include(admin_bugs.cmake)
 endif()
 
 # Those that the model of a following Redis finds.

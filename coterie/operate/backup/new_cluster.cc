@@ -59,6 +59,7 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
   data.settings.memory_ceiling = 0;
   data.settings.ceiling_is_nominal = false;
   data.settings.drains = {};
+  data.settings.pause_mode = data.settings.pause_until_ms = 0;
   data.settings.backups = {};
   data.current_import = nullptr;
   data.views = nullptr;

@@ -95,7 +95,11 @@ bool needs_data(const CommandDefinition& command) {
 // REQUIRES: a pause is active
 bool is_paused(Services& services, const Client& client, const CommandDefinition& command,
                Words args) {
-  if (services.scheduler().pause().mode() == Pause::Mode::all) return true;
+  if (services.scheduler().pause().mode() == Pause::Mode::all) {
+    const bool may_end_it =
+        command.has(flag_no_auth) || local_part(command).has(local_changes_pause);
+    return !may_end_it || !services.scheduler().is_pause_of_cluster();
+  }
   if (!command.has(flag_runs_transaction)) return writes(services, command, args);
   std::vector<std::string_view> queued_args;
   for (std::string_view rest = client.transaction().encoded(); !rest.empty();) {

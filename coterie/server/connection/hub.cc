@@ -153,6 +153,7 @@ void Hub::on_gap(node::Gap gap) {
 
 void Hub::on_key_accesses() {
   logins().end_of_applying();
+  scheduler().follow_cluster_pause();
   bounded_reads().end_of_applying();
   if (!activity().accesses.empty()) tracking().take_accesses();
   for (const state::Published& one : std::exchange(activity().published, {}))

@@ -3,6 +3,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -201,6 +202,16 @@ constexpr CommandDefinition core_definitions[] = {
      .family = Family::internal,
      .summary = "Drains a node or a zone, or undoes that.",
      .arguments = "drain cluster target seconds | undrain cluster target"},
+    {.number = change_pause_number,
+     .name = "change-pause",
+     .arity = 3,
+     .flags = flag_write | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::cluster_pauses),
+     .traits = trait_needs_no_disk | trait_changes_catalog,
+     .family = Family::internal,
+     .summary = "Begins or ends a pause of all clients.",
+     .arguments = "mode milliseconds"},
     {.number = import_number,
      .name = "import",
      .arity = -2,

@@ -24,6 +24,7 @@
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
@@ -190,6 +191,9 @@ void run_function(Execution& execution) {
   if (executor != nullptr && execution.command().has(flag_write) && executor->refuses_writes() &&
       (is_standby(execution.state()) || !leaves_import_alone(execution.command())))
     return execution.reply().error(barred_write_error(execution.state()));
+  if (executor != nullptr && execution.command().has(flag_write) &&
+      executor->pauses(execution.command()))
+    return execution.reply().error(paused_error);
   Rehearsal* rehearsal = execution.context().rehearsal;
   rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
 }
@@ -402,6 +406,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       const Result<bool> before = state_.settings.drains.change(args);
       return before ? reply.integer(*before ? 1 : 0) : reply.error(before.error().message);
     }
+    case change_pause_number:
+      return change_pause(state_, args, reply);
     case change_prefixes_number:
       return change_prefixes(state_, args, reply);
     case record_backup_number:
@@ -441,6 +447,11 @@ bool Executor::refuses_writes() const {
   // A write of EVENTUAL has been acknowledged.
   return !in_eventual_ ||
          (is_standby(state_) && !state_.current_import->owner.starts_with(draining_owner_prefix));
+}
+
+bool Executor::pauses(const CommandDefinition& write) const {
+  return is_paused(state_) && write.kind != CommandClass::internal && !write.has(flag_keeps_data) &&
+         !in_import_ && !in_eventual_ && !fixed_chance_;
 }
 
 void Executor::run_write(Execution& x) {

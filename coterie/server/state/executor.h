@@ -77,6 +77,8 @@ class Executor {
   // For a standby cluster (data/standby.h). It takes only the steps of its import, and those of transactions
   // that were committed before it became one.
   bool refuses_writes() const;
+  // For CLIENT PAUSE (data/pauses.h). It lets pass what was acknowledged or committed before, and imports.
+  bool pauses(const CommandDefinition& write) const;
   StateData& state() { return state_; }
   void announce_new_users() { users_changed_ = effects_.users_changed = true; }
 

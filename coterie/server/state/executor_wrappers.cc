@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
+#include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
@@ -336,6 +337,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     case OnceTable::Fate::fresh:
       break;
   }
+  if (pauses(once)) return reply.error(paused_error);
   // Not kept as the reply of this number: it can be sent again to a primary, or when there is room.
   if (refuses_writes()) return reply.error(barred_write_error(state_));
   if (is_out_of_memory(state_) &&
@@ -384,6 +386,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                  "fence-memory): take the lock again"));
   }
   if (refuses_writes()) return reply.error(barred_write_error(state_));
+  if (pauses(fence)) return reply.error(paused_error);
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   std::optional<FenceTable> before;
   if (may_be_taken_back() && command->reach == Reach::script) before = state_.fences;

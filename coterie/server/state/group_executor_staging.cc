@@ -4,6 +4,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
@@ -42,7 +43,7 @@ StageOutcome read_stage(const StateData& state, const Executor& executor, const 
   if (shard.catalog_version < stage.catalog) return StageOutcome::behind;
   // The coordinator has checked the permission for a divided command by its own catalog.
   // Only a rehearsal refuses all parts of a write to a cluster that begins to bar writers.
-  if (shard.retired || shard.map != nullptr || bars_writers(state) ||
+  if (shard.retired || shard.map != nullptr || bars_writers(state) || is_paused(state) ||
       time_reset_bars_lock(state, stage.catalog) ||
       (stage.indivisible && shard.catalog_version > stage.catalog))
     return StageOutcome::needs_rehearsal;

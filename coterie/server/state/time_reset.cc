@@ -84,6 +84,8 @@ class TimeShift {
       record->heard_ms = earlier(record->heard_ms);
       state_.current_import = std::move(record);
     }
+    state_.settings.pause_until_ms =
+        std::max<int64_t>(0, state_.settings.pause_until_ms - back_ms_);
     BackupTimes& backups = state_.settings.backups;
     backups = {std::min(backups.taken_ms, to_ms_), std::min(backups.verified_ms, to_ms_)};
     state_.settings.erasure_ms = std::min(state_.settings.erasure_ms, to_ms_);

@@ -132,6 +132,49 @@ TEST_F(UsersInState, AreUnknownBelowLevel6) {
   EXPECT_EQ(old.state.users(), nullptr);
 }
 
+TEST_F(UsersInState, AStartAppliesOnlyWhatHasChangedInItsFile) {
+  const auto start = [&](const std::string& node, const Words& names) {
+    Words args{"start", node, "file", "0", "", "default", "off -@all"};
+    for (const std::string& name : names) args.insert(args.end(), {name, "on nopass -@all"});
+    EXPECT_EQ(change(args), "+OK\r\n");
+    reload();
+    std::string all;
+    for (const SharedAccount& account : state.users()->all()) all += account->name.front();
+    return all;
+  };
+  EXPECT_EQ(start("1", {"admin", "ben", "cat"}), "abcd");
+  EXPECT_EQ(start("2", {"admin", "ben", "cat"}), "abcd");
+  Users users = *state.users();
+  users.remove("ben");
+  StateData data = state.data();
+  data.users = std::make_shared<const Users>(users);
+  state = State(std::move(data));
+  EXPECT_EQ(start("1", {"admin", "ben", "cat"}), "acd");
+  EXPECT_EQ(start("1", {"admin", "ben", "eve"}), "ade");
+  EXPECT_EQ(start("2", {"admin", "ben", "cat"}), "ade");
+  EXPECT_EQ(start("3", {"admin", "ben", "cat"}), "ade");
+  EXPECT_THAT(change({"start", "1", "file", "0"}), HasSubstr("malformed"));
+}
+
+TEST_F(UsersInState, OnlySoManyNodesAreRemembered) {
+  create("ann", {});
+  for (size_t node = 1; node <= ConfiguredLogins::nodes_max + 1; ++node)
+    change({"start", std::to_string(node), "none", "0", ""});
+  EXPECT_EQ(state.users()->configured().of(1), nullptr);
+  EXPECT_NE(state.users()->configured().of(2), nullptr);
+}
+
+TEST_F(UsersInState, NoWriteIsExecutedDuringAPause) {
+  EXPECT_EQ(run(session, {"#1255", "1", "500"}), "+OK\r\n");
+  reload();
+  for (const Words& write : {Words{"incr", "n"}, Words{"once", "c", "1", "incr", "n"},
+                             Words{"eval", "return redis.call('incr', 'n')", "0"}})
+    EXPECT_THAT(run(session, write), HasSubstr("CLIENT PAUSE"));
+  EXPECT_EQ(run(session, {"exists", "n"}), ":0\r\n");
+  now_ms += 500;
+  EXPECT_EQ(run(session, {"once", "c", "1", "incr", "n"}), ":1\r\n");
+}
+
 TEST(Users, AreLimitedInNumberAndBytes) {
   Users many;
   for (size_t i = 1; i < Users::users_max; ++i)

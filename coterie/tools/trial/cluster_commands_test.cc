@@ -471,6 +471,29 @@ TEST_F(ThreeNodes, WhoAsksDuringAnElectionGetsItsResult) {
   EXPECT_THAT(call(client, "CLUSTER SLOTS"), Not(HasSubstr("n1")));
 }
 
+TEST_F(ThreeNodes, APauseHoldsForANodeThatHasNotHeardOfIt) {
+  start();
+  Client &admin = connect(1), &held = connect(2);
+  simulation.crash(NodeId(3));
+  EXPECT_EQ(call(admin, "CLIENT PAUSE 60000 WRITE"), "OK");
+  send(held, "INCR n");
+  simulation.start(NodeId(3));
+  Client& early = connect(3);
+  EXPECT_THAT(call(early, "INCR n"), HasSubstr("CLIENT PAUSE"));
+  simulation.crash(NodeId(1));
+  simulation.run_for(seconds(3));
+  EXPECT_EQ(call(early, "GET n"), "nil");
+  EXPECT_EQ(call(early, "CLIENT UNPAUSE"), "OK");
+  EXPECT_EQ(next(held), "1");
+}
+
+TEST_F(ThreeNodes, APauseIsRefusedWhileANodeIsOfAnOlderVersion) {
+  level_of_third = first_level_of(Feature::cluster_pauses) - 1;
+  start();
+  EXPECT_THAT(call(connect(1), "CLIENT PAUSE 60000 WRITE"),
+              HasSubstr("all nodes run this version"));
+}
+
 TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
   start();
   Client& client = connect(1);

@@ -52,6 +52,8 @@ enum LocalTrait : uint8_t {
   local_denied_quietly = 4,
   // It needs no data, but clients ask it to learn whether a script holds them up.
   local_tells_of_scripts = 8,
+  // No pause of a cluster holds it back: a restart would not end that pause.
+  local_changes_pause = 16,
 };
 
 // Refines CommandDefinition::audit by the arguments of a request.

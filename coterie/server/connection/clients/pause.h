@@ -1,6 +1,5 @@
 // CLIENT PAUSE: for a while the commands of this node's clients, or only their writes, are held
-// back in their input buffers. The node itself goes on: it votes, replicates, and applies what the
-// clients of other nodes write.
+// back in their input buffers. The node itself goes on: it votes, replicates and applies entries.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +11,7 @@ namespace coterie::server {
 
 class Pause {
  public:
-  enum class Mode : uint8_t { none, writes, all };
+  enum class Mode : uint8_t { none, writes, all };  // numbered as in state/data/pauses.h
   static constexpr Duration duration_max = seconds(int64_t{100} * 365 * 86'400);
 
   // Of two pauses the stricter mode and the later end hold.

@@ -5,6 +5,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/state/data/pauses.h"
 
 namespace coterie::server {
 
@@ -59,16 +60,62 @@ void Scheduler::check_load() {
   }
 }
 
+// The time of the context may be that of the turn before.
+Instant Scheduler::precise_now() const {
+  return std::max(context_.now().monotonic, context_.process().monotonic());
+}
+
+void Scheduler::combine_pauses() {
+  Pause::Mode mode = Pause::Mode::none;
+  Instant until = Instant::never();
+  for (const Pause* one : {&own_pause_, &cluster_pause_, &preparation_}) {
+    mode = std::max(mode, one->mode());
+    if (one->active()) until = std::min(until, one->until());
+  }
+  if (mode < std::exchange(pause_, {}).mode()) resume_paused();
+  pause_.begin(mode, until);
+  if (pause_.active()) context_.process().want_turn_at(until);
+}
+
 void Scheduler::begin_pause(Pause::Mode mode, Duration duration) {
-  HostProcess& process = context_.process();
-  // The time of the context may be that of the turn before.
-  pause_.begin(mode, std::max(context_.now().monotonic, process.monotonic()) + duration);
-  process.want_turn_at(pause_.until());
+  own_pause_.begin(mode, precise_now() + duration);
+  combine_pauses();
 }
 
 void Scheduler::end_pause() {
-  pause_.end();
-  resume_paused();
+  own_pause_.end();
+  combine_pauses();
+}
+
+Duration Scheduler::prepare_pause(Pause::Mode mode, int64_t changes) {
+  constexpr Duration preparation_max = seconds(3);
+  const Instant now = precise_now();
+  if (!preparation_.active()) prepared_at_ = now;
+  prepared_after_ = std::max(prepared_after_, changes);
+  preparation_.begin(mode, now + preparation_max);
+  combine_pauses();
+  return now - prepared_at_;
+}
+
+// Log time stands still between entries, so each entry may show that less is left than it seemed.
+void Scheduler::follow_cluster_pause() {
+  constexpr Duration margin = milliseconds(50);  // the log times of the groups differ a little
+  const node::Catalog* state = context_.view().catalog();
+  if (state == nullptr) return;
+  const state::ClusterSettings& settings = state->settings();
+  const bool is_new =
+      std::exchange(pause_changes_, settings.pause_changes) != settings.pause_changes;
+  if (!is_new && !cluster_pause_.active()) return;
+  if (is_new && pause_changes_ > prepared_after_) preparation_.end();
+  const int64_t left_ms = std::min(settings.pause_until_ms - context_.view().summary().now_ms,
+                                   Pause::duration_max.ms());
+  const Instant until = precise_now() + milliseconds(std::max<int64_t>(left_ms, 0)) + margin;
+  if (!is_new && until >= cluster_pause_.until()) return;
+  cluster_pause_.end();
+  if (left_ms > 0 || !is_new)
+    cluster_pause_.begin(
+        static_cast<Pause::Mode>(std::min(settings.pause_mode, state::pause_mode_max)), until);
+  combine_pauses();
 }
 
 void Scheduler::resume_paused() {
@@ -80,7 +127,11 @@ void Scheduler::resume_paused() {
 }
 
 void Scheduler::end_pause_if_over() {
-  if (pause_.active() && context_.now().monotonic >= pause_.until()) end_pause();
+  if (!pause_.active() || context_.now().monotonic < pause_.until()) return;
+  for (Pause* one : {&own_pause_, &cluster_pause_, &preparation_}) {
+    if (context_.now().monotonic >= one->until()) one->end();
+  }
+  combine_pauses();
 }
 
 bool Scheduler::pauses_for_script() {

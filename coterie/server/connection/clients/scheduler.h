@@ -27,10 +27,18 @@ class Scheduler {
   bool overloaded() const { return overloaded_; }
   void check_load();
 
+  // The strictest of the three below, until the first of them ends.
   const Pause& pause() const { return pause_; }
+  void end_pause_if_over();
+  // Of this node alone.
   void begin_pause(Pause::Mode mode, Duration duration);
   void end_pause();
-  void end_pause_if_over();
+  // Of the cluster (state/data/pauses.h). Due whenever entries have been applied.
+  void follow_cluster_pause();
+  bool is_pause_of_cluster() const { return cluster_pause_.active() || preparation_.active(); }
+  // Ahead of a pause of the cluster, so that no write is under way when that begins. It ends when the
+  // state has more than so many `changes` of pauses, or after some seconds. Returns for how long it has held.
+  Duration prepare_pause(Pause::Mode mode, int64_t changes);
 
   // Behind a long script clients are paused, until it ends or has run so long that they get BUSY.
   state::LongScripts& long_scripts() { return long_scripts_; }
@@ -39,13 +47,18 @@ class Scheduler {
 
  private:
   void resume_paused();
+  void combine_pauses();
+  Instant precise_now() const;
 
   const NodeContext& context_;
   const Clients& clients_;
   Counters& counters_;
   std::vector<ClientId> runnable_;
   bool overloaded_ = false;
-  Pause pause_;
+  Pause pause_, own_pause_, cluster_pause_, preparation_;
+  int64_t pause_changes_ = 0;   // as the state had them
+  int64_t prepared_after_ = 0;  // so many changes
+  Instant prepared_at_;
   state::LongScripts long_scripts_;
   bool has_paused_for_script_ = false;
 };

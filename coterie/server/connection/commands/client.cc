@@ -14,6 +14,7 @@
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -302,6 +303,48 @@ Outcome run_client_unblock(LocalCall& call) {
   return Outcome::done;
 }
 
+Outcome change_cluster_pause(LocalCall& call, Pause::Mode mode, int64_t ms) {
+  const std::string number = std::to_string(static_cast<int>(mode)), length = std::to_string(ms);
+  const std::string_view args[] = {number, length};
+  call.client.pipeline().ask_log(*state::command_by_number(state::change_pause_number), 0, args);
+  call.client.pipeline().hold_what_follows();
+  return Outcome::done;
+}
+
+// Empty: this client may change the pause of the cluster.
+std::string_view cluster_pause_error(const LocalCall& call) {
+  const node::Catalog* state = call.services.view().catalog();
+  if (call.in_transaction) return "ERR a cluster cannot be paused or unpaused inside MULTI";
+  if (call.services.settings().witness) return node::witness_error;
+  if (state != nullptr && state->has(Feature::cluster_pauses)) return {};
+  return "TRYAGAIN a cluster can be paused when all nodes run this version, and this one has "
+         "caught up";
+}
+
+// First all nodes in reach hold their clients back and finish the writes under way, which the pause
+// would refuse. The question has the number of changes so far in the place of the milliseconds.
+Outcome pause_cluster(LocalCall& call, Pause::Mode mode, int64_t ms) {
+  constexpr Duration patience = seconds(1);
+  Services& services = call.services;
+  const bool is_busy = services.gateway().pending_bytes() > 0;
+  if (call.is_asked_by_node()) {
+    services.scheduler().prepare_pause(mode, ms);
+    return call.reply.bulk(is_busy ? "busy" : "idle"), Outcome::done;
+  }
+  if (const std::string_view error = cluster_pause_error(call); !error.empty())
+    return call.refuse(error);
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  const int64_t changes = services.view().catalog()->settings().pause_changes;
+  const bool may_wait = services.scheduler().prepare_pause(mode, changes) < patience;
+  const std::vector<std::string> question{"client", "pause", std::to_string(changes),
+                                          mode == Pause::Mode::all ? "all" : "write"};
+  auto answers = services.other_nodes().inquire(call.client, question);
+  // This node's own writes are ahead of the pause in the log, but not in those of other groups.
+  if (answers && may_wait && (is_busy || std::ranges::count(*answers, "busy") > 0))
+    answers = services.other_nodes().inquire(call.client, question);
+  return answers ? change_cluster_pause(call, mode, ms) : Outcome::held;
+}
+
 Outcome run_client_pause(LocalCall& call) {
   if (call.words.size() > 4) return call.refuse(subcommand_syntax_error(call.words));
   const bool all = call.words.size() == 3 || same_word(call.words[3], "all");
@@ -310,11 +353,15 @@ Outcome run_client_pause(LocalCall& call) {
   const auto ms = state::parse_integer(call.words[2]);
   if (!ms) return call.refuse("ERR timeout is not an integer or out of range");
   if (*ms < 0) return call.refuse(state::errors::timeout_negative);
-  if (*ms > Pause::duration_max.ms()) return call.refuse(state::errors::timeout_out_of_range);
+  if (*ms > INT64_MAX - call.services.now().wall.ms)
+    return call.refuse(state::errors::timeout_out_of_range);
+  const Pause::Mode mode = all ? Pause::Mode::all : Pause::Mode::writes;
+  const int64_t length_ms = std::min(*ms, Pause::duration_max.ms());
+  if (call.services.nodes() > 1 || call.is_asked_by_node())
+    return pause_cluster(call, mode, length_ms);
   Client& client = call.client;
   if (!call.in_transaction && client.pipeline().waiting()) return Outcome::held;
-  call.services.scheduler().begin_pause(all ? Pause::Mode::all : Pause::Mode::writes,
-                                        milliseconds(*ms));
+  call.services.scheduler().begin_pause(mode, milliseconds(length_ms));
   if (call.in_transaction || call.services.gateway().pending_bytes() == 0) return call.ok();
   // Writes that are on their way are applied before the OK: any command behind them in the log tells when.
   const std::string_view any_key = "paused";
@@ -325,9 +372,20 @@ Outcome run_client_pause(LocalCall& call) {
 }
 
 Outcome run_client_unpause(LocalCall& call) {
-  call.services.scheduler().end_pause();
-  return call.ok();
+  Services& services = call.services;
+  services.scheduler().end_pause();
+  const node::Catalog* state = services.view().catalog();
+  if ((services.nodes() == 1 && !services.scheduler().is_pause_of_cluster()) ||
+      (state != nullptr && !state->has(Feature::cluster_pauses)))
+    return call.ok();
+  if (const std::string_view error = cluster_pause_error(call); !error.empty())
+    return call.refuse(error);
+  return call.client.pipeline().waiting() ? Outcome::held
+                                          : change_cluster_pause(call, Pause::Mode::none, 0);
 }
+
+constexpr auto local_client_pause =
+    LocalCommand(run_client_pause, local_changes_pause).merged_by(merge_rules::inquiries);
 
 constexpr auto local_client_list = LocalCommand(run_client_list).merged_by(merge_rules::lines);
 
@@ -409,9 +467,9 @@ constexpr CommandDefinition client_subcommands[] = {
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .audit = state::Audit::with_arguments,
-     .summary = "Hold back the commands of this node's clients, or only their writes.",
+     .summary = "Hold back the commands of all clients, or only their writes.",
      .arguments = "<milliseconds> [WRITE|ALL]",
-     .local = &runs<run_client_pause>},
+     .local = &local_client_pause},
     {.name = "client|reply",
      .arity = 3,
      .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
@@ -454,8 +512,8 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|unpause",
      .arity = 2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
-     .summary = "End a pause of writes.",
-     .local = &runs<run_client_unpause>},
+     .summary = "End a pause.",
+     .local = &runs<run_client_unpause, local_changes_pause>},
     state::help_of("client|help"),
 };
 

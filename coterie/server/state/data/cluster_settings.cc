@@ -32,7 +32,17 @@ constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'
 // About what Redis does in ten seconds.
 constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
 
+constexpr ClusterSetting of_pauses(std::string_view name, int64_t ClusterSettings::*field) {
+  return {name, field, syntax::integer(), {}, first_level_of(Feature::cluster_pauses)};
+}
+
+constexpr size_t hidden_settings =
+    3;  // the first ones: they are stored as the others, but no client names them
+
 constexpr ClusterSetting setting_table[] = {
+    of_pauses("pause-mode", &ClusterSettings::pause_mode),
+    of_pauses("pause-until", &ClusterSettings::pause_until_ms),
+    of_pauses("pause-changes", &ClusterSettings::pause_changes),
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
     {"maxmemory-policy", &ClusterSettings::maxmemory_policy, syntax::one_of(policy_names)},
@@ -80,9 +90,18 @@ constexpr ClusterSetting setting_table[] = {
     {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
 };
 
+const ClusterSetting* find_setting_in(std::span<const ClusterSetting> table,
+                                      std::string_view name) {
+  if (name.empty()) return nullptr;
+  for (const ClusterSetting& setting : table) {
+    if (same_word(name, setting.name) || same_word(name, setting.alias)) return &setting;
+  }
+  return nullptr;
+}
+
 Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text,
                        uint16_t feature_level = UINT16_MAX) {
-  const ClusterSetting* setting = find_cluster_setting(name);
+  const ClusterSetting* setting = find_setting_in(setting_table, name);
   if (setting == nullptr || setting->feature_level > feature_level)
     return fail(Fault::invalid, setting_error(name, "no such setting"));
   ClusterSetting at_level = *setting;
@@ -108,7 +127,7 @@ Result<SettingValues> parse_values(std::span<const std::string_view> words,
 // REQUIRES: add_value() has taken them
 void assign(ClusterSettings& settings, const SettingValues& values) {
   for (const auto& [name, text] : values) {
-    const ClusterSetting& setting = *find_cluster_setting(name);
+    const ClusterSetting& setting = *find_setting_in(setting_table, name);
     if (setting.zone != nullptr) {
       settings.*setting.zone = text;
     } else {
@@ -184,14 +203,14 @@ void ClusterSettings::raise_to(uint16_t level) {
   defaults_level = next.defaults_level;
 }
 
-std::span<const ClusterSetting> cluster_setting_table() { return setting_table; }
+std::span<const ClusterSetting> stored_setting_table() { return setting_table; }
+
+std::span<const ClusterSetting> cluster_setting_table() {
+  return stored_setting_table().subspan(hidden_settings);
+}
 
 const ClusterSetting* find_cluster_setting(std::string_view name) {
-  if (name.empty()) return nullptr;
-  for (const ClusterSetting& setting : setting_table) {
-    if (same_word(name, setting.name) || same_word(name, setting.alias)) return &setting;
-  }
-  return nullptr;
+  return find_setting_in(cluster_setting_table(), name);
 }
 
 Result<void> ClusterSettings::set(std::span<const std::string_view> words, uint16_t feature_level) {
@@ -208,7 +227,7 @@ Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> wor
   COTERIE_TRY(values, parse_values(words.subspan(1), feature_level));
   SettingValues changed = values;
   for (const auto& [name, before] : started_with[node]) {
-    const ClusterSetting& setting = *find_cluster_setting(name);
+    const ClusterSetting& setting = *find_setting_in(setting_table, name);
     if (values.contains(name)) {
       if (values.at(name) == before) changed.erase(name);
     } else if (setting.print(*this) == before) {

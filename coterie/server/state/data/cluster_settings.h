@@ -91,6 +91,8 @@ struct ClusterSettings {
   std::map<NodeId, SettingValues> started_with;
   Drains drains = {};
   TimeResets time_resets = {};
+  // CLIENT PAUSE, from feature level 19 on (pauses.h).
+  int64_t pause_mode = 0, pause_until_ms = 0, pause_changes = 0;
 
   // The feature level whose defaults apply; at least 4. It follows the state's level and is not encoded.
   uint16_t defaults_level = 4;
@@ -130,6 +132,7 @@ struct ClusterSetting {
   std::string print(const ClusterSettings& settings) const;
 };
 std::span<const ClusterSetting> cluster_setting_table();
+std::span<const ClusterSetting> stored_setting_table();  // also those that are no parameters
 const ClusterSetting* find_cluster_setting(std::string_view name);  // any case; nullptr: none
 
 }  // namespace coterie::state

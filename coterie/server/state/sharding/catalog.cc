@@ -133,7 +133,7 @@ bool adopt_quotas(StateData& state, const std::vector<Quota>& wanted) {
 Payload encode_catalog(const StateData& control) {
   Catalog catalog;
   if (control.users != nullptr) catalog.users = control.users->encode();
-  for (const ClusterSetting& setting : cluster_setting_table()) {
+  for (const ClusterSetting& setting : stored_setting_table()) {
     // Where the leader of a data group should be is said by the map.
     if (setting.zone != nullptr || setting.feature_level > control.feature_level) continue;
     catalog.settings.emplace_back(setting.name);
