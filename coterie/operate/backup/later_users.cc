@@ -89,6 +89,16 @@ acl::User common_rules(const acl::User& old, const acl::User& now, bool has_new_
   return user;
 }
 
+// Otherwise a node would take its ACL file for changed, and bring back a user that was deleted since.
+void carry_configurations(const state::StateData& later, state::StateData& data) {
+  const state::ConfiguredLogins& configured = users_of(later).configured();
+  if (data.users == nullptr || !data.has(Feature::configured_logins) || configured.nodes.empty())
+    return;
+  auto users = std::make_shared<state::Users>(*data.users);
+  users->configured() = configured;
+  data.users = std::move(users);
+}
+
 Result<void> carry_users(const state::StateData& later, UsersFrom choice, state::StateData& data) {
   const state::StateData before = data;
   state::Users users = users_of(choice == UsersFrom::latest ? later : before);
@@ -187,6 +197,7 @@ Result<std::vector<ChangedUser>> LaterUsers::carry_into(state::StateData& data,
       std::erase_if(all, [&](const ChangedUser& one) { return one.name == user.name; });
       all.push_back(std::move(user));
     }
+    carry_configurations(later.state, data);
     if (all.empty() || choice == UsersFrom::restored) continue;
     if (!data.has(Feature::users)) {
       problem_ = "the restored moment is from before the cluster could have users";
