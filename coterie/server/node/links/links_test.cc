@@ -365,7 +365,7 @@ TEST(OverdueKeys, AreHiddenFromStaleReadsOfANodeThatIsCutOff) {
     cluster.simulation.run_for(seconds(1));
     cluster.simulation.partition({NodeId(3)});
     EXPECT_THAT(stale_get("a"), HasSubstr("valid"));
-    cluster.simulation.run_for(seconds(3));
+    cluster.simulation.run_for(milliseconds(2'040));
     EXPECT_EQ(stale_get("a"), "_\r\n");
     EXPECT_THAT(stale_get("b"), HasSubstr("valid"));
   }
@@ -382,15 +382,18 @@ TEST(OverdueKeys, AreNotServedJustAfterTheirDeadlineAndDelayNoOtherRead) {
     cluster.simulation.run_for(milliseconds(102));
     const auto one = cluster.send(1, {"get", "a"}), many = cluster.send(2, {"mget", "a", "b"});
     const auto field = cluster.send(3, {"hget", "{a}hash", "code"});
-    const auto other = cluster.send(1, {"get", "{a}other"}), list = cluster.send(1, {"keys", "b*"});
+    const auto other = cluster.send(1, {"get", "{a}other"}),
+               list = cluster.send(1, {"keys", "*a*"});
+    const auto script = cluster.send(2, {"eval_ro", "return redis.call('get', 'a')", "0"});
     cluster.simulation.run_for(milliseconds(30));
-    EXPECT_EQ(one() + many() + field(), "");
+    EXPECT_EQ(one() + many() + field() + list() + script(), "");
     EXPECT_EQ(other(), "_\r\n");
-    EXPECT_EQ(list(), "*0\r\n");
     for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.resume_disk(id);
     EXPECT_EQ(cluster.await(one), "_\r\n");
     EXPECT_EQ(cluster.await(many), "*2\r\n_\r\n_\r\n");
     EXPECT_EQ(cluster.await(field), "_\r\n");
+    EXPECT_EQ(cluster.await(list), "*0\r\n");
+    EXPECT_EQ(cluster.await(script), "_\r\n");
   }
 }
 

@@ -5,6 +5,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/requests/pipelined_reads.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::node {
 
@@ -64,7 +65,7 @@ void Replica::watch_for_overdue_keys(Now now) {
   // Out of touch, it serves only stale reads, and has only its own clock.
   const int64_t own_ms = core_.raft.leader() && reads_.complete_at() ? 0 : now.wall.ms;
   const int64_t time_ms = proposer_.leader_time_ms(now).value_or(own_ms);
-  if (time_ms <= core_.state.now_ms() || time_ms < core_.state.next_deadline_ms())
+  if (time_ms <= core_.state.now_ms() || time_ms < core_.state.data().keyspace.next_deadline_ms())
     return reads_.set_overdue({});
   reads_.set_overdue(
       {time_ms,

@@ -26,54 +26,51 @@ bool is_any_overdue(const state::State& state, int64_t time_ms) {
   return time_ms > state.now_ms() && time_ms >= state.data().keyspace.next_deadline_ms();
 }
 
-OverdueUse overdue_use_of_all(const state::State& state, std::string_view commands,
-                              OverdueTimes times, std::vector<std::string_view>& args) {
+OverdueUse overdue_use_of_all(const state::State& state, std::string_view commands, int64_t time_ms,
+                              std::vector<std::string_view>& args) {
   OverdueUse use = OverdueUse::none;
   for (std::string_view rest = commands; !rest.empty();) {
     const auto read = state::CommandView::check(rest);
     if (!read || read->command() == state::number::read_part) break;
-    use = std::max(use, use_of_overdue_keys(state, *read, times, args));
+    use = std::max(use, use_of_overdue_keys(state, *read, time_ms, args));
     rest.remove_prefix(read->size_bytes());
   }
   return use;
 }
 
 OverdueUse overdue_use_of_part(const state::State& state, const state::ReadPart& part,
-                               OverdueTimes times, std::vector<std::string_view>& args) {
+                               int64_t time_ms, std::vector<std::string_view>& args) {
   for (uint8_t db = 0; db < state::databases; ++db) {
     const auto overdue = [&](const std::string& key) {
-      return is_overdue(state, db, key, times.named_ms);
+      return is_overdue(state, db, key, time_ms);
     };
     if (std::ranges::any_of(part.keys, overdue) || std::ranges::any_of(part.whole_keys, overdue))
       return OverdueUse::contents;
   }
-  return overdue_use_of_all(state, part.commands.view(), times, args);
+  return overdue_use_of_all(state, part.commands.view(), time_ms, args);
 }
 
 }  // namespace
 
 OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
-                               OverdueTimes times, std::vector<std::string_view>& args) {
+                               int64_t time_ms, std::vector<std::string_view>& args) {
   using state::Reach;
   const state::CommandDefinition* command = state::command_by_number(read.command());
-  if (command == nullptr || !is_any_overdue(state, times.named_ms)) return OverdueUse::none;
+  if (command == nullptr || !is_any_overdue(state, time_ms)) return OverdueUse::none;
   if (read.command() == state::number::read_part && read.argc() == 1) {
     const auto part = from_wire<state::ReadPart>(Payload::copy_of(read.arg(0)));
-    return part ? overdue_use_of_part(state, *part, times, args) : OverdueUse::none;
+    return part ? overdue_use_of_part(state, *part, time_ms, args) : OverdueUse::none;
   }
   if (read.command() == state::number::exec && read.argc() == 2)
-    return overdue_use_of_all(state, read.arg(1), times, args);
+    return overdue_use_of_all(state, read.arg(1), time_ms, args);
   read.args(args);
   if (!state::arity_fits(*command, args.size() + command->name_words)) return OverdueUse::none;
   for (const state::ArgumentRun& run : state::keys_of_request(*command, args).keys) {
     for (size_t i = 0; i < run.count; ++i) {
-      if (is_overdue(state, read.db(), args[run.first + i * run.step], times.named_ms))
+      if (is_overdue(state, read.db(), args[run.first + i * run.step], time_ms))
         return OverdueUse::contents;
     }
   }
-  // The state's next deadline leaves out the keys that an import or a lock keeps from expiring.
-  if (!is_any_overdue(state, times.others_ms) || times.others_ms < state.next_deadline_ms())
-    return OverdueUse::none;
   if (command->split == state::Split::findings || command->reach == Reach::script ||
       state::looks_keys_up(*command, args))
     return OverdueUse::contents;

@@ -1,6 +1,6 @@
 // Only an entry makes a key expire, or two nodes could disagree about it. While that entry is held up by
-// a slow link, an election or a full log, the key is *overdue*: no read may return it, and a linearizable one that
-// names it may not say that it is gone.
+// a slow link, an election or a full log, the key is *overdue*: no read may return it, and a linearizable one may
+// not say that it is gone.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +14,10 @@ namespace coterie::node {
 
 enum class OverdueUse : uint8_t { none, names, contents };
 
-// Deadlines up to these count. Where keys expire all the time, some key is always overdue. So a scan or a
-// search, which may meet any key, would always wait unless `others_ms` left time for a commit.
-struct OverdueTimes {
-  int64_t named_ms = 0;   // for the keys that the read names
-  int64_t others_ms = 0;  // at most `named_ms`
-};
-
-// What the read may show of overdue keys and fields. `args` is scratch space.
+// What the read may show of keys and fields with a deadline up to `time_ms`. A scan, a search or a script may
+// meet any of them. `args` is scratch space.
 OverdueUse use_of_overdue_keys(const state::State& state, const state::CommandView& read,
-                               OverdueTimes times, std::vector<std::string_view>& args);
+                               int64_t time_ms, std::vector<std::string_view>& args);
 
 // A copy for stale reads, and for those that list or count keys. These must work while the log is full, so that a user
 // can find something to delete.

@@ -7,6 +7,7 @@
 #include "coterie/server/node/messages/tiering_status.h"
 #include "coterie/server/node/requests/overdue_keys.h"
 #include "coterie/server/node/requests/reads.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/needed_values.h"
 
@@ -14,20 +15,12 @@ namespace coterie::node {
 
 namespace {
 constexpr size_t fetching_reads_max = 256;
-// See OverdueTimes. Stale reads get it for all keys, because a write under way may extend the deadline.
-constexpr int64_t expiry_grace_ms = 100;
-
-int64_t after_grace_ms(const Reads::Overdue& overdue, int64_t time_ms) {
-  return overdue.refusal.empty() ? time_ms - expiry_grace_ms : time_ms;
-}
 }  // namespace
 
 OverdueUse Reads::overdue_use(const Read& read, const state::State& state, int64_t time_ms) {
   if (time_ms == 0 || !read.wanted) return OverdueUse::none;
-  const int64_t late_ms = after_grace_ms(overdue_, time_ms);
-  const bool has_grace = read.stale;
-  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()),
-                             {has_grace ? late_ms : time_ms, late_ms}, args_);
+  return use_of_overdue_keys(state, state::CommandView::trusted(read.command.view()), time_ms,
+                             args_);
 }
 
 bool Reads::steps_aside(Read& read, const state::State& state) {
@@ -74,7 +67,10 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
     }
     const OverdueUse use = overdue_use(read, state, std::min(overdue_ms, overdue_.time_ms));
     // A stale read must not depend on the log. As on a replica of Redis, it just misses such keys.
-    const bool awaits = use != OverdueUse::none && !read.stale && overdue_.refusal.empty();
+    // So does a scan while an import keeps expired keys, for then log time moves only in steps.
+    const bool misses =
+        read.stale || (use == OverdueUse::names && state::import_holds_expiry(state.data()));
+    const bool awaits = use != OverdueUse::none && !misses && overdue_.refusal.empty();
     if (values.are_beyond_repair()) {
       refuse(read, damaged_value_error);
     } else if (use == OverdueUse::contents && !read.stale && !awaits) {
@@ -83,8 +79,7 @@ void Reads::serve_cold(const state::State& state, size_t reply_bytes_max) {
                std::ranges::count(waiting_connections, read.connection) == 0) {
       reply_bytes += use == OverdueUse::none
                          ? serve_one(read, state)
-                         : serve_one(read, without_overdue_keys(
-                                               state, after_grace_ms(overdue_, overdue_.time_ms)));
+                         : serve_one(read, without_overdue_keys(state, overdue_.time_ms));
     } else {
       waiting_connections.push_back(read.connection);
       held_bytes += values.bytes();
