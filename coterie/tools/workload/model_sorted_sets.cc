@@ -238,6 +238,8 @@ Scores weighted(Call& c, const std::string& key, double weight) {
   }
   for (auto& [member, score] : scores) {
     if (counts) score = 1;
+    // In an intersection, what becomes of it depends on the order of the sets.
+    if (std::isnan(score * weight) && c.name_has("inter")) c.abstain();
     score = std::isnan(score * weight) ? 0 : score * weight;
     // The sum of such numbers depends on the order in which they are added.
     if (std::isfinite(score) && (std::abs(score) > 1e12 || std::fmod(score * 1'024, 1) != 0))

@@ -174,7 +174,16 @@ std::optional<uint64_t> find_bit(std::string_view bytes, BitRange range, bool bi
   return std::nullopt;
 }
 
+// The range is checked before the key is looked at. False: the error has been answered.
+bool has_valid_bit_range(Execution& x, size_t at) {
+  if (x.argc() <= at || !x.has(Feature::redis_8_results)) return true;
+  if (x.argc() <= at + 3) return parse_bit_range(x, at, 0).has_value();
+  x.reply().error(errors::syntax);
+  return false;
+}
+
 void bitcount(Execution& x) {
+  if (!has_valid_bit_range(x, 1)) return;
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes) return;
   if (bytes->size() == 0 && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
@@ -204,6 +213,7 @@ void bitpos(Execution& x) {
   const auto bit = integer_arg(x, 1);
   if (!bit) return;
   if (*bit != 0 && *bit != 1) return x.reply().error("ERR The bit argument must be 1 or 0.");
+  if (!has_valid_bit_range(x, 2)) return;
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes) return;
   if (x.find(x.arg(0)) == nullptr) return x.reply().integer(*bit == 1 ? -1 : 0);

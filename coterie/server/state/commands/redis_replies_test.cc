@@ -22,6 +22,7 @@
 #include "coterie/server/state/testing/redis_stream_maker.h"
 #include "coterie/server/state/testing/reply_value.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/values/value.h"
 
 namespace coterie::state {
@@ -63,8 +64,20 @@ bool is_known_difference(const ReplyValue& ours, const ReplyValue& theirs) {
   return ours.text == "ERR timeout is out of range" && theirs.text == "ERR timeout is negative";
 }
 
+// Redis 7.0 answers for a missing key, or one of another type, before it reads a range. Redis 8 reads it first.
+bool is_range_read_first(const Words& words, const ReplyValue& ours, const ReplyValue& theirs) {
+  const auto is_unit = [](const std::string& word) { return word == "BIT" || word == "BYTE"; };
+  if (words[0] != "BITCOUNT" && words[0] != "BITPOS") return false;
+  const size_t first = words[0] == "BITPOS" ? 3 : 2;
+  bool is_malformed = false;
+  for (size_t i = first; i < words.size(); ++i)
+    is_malformed |= i < first + 2 ? !parse_integer(words[i]) : !is_unit(words[i]);
+  return is_malformed && ours.text.starts_with("ERR") &&
+         (theirs.text == "0" || theirs.text == "-1" || theirs.text.starts_with("WRONGTYPE"));
+}
+
 bool same_reply(const Words& words, const ReplyValue& ours, const ReplyValue& theirs) {
-  if (is_known_difference(ours, theirs)) return true;
+  if (is_known_difference(ours, theirs) || is_range_read_first(words, ours, theirs)) return true;
   constexpr int64_t slow_machine_ms = 30'000;
   switch (comparison_of(words[0])) {
     case Comparison::exact:

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/object.h"
 #include "coterie/server/state/commands/scan_elements.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -234,17 +235,26 @@ void zscan(Execution& x) {
   if (!record) return;
   auto scan = ElementScan::begin(x, *record, x.has(Feature::zscan_noscores) ? "NOSCORES" : "");
   if (!scan) return;
-  const SortedSetValue::MemberTree members = (*record)->value.sorted_set().by_member();
+  const SortedSetValue& set = (*record)->value.sorted_set();
+  const SortedSetValue::MemberTree members = set.by_member();
   scan->limit_by(members);
   size_t found = 0;
   scan->visit(members, [&](const ScoredMember&) { ++found; });
   const bool with_scores = !scan->options().no_values;
   scan->reply_header(x.reply(), found * (with_scores ? 2 : 1));
-  scan->visit(members, [&](const ScoredMember& element) {
+  const auto answer = [&](std::string_view member, double score) {
     char text[32];
-    x.reply().bulk(element.member.view());
-    if (with_scores) x.reply().bulk({text, print_double(element.score, text)});
-  });
+    x.reply().bulk(member);
+    if (with_scores) x.reply().bulk({text, print_double(score, text)});
+  };
+  if (scan->is_whole() && x.has(Feature::redis_8_results) &&
+      is_packed_in_redis((*record)->value, x.now_ms())) {
+    return set.visit(0, [&](ScoredView one) {
+      if (scan->matches(one.member)) answer(one.member, one.score);
+      return true;
+    });
+  }
+  scan->visit(members, [&](const ScoredMember& one) { answer(one.member.view(), one.score); });
 }
 
 constexpr CommandDefinition sorted_set_definitions[] = {

@@ -160,7 +160,10 @@ bool intersect_or_subtract(Execution& x, Query& query, SortedSetValue& result) {
       [&](const SetSource& other, std::string_view member, double so_far) -> std::optional<double> {
         const auto score = other.score(member);
         if (!score) return std::nullopt;
-        return aggregated(how, so_far, weighted(other, *score, how));
+        // Here Redis does not replace a NaN before it aggregates: a sum is 0, and MIN and MAX ignore it.
+        const bool is_plain = how != Aggregate::count && x.has(Feature::redis_8_results);
+        return aggregated(how, so_far,
+                          is_plain ? *score * other.weight : weighted(other, *score, how));
       },
       [&](std::string_view member, std::optional<double> score) {
         ++query.visited;

@@ -2,10 +2,12 @@
 // time, so it is the same on every replica and rises across changes of the leader.
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/hash_pieces.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/commands/stream_references.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -178,6 +180,24 @@ ContentName name_of_content(StreamFields fields) {
   return name;
 }
 
+// From feature level 19 on it is the name that Redis 8.8 gives, because a dump carries the names.
+ContentName redis_name_of_content(StreamFields fields) {
+  std::array<uint64_t, 2> sums = {}, parities = {};
+  for (size_t i = 0; i < fields.size(); i += 2) {
+    char size[sizeof(uint64_t)];
+    store_le(size, uint64_t{fields[i].size()});
+    const auto hash = wide_hash_of_pieces({fields[i], {size, sizeof size}, fields[i + 1]});
+    for (size_t half = 0; half < 2; ++half) {
+      sums[half] += hash[half];
+      parities[half] ^= hash[half];
+    }
+  }
+  ContentName name;
+  for (size_t half = 0; half < 2; ++half)
+    store_le(name.data() + half * sizeof(uint64_t), sums[half] ^ std::rotl(parities[1 - half], 1));
+  return name;
+}
+
 Result<void> xadd(Execution& x) {
   COTERIE_TRY(request, parse_add(x));
   const std::string_view key = x.arg(0);
@@ -194,6 +214,10 @@ Result<void> xadd(Execution& x) {
     if (request.message.empty()) {
       content_name = name_of_content(request.fields);
       request.message = {content_name.data(), content_name.size()};
+      // The stream may still remember it from before that level.
+      if (x.has(Feature::redis_8_results) &&
+          !before.producers.find(request.producer, request.message, x.now_ms()))
+        content_name = redis_name_of_content(request.fields);
     }
     const auto known = before.producers.find(request.producer, request.message, x.now_ms());
     if (known) {

@@ -298,14 +298,14 @@ Result<void> xinfo_stream(Execution& x) {
   x.note_work(stream.producers.messages().size());  // the producers are counted
   ReplyBuilder& reply = x.reply();
   if (x.argc() == 1) {
-    write_counters(reply, stream, x.now_ms(), 3);
+    write_counters(reply, stream, current_ms(x), 3);
     write_field(reply, "groups", stream.groups.all().size());
     write_field(reply, "first-entry", stream.entries.first());
     write_field(reply, "last-entry", stream.entries.last());
     return {};
   }
   COTERIE_TRY(most, parse_full(x));
-  write_counters(reply, stream, x.now_ms(), 2);
+  write_counters(reply, stream, current_ms(x), 2);
   reply.bulk("entries");
   EntriesReply(stream.entries, {}, most).write(UINT64_MAX, reply);
   reply.bulk("groups");
