@@ -82,7 +82,7 @@ TEST_F(Eviction, WithNothingToEvictOnlyWhatNeedsMemoryIsRefused) {
   EXPECT_THAT(run({"once", "c", "2", "fence", "r", "1", "incr", "k"}), StartsWith("-OOM"));
   EXPECT_THAT(run({"#5", encode_guards({}), encoded({"del", "large"}) + encoded({"incr", "k"})}),
               StartsWith("-EXECABORT Transaction discarded because of: OOM"));
-  EXPECT_EQ(run({"once", "c", "1", "set", "large", "x"}), "+OK\r\n");
+  EXPECT_EQ(run({"once", "c", "1", "set", "large", std::string(10'000, 'x')}), "+OK\r\n");
   EXPECT_EQ(run({"strlen", "large"}), ":10000\r\n");
   EXPECT_EQ(run({"fence", "r", "1", "del", "large"}), ":1\r\n");
   limit_to(5'000);

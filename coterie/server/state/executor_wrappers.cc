@@ -6,6 +6,8 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
 #include "coterie/base/random.h"
+#include "coterie/server/script/characters.h"
+#include "coterie/server/script/sha1.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
@@ -24,6 +26,7 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -119,6 +122,28 @@ bool holds_a_script(const CommandView& queued) {
     command = innermost_request(command_table(), {command, words}).command;
   }
   return command != nullptr && command->reach == Reach::script;
+}
+
+// For OnceReply::command, of the arguments of ONCE. A retry may carry another token of FENCE, or name its
+// script the other way. A seal only asks for the stored reply.
+uint64_t hash_of_once_command(const CommandDefinition& nested, uint8_t db,
+                              std::span<const std::string_view> args) {
+  const Request inner =
+      innermost_request(command_table(), {&nested, args.subspan(arguments_before_nested)});
+  if (inner.command == nullptr || !reply_of_seal(args).empty()) return 0;
+  auto words = inner.words.subspan(inner.command->name_words);
+  Digest digest;
+  digest.add(db);
+  const bool has_source = inner.command->has(trait_names_source);
+  if (!words.empty() && inner.command->reach == Reach::script &&
+      (has_source || inner.command->has(trait_names_digest))) {
+    digest.add(script::lower_case(has_source ? script::sha1_of_source(words[0]).text() : words[0]));
+    words = words.subspan(1);
+  } else {
+    digest.add(inner.command->number);
+  }
+  for (const std::string_view word : words) digest.add(word);
+  return digest.value() | 1;
 }
 
 // What one command of a transaction may answer if `others` come behind it.
@@ -328,8 +353,12 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   std::string room;
   const std::string_view client = once_name_of(user_, args[0], state_.feature_level, room);
   const OnceTable::Answer answer = state_.once.ask(client, *number, state_.steady_ms());
+  const uint64_t hash =
+      state_.has(Feature::once_commands) ? hash_of_once_command(*command, db, args) : 0;
   switch (answer.fate) {
     case OnceTable::Fate::known:
+      if (hash != 0 && answer.command != 0 && hash != answer.command)
+        return reply.error(once_reused_error);
       return reply.raw(answer.reply.view());
     case OnceTable::Fate::expired:
       COTERIE_COVERAGE_MARK("once: a number that is no longer kept");
@@ -361,8 +390,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
   if (rehearsal_ != nullptr)
-    rehearsal_->note_control_step(OnceStep{std::string(client), *number, kept});
-  state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention);
+    rehearsal_->note_control_step(OnceStep{std::string(client), *number, kept, hash});
+  state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention, hash);
 }
 
 void Executor::run_fence(const CommandDefinition& fence, uint8_t db,

@@ -116,7 +116,7 @@ TEST_F(Tenants, OneUserTakesNeitherAllFeedsNorTheirMemory) {
 TEST_F(Tenants, LargeRepliesDisplaceOnlyThoseOfTheirUser) {
   EXPECT_TRUE(keeps_reply_beside_large_ones(*this));
   EXPECT_THAT(ask(shop, {"once", "0", "1", "getex", "shop:large"}), StartsWith("-ONCEEXPIRED"));
-  EXPECT_THAT(ask(shop, {"once", "59", "1", "del", "shop:large"}), StartsWith("$100000"));
+  EXPECT_THAT(ask(shop, {"once", "59", "1", "getex", "shop:large"}), StartsWith("$100000"));
   EXPECT_LE(state.data().once.kept_bytes(), 4u << 20);
 }
 

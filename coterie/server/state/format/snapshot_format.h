@@ -70,6 +70,7 @@ enum class FrameKind : uint8_t {
 };
 
 inline constexpr size_t frame_size_bytes = 4;
+inline constexpr uint64_t once_reply_has_command = uint64_t{1} << 63;  // a bit of its number
 
 // Builds frames. Of a large byte string at the end of a frame only a reference is kept: it is
 // streamed (tail).

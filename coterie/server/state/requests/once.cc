@@ -80,7 +80,8 @@ OnceTable::Answer OnceTable::ask(std::string_view name, uint64_t number, int64_t
   if (client == nullptr) return {number < retired_below(name) ? Fate::expired : Fate::fresh, {}};
   if (add_ms(client->used_ms, Limits::once_silence_ms_max) <= now_ms) forget_replies(*client);
   use(*client, now_ms);
-  if (const OnceReply* known = client->kept.find(number)) return {Fate::known, known->reply};
+  if (const OnceReply* known = client->kept.find(number))
+    return {Fate::known, known->reply, known->command};
   return {number < client->expired_below ? Fate::expired : Fate::fresh, {}};
 }
 
@@ -122,7 +123,7 @@ OnceShare& OnceTable::share_of(const OnceClient& client) {
 }
 
 void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_t now_ms,
-                     const std::optional<OnceRetention>& retention) {
+                     const std::optional<OnceRetention>& retention, uint64_t command) {
   OnceClient* client = clients_.find_for_write(name);
   if (client == nullptr) {
     OnceClient made;
@@ -145,7 +146,7 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   ++share.replies;
   client->bytes += reply.size();
   bytes_ += reply.size();
-  client->kept.insert({number, std::move(reply)});
+  client->kept.insert({number, std::move(reply), command});
   ++replies_;
   while (client->kept.size() > Limits::once_replies_max) drop_lowest_reply(*client);
   bound_replies(*client, retention);

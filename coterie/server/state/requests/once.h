@@ -1,6 +1,7 @@
 // ONCE client number COMMAND: a client's own exactly-once. The command of a number is applied once;
 // asked again, its reply is replayed. Numbers may come in any order, as those of a client with
-// several threads do.
+// several threads do. From feature level 19 on a reply is kept with a hash of its command, and the number
+// is refused for any other.
 //
 // Bounded (state.h, Limits): of a client the highest once_replies_max numbers are kept; a client
 // that was silent for once_silence_ms_max of log time loses its replies, and so does the one silent
@@ -47,12 +48,18 @@ inline constexpr std::string_view once_expired_error =
 inline constexpr std::string_view once_full_error =
     "ONCEFULL not executed: the table of client names is full, and none of them may be "
     "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention";
+inline constexpr std::string_view once_reused_error =
+    "ONCEREUSED not executed: this client has used the number for another command. Count on from "
+    "the last number, or take a new name";
 
 struct ClientRecord;  // name_records.h
 
 struct OnceReply {
   uint64_t number = 0;
   Reply reply;
+  uint64_t command = 0;  // its hash; 0: the reply answers any command
+
+  static constexpr size_t wire_fields_min = 2;
 };
 struct OnceReplyTraits {
   using Element = OnceReply;
@@ -61,7 +68,9 @@ struct OnceReplyTraits {
   using Probe = uint64_t;
   static Probe probe(const OnceReply& once) { return once.number; }
   static uint64_t place(Probe number) { return number; }
-  static uint64_t digest(const OnceReply& once) { return hash_of(once.reply.view(), once.number); }
+  static uint64_t digest(const OnceReply& once) {
+    return hash_of(once.reply.view(), once.number ^ once.command);
+  }
 };
 
 struct OnceClient {
@@ -127,7 +136,8 @@ class OnceTable {
   enum class Fate : uint8_t { fresh, known, expired };
   struct Answer {
     Fate fate = Fate::fresh;
-    Reply reply;  // of a known number
+    Reply reply;  // both of a known number
+    uint64_t command = 0;
   };
 
   // What is known of a number; counts as a use of the client.
@@ -136,7 +146,7 @@ class OnceTable {
   bool has_room_for(std::string_view client, int64_t now_ms, const OnceRetention& retention) const;
   // Keeps the reply of a fresh number. Without `retention` no client is retired.
   void keep(std::string_view client, uint64_t number, Reply reply, int64_t now_ms,
-            const std::optional<OnceRetention>& retention = std::nullopt);
+            const std::optional<OnceRetention>& retention = std::nullopt, uint64_t command = 0);
   // Drops the replies of up to `most` clients that have been silent too long.
   void expire(int64_t now_ms, uint64_t most);
   // Once for each entry, with its index: see FingerprintTable::shrink.

@@ -88,6 +88,24 @@ TEST_F(OnceTest, OnlyTheHighestNumbersOfAClientAreKept) {
   EXPECT_EQ(run({"get", "n"}), bulk("130"));
 }
 
+TEST_F(OnceTest, ANumberAnswersOnlyItsOwnCommandAndSeals) {
+  const std::string reused = reply_error(once_reused_error).text();
+  EXPECT_EQ(once("c", 1, {"fence", "lock", "1", "incrby", "n", "1"}), ":1\r\n");
+  Random random(1);
+  log.state = load(snapshot_of(log.state, random), random).value();
+  for (const Words& other : {Words{"incrby", "m", "1"}, {"incrby", "n", "2"}, {"decrby", "n", "1"}})
+    EXPECT_EQ(once("c", 1, other), reused);
+  EXPECT_EQ(log.run(session, {"once", "c", "1", "incrby", "n", "1"}, 3), reused);
+  EXPECT_EQ(once("c", 1, {"fence", "lock", "2", "INCRBY", "n", "1"}), ":1\r\n");
+  EXPECT_EQ(once("c", 1, {"onerror", "rollback"}), ":1\r\n");
+  EXPECT_EQ(once("c", 1, {"fcall", "coterie_no_such_function", "0"}), ":1\r\n");
+  const std::string sealed = once("c", 2, {"onerror", "rollback"});
+  EXPECT_EQ(once("c", 2, {"incr", "n"}), sealed);
+  EXPECT_EQ(once("c", 3, {"eval", "return 1", "0"}), ":1\r\n");
+  EXPECT_EQ(once("c", 3, {"evalsha", "E0E1F9FABFC9D4800C877A703B823AC0578FF8DB", "0"}), ":1\r\n");
+  EXPECT_EQ(once("c", 3, {"eval", "return 2", "0"}), reused);
+}
+
 TEST_F(OnceTest, ASilentClientsRepliesExpireByLogTime) {
   once("c", 5, {"incr", "n"});
   log.stamp(log.now_ms + Limits::once_silence_ms_max - 1);

@@ -24,7 +24,8 @@ void merge_replies(OnceClient& client, const ClientRecord& record) {
   for (const OnceReply& one : record.replies) {
     const OnceReply* known = client.kept.find(one.number);
     if (known != nullptr && !is_reply_of_seal(known->reply)) continue;
-    client.kept.insert({one.number, {}}).first->reply = Payload::copy_of(one.reply.view());
+    *client.kept.insert({one.number, {}}).first = {one.number, Payload::copy_of(one.reply.view()),
+                                                   one.command};
   }
   while (client.kept.size() > Limits::once_replies_max)
     client.expired_below = std::max(client.expired_below, client.kept.erase_at(0).number + 1);

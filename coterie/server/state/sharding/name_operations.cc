@@ -164,7 +164,8 @@ NameVerdict verdict_on(StateData& state, const NameQuestion& question) {
     return {{}, least.token, least.seen};
   }
   OnceTable::Answer answer = state.once.ask(question.name, question.number, state.steady_ms());
-  if (answer.fate == OnceTable::Fate::known) return {std::move(answer.reply)};
+  if (answer.fate == OnceTable::Fate::known)
+    return {.reply = std::move(answer.reply), .command = answer.command};
   if (answer.fate == OnceTable::Fate::expired) return {reply_error(once_expired_error)};
   if (is_out_of_memory_for_names(state)) return {reply_error(out_of_memory_error(state))};
   if (!state.once.has_room_for(question.name, state.steady_ms(), retention_in_group(state)))
@@ -177,7 +178,7 @@ void assume_verdict(StateData& scratch, const NameQuestion& question, const Name
   const int64_t now_ms = scratch.steady_ms();
   if (!verdict.reply.empty() &&
       scratch.once.ask(question.name, question.number, now_ms).fate == OnceTable::Fate::fresh)
-    scratch.once.keep(question.name, question.number, verdict.reply, now_ms);
+    scratch.once.keep(question.name, question.number, verdict.reply, now_ms, {}, verdict.command);
 }
 
 bool install_voided_numbers(StateData& state, const Payload& voided) {

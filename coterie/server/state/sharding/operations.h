@@ -17,6 +17,7 @@
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/told_time.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/sharding/name_questions.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::state {
@@ -166,25 +167,6 @@ struct BudgetOffer {
   bool can_evict = false;
 };
 
-// About a number of ONCE, or a resource of FENCE.
-struct NameQuestion {
-  bool is_once = false;
-  std::string name = {};
-  uint64_t number = 0;
-
-  bool operator==(const NameQuestion&) const = default;
-  bool operator<(const NameQuestion& other) const {
-    return std::tie(is_once, name, number) < std::tie(other.is_once, other.name, other.number);
-  }
-};
-struct NameVerdict {
-  Payload reply = {};  // what ONCE answers without executing its command; empty: it executes it
-  uint64_t token = 0;  // both as in FenceTable::Threshold
-  bool seen = false;
-
-  bool operator==(const NameVerdict&) const = default;
-};
-
 // Takes locks, and reads what they protect. The answer is Locked.
 struct Lock {
   TransactionId id;
@@ -296,6 +278,9 @@ struct OnceStep {
   std::string client = {};
   uint64_t number = 0;
   Payload reply = {};
+  uint64_t command = 0;  // as in OnceReply
+
+  static constexpr size_t wire_fields_min = 3;
 };
 struct FenceStep {
   std::string resource = {};

@@ -27,7 +27,8 @@ std::string once_lock_name(std::string_view client, std::string_view number) {
   return fmt::format("once {} {}", number, client);
 }
 
-// Empty: these are not the arguments of a seal.
+}  // namespace
+
 std::string_view reply_of_seal(std::span<const std::string_view> args) {
   uint64_t number = 0;
   if (args[0].empty() || args[0].size() > Limits::once_client_bytes_max ||
@@ -38,8 +39,6 @@ std::string_view reply_of_seal(std::span<const std::string_view> args) {
                              args[3] == "coterie_no_such_function" && args[4] == "0";
   return calls_nothing ? reply_of_fcall_seal : std::string_view();
 }
-
-}  // namespace
 
 std::string lock_name_of_number(std::string_view client, uint64_t number) {
   if (client.starts_with(once_user_mark)) client.remove_prefix(client.find(':') + 1);

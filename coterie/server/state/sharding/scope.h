@@ -81,4 +81,7 @@ struct Scope {
   std::string_view first_channel_;
 };
 
+// The reply of ONCE with these arguments, if it is a seal (requests/name_records.h). Otherwise it is empty.
+std::string_view reply_of_seal(std::span<const std::string_view> args);
+
 }  // namespace coterie::state

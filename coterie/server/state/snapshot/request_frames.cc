@@ -119,9 +119,11 @@ Result<void> SnapshotLoader::Impl::take_once_client(FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_once_reply(FrameReader& in) {
   if (replies_missing == 0) return tl::unexpected(malformed("a reply of no ONCE client"));
-  const auto number = in.get<uint64_t>();
+  const auto marked = in.get<uint64_t>(), number = marked & ~snapshot::once_reply_has_command;
+  const uint64_t command = marked != number ? in.get<uint64_t>() : 0;
   Reply reply = Payload::copy_of(in.get_bytes());
-  if (number > INT64_MAX || !client.kept.insert({number, std::move(reply)}).second) {
+  if ((marked != number && command == 0) ||
+      !client.kept.insert({number, std::move(reply), command}).second) {
     return tl::unexpected(malformed("a malformed ONCE reply"));
   }
   return --replies_missing == 0 ? complete_client() : Result<void>{};

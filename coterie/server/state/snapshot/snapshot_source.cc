@@ -528,7 +528,8 @@ void SnapshotSource::Impl::put_once(FrameWriter& frame) {
     } else {
       const OnceReply& once = *client.kept.at(part - 1);
       frame.begin(FrameKind::once_reply);
-      frame.put(once.number);
+      frame.put(once.number | (once.command != 0 ? snapshot::once_reply_has_command : 0));
+      if (once.command != 0) frame.put(once.command);
       if (frame.put_bytes_or_tail(once.reply.view())) keep_tail(once.reply);
       frame.end(tail.size());
     }

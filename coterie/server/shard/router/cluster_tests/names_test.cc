@@ -69,6 +69,18 @@ TEST_F(NamesInGroups, ACommandOfATransactionIsKnownWhenItIsRepeatedAlone) {
   EXPECT_EQ(cluster.published.size(), 1u);
 }
 
+TEST_F(NamesInGroups, AnotherCommandIsRefusedInOneGroupAndAcrossGroups) {
+  const Words alone{"once", "me", "1", "incr", "{a}"};
+  const Words across{"once", "me", "2", "eval", reaches_out, "2", "{a}", "{b}", "{b}"};
+  EXPECT_EQ(cluster.run(alone), ":1\r\n");
+  EXPECT_EQ(cluster.run(across), ":2\r\n");
+  for (Words other : {alone, across}) {
+    other[2] = other[2] == "1" ? "2" : "1";
+    EXPECT_THAT(cluster.run(other), ::testing::StartsWith("-ONCEREUSED"));
+  }
+  EXPECT_EQ(cluster.run(alone) + cluster.run(across), ":1\r\n:2\r\n");
+}
+
 TEST_F(NamesInGroups, ASealAndItsWriteAgreeWhicheverComesFirst) {
   int executed = 0;
   for (int steps = 0; steps < 60; ++steps) {
