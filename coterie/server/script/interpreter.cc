@@ -11,6 +11,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/script/changeable_parts.h"
 #include "coterie/server/script/library.h"
+#include "coterie/server/script/library_state.h"
 #include "coterie/server/script/replies.h"
 #include "coterie/server/script/sha1.h"
 #include "coterie/server/script/shebang.h"
@@ -202,11 +203,14 @@ struct Program {
   std::vector<Heap::Range> changeable;  // of the image; empty: not known yet
   std::vector<uint32_t> string_links;   // known together with those
   std::vector<Function> functions;
+  std::shared_ptr<const LibraryState> state;  // of a library
   uint64_t load_steps = 0;
   bool of_level_5 = false;    // the image has the libraries of that level
   bool names_server = false;  // in the body of a library
 
-  size_t bytes() const { return source.size() + image.size(); }
+  size_t bytes() const {
+    return source.size() + image.size() + (state != nullptr ? state->bytes() : 0);
+  }
 };
 
 class Interpreter {
@@ -258,11 +262,15 @@ class Interpreter {
     run.invocation = &invocation;
     run.knows_server = level_has(invocation.feature_level, Feature::scripts_of_valkey);
     ReplyBuilder reply(64, invocation.bytes_max);
+    // The program may be gone after a pause.
+    const auto guarded = invocation.guards_library ? (*program)->state : nullptr;
     perform(run, [&] {
       spend((*program)->image.size() / 64);
       restore(**program);
       invoke(lua_, invocation, reply);
     });
+    if (run.ending == Ending::answered && guarded != nullptr && guarded->has_changed())
+      run.ending = Ending::changed_library;
     if (run.has_collected) resident_ = nullptr;
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
@@ -376,7 +384,10 @@ class Interpreter {
         error = fmt::format("ERR {}: {}", failure, string_at(lua_, -1));
     });
     const bool within_budgets = run.ending == Ending::answered;
-    if (within_budgets && error.empty()) program.image = heap_.image();
+    if (within_budgets && error.empty()) {
+      program.image = heap_.image();
+      if (is_library) program.state = std::make_shared<const LibraryState>(lua_, heap_);
+    }
     release_heap();
     program.load_steps = within_budgets ? steps_max - run.steps_left : steps_max;
     steps_left -= program.load_steps;

@@ -75,6 +75,7 @@ struct Invocation {
   uint64_t bytes_max = Limits::heap_bytes_max;
   uint16_t feature_level = 4;
   bool always_portable = false;   // has Feature::portable_arithmetic at any level
+  bool guards_library = false;    // see Ending::changed_library
   std::string_view command = {};  // that has called the function, for FUNCTION STATS
 };
 
@@ -82,7 +83,8 @@ enum class Ending : uint8_t {
   answered,  // it returned, or raised an error
   out_of_steps,
   out_of_memory,
-  killed,  // by a Pacer
+  killed,           // by a Pacer
+  changed_library,  // a function has left a variable or table of its library with another value
 };
 struct Outcome {
   Ending ending = Ending::answered;

@@ -1,4 +1,4 @@
-// Where Lua 5.1.5, the last of its line, keeps what lua_core.cc and changeable_parts.cc read (Ierusalimschy,
+// Where Lua 5.1.5, the last of its line, keeps what this module reads (Ierusalimschy,
 // de Figueiredo & Celes 2005, "The Implementation of Lua 5.0", sections 3, 4 and 7). Debian ships
 // no internal headers. Not all of these types are whole, and nothing is written through them.
 #pragma once
@@ -23,7 +23,8 @@ struct Closure {
   uint8_t header[10];
   uint8_t is_of_c;
   uint8_t upvalues;
-  const void* unread[3];
+  const void*
+      unread[3];  // behind them stand its upvalues: Values in C, or else pointers to Upvalues
 };
 
 struct String {
@@ -41,6 +42,11 @@ struct Value {
     int boolean;
   };
   int type;
+};
+
+struct Upvalue {
+  uint8_t header[16];
+  const Value* value;
 };
 
 struct Node {

@@ -60,6 +60,7 @@ struct ClusterSettings {
   int64_t lfu_decay_time = 1;             // minutes
   int64_t script_steps_max = 50'000'000;  // feature level 5 has another default
   int64_t script_steps_at_once = 200'000'000;
+  int64_t functions_forget_state = 0;  // 1: a function may change its library's variables, in vain
   int64_t stream_node_max_entries = 100;
   int64_t stream_node_max_bytes = 4'096;
   int64_t stream_idmp_duration = 100;  // seconds
@@ -70,7 +71,7 @@ struct ClusterSettings {
   int64_t fence_memory = 64 << 20;   // bytes
   int64_t acl_pubsub_default = 0;    // 1: new users and selectors may use all channels
   int64_t view_memory = 0;           // bytes that views may pin on a node; 0: see view_copies.h
-  int64_t json_delete_empty = 0;     // 1: JSON.DEL deletes a key whose document it has emptied
+  int64_t json_delete_empty = 0;     // 1, as from level 19 on: JSON.DEL deletes an emptied key
   int64_t memory_credit = 0;         // 1: see charged_bytes() in memory_limits.h
   int64_t erase_deleted_within = 0;  // seconds; 0: deleted data are erased only on request
   int64_t search_default_dialect = 1;

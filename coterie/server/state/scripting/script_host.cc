@@ -409,6 +409,12 @@ std::string overrun_error(script::Ending ending, const script::Invocation& invoc
                           uint64_t setting) {
   const uint64_t steps = invocation.steps_max;
   if (ending == script::Ending::killed) return std::string(script_killed_error);
+  if (ending == script::Ending::changed_library) {
+    return "ERR the function has changed a variable of its library, which the next call would not "
+           "see, so all its changes were undone. Keep state in keys, or accept that with CONFIG "
+           "SET "
+           "functions-forget-state yes";
+  }
   const auto error = [](uint64_t budget, std::string_view rest) {
     return fmt::format(
         "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
@@ -488,6 +494,8 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   invocation.steps_max = grant.steps;
   invocation.bytes_max = script_bytes_max(x.state());
   invocation.feature_level = x.feature_level();
+  invocation.guards_library =
+      x.has(Feature::stateless_libraries) && x.settings().functions_forget_state == 0;
   invocation.seed = x.chance().value_or(0);
   invocation.time_ms = x.executor() != nullptr ? x.now_ms() : current_ms(x);
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
@@ -496,7 +504,8 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const bool starts_again = grant.sets_aside && outcome.ending == script::Ending::out_of_steps;
   const bool exceeded = outcome.ending != script::Ending::answered;
   if (rehearsal == nullptr || !rehearsal->steps_to_guess())
-    budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again);
+    budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again &&
+                                   outcome.ending != script::Ending::changed_library);
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
