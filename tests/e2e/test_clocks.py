@@ -14,6 +14,7 @@ from harness import BINARY, PATIENCE_S, ClusterTest, long_test, usual_elections,
 SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 HOUR = 3_600
 DAY = 24 * HOUR
+BEFORE_AUTOMATIC_RESETS = "--feature-level-max", "18"
 
 
 def coterie(*words):
@@ -73,8 +74,28 @@ class Clocks(ClusterTest):
         client = node.client()
         wait_until(lambda: client.execute_command("COTERIE", "RESETTIME") and abs(seconds_ahead(client)) < 5, "log time to be right", step_s=0.3)
 
-    def test_log_time_that_is_ahead_is_reported_and_can_be_reset(self):
+    def test_after_a_wrong_clock_and_a_restart_no_session_is_lost_and_log_time_follows(self):
         node = self.cluster_with_clocks(1)[1]
+        node.client().execute_command("ACL", "SETUSER", "default", "-@admin")
+        self.be_ahead_for_a_moment(node.cluster)
+        node.kill()
+        node.start()
+        node.cluster.wait_ready()
+        client, refusals = node.client(), []
+
+        def store():
+            try:
+                return client.set("session", "ann", exat=int(time.time()) + HOUR)
+            except redis.ResponseError as error:
+                refusals.append(str(error))
+
+        wait_until(store, "the session to be accepted", step_s=0.2)
+        self.assertAlmostEqual(client.ttl("session"), HOUR, delta=30)
+        self.assertTrue(all("log time is ahead" in one for one in refusals), refusals)
+        self.assertLess(abs(seconds_ahead(client)), 5)
+
+    def test_log_time_that_is_ahead_is_reported_and_can_be_reset(self):
+        node = self.cluster_with_clocks(1, BEFORE_AUTOMATIC_RESETS)[1]
         client = node.client()
         client.set("before", 1, ex=DAY + HOUR)
         tokens = []
@@ -94,7 +115,7 @@ class Clocks(ClusterTest):
 
     @long_test
     def test_a_reset_reaches_all_groups_and_needs_its_permission(self):
-        cluster = self.cluster_with_clocks(flags=["--fsync", "never"], shards=2)
+        cluster = self.cluster_with_clocks(flags=["--fsync", "never", *BEFORE_AUTOMATIC_RESETS], shards=2)
         client = cluster[2].client()
         client.execute_command("COTERIE", "SHARD", "ADD", 1, "PINNEDONLY", "YES")
         cluster.wait_settled()

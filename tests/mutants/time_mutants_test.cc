@@ -23,6 +23,16 @@ TEST_F(TimeMutants, ATransactionThatSpansAResetIsFound) {
                leases_survive_a_reset(3, 3));
 }
 
+TEST_F(TimeMutants, ADeadlineJustBeyondLogTimeThatIsAcceptedIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-accepts-early-deadlines"));
+  EXPECT_FALSE(deadlines_hold_after_a_correction(1, 0));
+}
+
+TEST_F(TimeMutants, AResetThatTrustsClocksThatAreBehindIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-moves-all-deadlines"));
+  EXPECT_FALSE(leases_survive_clocks_that_are_behind(1));
+}
+
 TEST_F(TimeMutants, AFloorBelowTheRevisionIsFound) {
   ASSERT_TRUE(choose_mutant("time-reset-lowers-revision-floor"));
   EXPECT_FALSE(tokens_rise_after_a_reset(1));

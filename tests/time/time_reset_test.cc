@@ -32,6 +32,42 @@ TEST(TimeReset, NoLeaseEndsEarlyAmongTransactionsAcrossGroups) {
   for (uint64_t seed = 1; seed <= 3; ++seed) EXPECT_TRUE(leases_survive_a_reset(seed, 3)) << seed;
 }
 
+TEST(TimeReset, ComesByItselfAndNoDeadlineIsMissedMeanwhile) {
+  for (const uint64_t groups : {0, 3})
+    EXPECT_TRUE(deadlines_hold_after_a_correction(1 + groups, groups)) << groups;
+}
+
+TEST(TimeReset, ClocksThatAreWronglyBehindRemoveNoKey) {
+  EXPECT_TRUE(leases_survive_clocks_that_are_behind(1));
+}
+
+TEST(TimeReset, FollowsNeitherOneClockOfTwoNorClocksThatWereNeverSet) {
+  WrongClocks cluster(3, 1);
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.run_for(seconds(70));
+  cluster.simulation.step_wall_clock(NodeId(2), Duration{} - clock_error);
+  cluster.simulation.run_for(seconds(40));
+  EXPECT_TRUE(cluster.session({"first"}, seconds(3'600)));
+  cluster.step_clocks(milliseconds(clock_error.ms() * 2 - cluster.right_ms()));
+  cluster.simulation.run_for(seconds(40));
+  EXPECT_TRUE(cluster.session({"second"}, seconds(3'600)));
+  EXPECT_EQ(node::live_state(cluster.at(1).node->control())->settings().time_resets.asked, 0U);
+}
+
+TEST(TimeReset, ComesForADataGroupWhoseOnlyClockWasAhead) {
+  WrongClocks cluster(3, 1);
+  cluster.change({.count = 1, .copies = 1});
+  ASSERT_TRUE(cluster.settles());
+  const NodeId member = cluster.health()->groups[1].record.members.at(0);
+  cluster.simulation.step_wall_clock(member, clock_error);
+  cluster.lease("lease", seconds(300));
+  cluster.simulation.step_wall_clock(member, Duration{} - clock_error);
+  EXPECT_FALSE(cluster.session({"early"}, seconds(3'600)));
+  cluster.simulation.run_for(seconds(10));
+  EXPECT_TRUE(cluster.session({"late"}, seconds(3'600)));
+  EXPECT_TRUE(cluster.no_lease_ends_early());
+}
+
 TEST(TimeReset, TokensKeepRising) { EXPECT_TRUE(tokens_rise_after_a_reset(1)); }
 
 TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {

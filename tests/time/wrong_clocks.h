@@ -80,6 +80,16 @@ class WrongClocks : public ShardedProcesses {
     EXPECT_EQ(run({"set", key, "owner", "px", std::to_string(span.ms())}), ok_reply);
     leases_[key] = until_ms;
   }
+  // The same for keys that get their end as a point in time. False: that is refused.
+  bool session(const std::vector<std::string>& keys, Duration span) {
+    const int64_t until_ms = right_ms() + span.ms();
+    std::vector<std::string> words{"msetex", std::to_string(keys.size())};
+    for (const std::string& key : keys) words.insert(words.end(), {key, "owner"});
+    words.insert(words.end(), {"pxat", std::to_string(until_ms)});
+    if (run(words).starts_with("-ERR log time is ahead")) return false;
+    for (const std::string& key : keys) leases_[key] = until_ms;
+    return true;
+  }
   ::testing::AssertionResult no_lease_ends_early() {
     constexpr int64_t slack_ms = 2'000;  // log time follows the clocks only so closely
     for (const auto& [key, until_ms] : leases_) {
@@ -131,6 +141,43 @@ inline ::testing::AssertionResult leases_survive_a_reset(uint64_t seed, uint64_t
     if (cluster.number({"ttl", tag + "during"}) > 600)
       return ::testing::AssertionFailure() << "a lease takes more than twice its time";
   }
+  return cluster.no_lease_ends_early();
+}
+
+// Nobody asks for a reset. Clients keep storing sessions that end within the error, on both
+// sides of log time. Each that is acknowledged must last until its end.
+inline ::testing::AssertionResult deadlines_hold_after_a_correction(uint64_t seed,
+                                                                    uint64_t data_groups) {
+  WrongClocks cluster(3, seed, data_groups);
+  const std::vector<std::string> tags{"{a}", "{b}", "{c}", "{d}"};
+  cluster.step_clocks(clock_error);
+  for (const std::string& tag : tags) cluster.lease(tag + "during", seconds(300));
+  cluster.step_clocks(Duration{} - clock_error);
+  int refused = 0, stored = 0;
+  for (int round = 0; round < 12; ++round) {
+    for (const Duration span : {seconds(3'600), clock_error + seconds(600)}) {
+      const std::string name = std::to_string(round) + "/" + std::to_string(span.ms());
+      ++(cluster.session({tags[round % 4] + name}, span) ? stored : refused);
+      ++(cluster.session({"{a}two" + name, "{b}two" + name}, span) ? stored : refused);
+    }
+    cluster.simulation.run_for(milliseconds(700));
+  }
+  if (!cluster.time_is_right()) return ::testing::AssertionFailure() << "log time is still wrong";
+  if (refused == 0 || stored == 0) return ::testing::AssertionFailure() << refused << " refusals";
+  if (cluster.number({"ttl", "{a}during"}) > 600)
+    return ::testing::AssertionFailure() << "a lease takes more than twice its time";
+  return cluster.no_lease_ends_early();
+}
+
+// The clocks are wrongly behind for a minute, and log time follows them there and back.
+inline ::testing::AssertionResult leases_survive_clocks_that_are_behind(uint64_t seed) {
+  WrongClocks cluster(3, seed);
+  cluster.lease("lease", seconds(3'600));
+  cluster.step_clocks(Duration{} - clock_error);
+  cluster.simulation.run_for(seconds(60));
+  if (cluster.at(1).node->status().log_time.ms > cluster.right_ms() - clock_error.ms() / 2)
+    return ::testing::AssertionFailure() << "log time has not followed the clocks";
+  cluster.step_clocks(clock_error);
   return cluster.no_lease_ends_early();
 }
 

@@ -12,6 +12,7 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/messages/copy_progress.h"
 #include "coterie/server/node/messages/interfaces.h"
+#include "coterie/server/shard/groups/clock_watch.h"
 #include "coterie/server/shard/router/router.h"
 
 namespace coterie::journal {
@@ -139,6 +140,7 @@ class Node final : public world::Process,
   world::World& world_;
   ClientSink& clients_;
   const std::unique_ptr<Tickets> tickets_;
+  shard::ClockWatch clock_watch_;
   GroupMap held_;
   ControlGroup& control_;
   std::unique_ptr<shard::NodeGroups> groups_;

@@ -63,6 +63,20 @@ int64_t LogTime::estimate_ms(Now now) const {
   return clocks[(clocks.size() - 1) / 2];
 }
 
+int64_t LogTime::majority_behind_ms(int64_t time_ms, Now now) const {
+  // A peer's last reading may only have been held up. It counts at once if this node's clock agrees.
+  const bool is_own_behind = now.wall.ms < time_ms - error_max_ms;
+  std::vector<int64_t> clocks{now.wall.ms};
+  for (const auto& [peer, known] : peers_) {
+    if (peer == self_ || now.monotonic - known.heard > silence_usual) continue;
+    clocks.push_back((is_own_behind ? known.last_ahead_ms : known.ahead_ms(now)) +
+                     now.monotonic.ms_floor());
+  }
+  if (clocks.size() < majority_) return 0;
+  std::sort(clocks.begin(), clocks.end());
+  return std::max<int64_t>(time_ms - clocks[std::max(majority_ - 1, clocks.size() / 2)], 0);
+}
+
 void LogTime::lead(int64_t newest_stamp_ms, size_t majority, Now now) {
   majority_ = majority;
   last_ms_ = std::max(newest_stamp_ms, estimate_ms(now));

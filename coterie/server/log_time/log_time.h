@@ -1,7 +1,7 @@
 // LogTime gives the stamps of a replicated log: one time for the whole cluster, which every replica
 // reads off the entries it applies, so that a key expires at the same place in the log everywhere.
-// It never runs back by itself, whoever leads and whatever the wall clocks do. Only an operator can
-// have it set back (server/state/time_reset.h).
+// It never runs back, whoever leads and whatever the wall clocks do, except by an entry that resets it
+// (server/state/time_reset.h).
 //
 // A leader continues from the newest stamp in its log by its monotonic clock, and follows the lower
 // median of the wall clocks of a majority, so that one wrong clock moves nothing:
@@ -61,6 +61,9 @@ class LogTime {
 
   // Wall time as a majority has it; this node's own when fewer have been heard.
   int64_t estimate_ms(Now now) const;
+  // By how much every clock of some majority is behind `time_ms`, or 0. Unlike the estimate, this cannot
+  // come from one wrong clock of two.
+  int64_t majority_behind_ms(int64_t time_ms, Now now) const;
 
   static constexpr int64_t error_max_ms = 1'000;
 

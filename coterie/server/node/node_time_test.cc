@@ -182,20 +182,16 @@ TEST_F(NodeTime, AMajoritySetForwardIsFollowedAtOnce) {
               1'100);
 }
 
-TEST_F(NodeTime, AMajoritySetBackIsWaitedForAtHalfSpeed) {
+TEST_F(NodeTime, AMajoritySetBackALittleIsWaitedForAtHalfSpeed) {
   ASSERT_TRUE(cluster.set(1, "key", "value"));
-  const int64_t before = log_ms();
-  constexpr Duration back = seconds(600);
+  constexpr Duration back = seconds(9);
   step({1, 2, 3}, back * -1);
-  cluster.simulation.run_for(seconds(25));  // until it is believed
-  set_for("minute", seconds(60));
-  cluster.simulation.run_for(seconds(90));
-  EXPECT_TRUE(there("minute"));
-  EXPECT_GE(log_ms(), before);
-  cluster.simulation.run_for(seconds(35));
-  EXPECT_FALSE(there("minute"));
-  cluster.simulation.run_for(back * 2);
-  EXPECT_TRUE(cluster.set(1, "key", "value"));
+  for (int second = 0; second < 60; ++second) {
+    const int64_t before = log_ms();
+    cluster.simulation.run_for(seconds(1));
+    ASSERT_TRUE(cluster.set(1, "key", "value"));
+    EXPECT_GE(log_ms(), before + 490);
+  }
   EXPECT_NEAR(static_cast<double>(log_ms()), static_cast<double>(right_ms() - back.ms()), 1'100);
 }
 

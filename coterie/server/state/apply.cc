@@ -159,11 +159,15 @@ class Application {
     state_.keyspace.remove_expired(until_ms, keys_max, [this](uint8_t db, std::string_view key) {
       announce(db, key, Keyspace::Loss::expired_key);
     });
-    const auto on_loss = [this](uint8_t db, std::string_view key, Keyspace::Loss loss) {
+    uint64_t fields_before = 0;
+    const auto on_loss = [&](uint8_t db, std::string_view key, Keyspace::Loss loss) {
+      if (loss != Keyspace::Loss::expired_key && state_.activity != nullptr)
+        state_.activity->counters.expired_fields += fields_before - stored_fields(db, key);
       announce(db, key, loss);
       make_room_between_keys(state_.stored_values.get(), &state_.keyspace);
     };
-    const auto before_loss = [this](uint8_t db, std::string_view key) {
+    const auto before_loss = [&](uint8_t db, std::string_view key) {
+      fields_before = stored_fields(db, key);
       if (ChangeJournal* journal = executor_.journal()) journal->before_change(db, KeyPlace(key));
     };
     if (listed_hashes_) {
@@ -179,6 +183,11 @@ class Application {
     state_.keyspace.remove_expired_fields(until_ms, fields_max, state_.revision, on_loss,
                                           before_loss);
     if (until_ms < state_.now_ms) sweep_expired(state_, keys_max, on_loss, before_loss);
+  }
+
+  uint64_t stored_fields(uint8_t db, std::string_view key) const {
+    const Record* hash = state_.keyspace.find(db, KeyPlace(key), INT64_MIN);
+    return hash == nullptr ? 0 : hash->value.elements();
   }
 
   void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
@@ -281,6 +290,8 @@ class Application {
         return note_control_recovered(state_, command);
       case script_verdict_number:
         return take_verdict(command);
+      case note_time_ahead_number:
+        return note_time_ahead(state_, command);
       case reset_time_number:
         return reset_time(state_, command, stamp_ms_);
       default:
@@ -362,8 +373,13 @@ void raise_level(StateData& state, uint16_t level) {
     grant_memory_credit(state);
     state.settings.ceiling_is_nominal = state.settings.memory_ceiling > 0;
   }
+  // Programs that already use the cluster keep what their documents and libraries do.
+  const int64_t deleted_empty = state.settings.json_delete_empty;
   state.settings.raise_to(level);
   const bool had_charged_indexing = state.has(Feature::charged_indexing);
+  if (state.has(Feature::json)) state.settings.json_delete_empty = deleted_empty;
+  if (!state.has(Feature::stateless_libraries) && level_has(level, Feature::stateless_libraries))
+    state.settings.functions_forget_state = state.libraries.size() > 0 ? 1 : 0;
   state.feature_level = level;
   if (!had_charged_indexing && state.has(Feature::charged_indexing)) defer_outgrown_indexes(state);
   if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);

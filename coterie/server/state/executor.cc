@@ -418,6 +418,7 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return reply.simple("OK");
     case follower_mark_number:
       return apply_follower_mark(state_, args, reply);
+    case follow_clocks_number:
     case ask_time_reset_number:
       return ask_time_reset(state_, reply);
     default:

@@ -32,6 +32,7 @@ class StepConditions {
         revision_(std::exchange(state.revision, revision)),
         maxmemory_(std::exchange(state.settings.maxmemory, 0)),
         ceiling_(std::exchange(state.settings.memory_ceiling, 0)),
+        ahead_ms_(std::exchange(state.settings.time_resets.ahead_ms, 0)),
         quotas_(std::exchange(state.quotas, nullptr)) {}
   void keep_memory_limits() {
     state_.settings.maxmemory = maxmemory_;
@@ -42,6 +43,7 @@ class StepConditions {
     state_.revision = std::max(state_.revision, revision_);
     state_.settings.maxmemory = maxmemory_;
     state_.settings.memory_ceiling = ceiling_;
+    state_.settings.time_resets.ahead_ms = ahead_ms_;
     state_.quotas = std::move(quotas_);
   }
   StepConditions(const StepConditions&) = delete;
@@ -53,6 +55,7 @@ class StepConditions {
   Revision revision_;
   int64_t maxmemory_;
   uint64_t ceiling_;
+  int64_t ahead_ms_;
   std::shared_ptr<const Quotas> quotas_;
 };
 
@@ -61,10 +64,11 @@ void keep_reply_of_step(StateData& state, const OnceStep& step) {
   const OnceRetention retention = once_retention(state, count_users(state.users));
   if (state.once.ask(step.client, step.number, now_ms).fate == OnceTable::Fate::fresh) {
     state.once.keep(step.client, step.number, Payload::copy_of(step.reply.view()), now_ms,
-                    retention);
+                    retention, step.command);
   } else if (state.has(Feature::names_in_slots)) {
     // The lock keeps seals out, but not one that comes with the tables of another group.
-    state.once.merge({step.client, 0, now_ms, {{step.number, step.reply}}}, now_ms, retention);
+    state.once.merge({step.client, 0, now_ms, {{step.number, step.reply, step.command}}}, now_ms,
+                     retention);
   }
 }
 

@@ -24,6 +24,24 @@ namespace {
 constexpr size_t leaps_kept_max = 16;  // format
 
 constexpr CommandDefinition time_reset_definitions[] = {
+    {.number = note_time_ahead_number,
+     .name = "note-time-ahead",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::automatic_time_resets),
+     .family = Family::internal,
+     .summary = "Notes how far log time is ahead of the clocks of a majority.",
+     .arguments = "milliseconds"},
+    {.number = follow_clocks_number,
+     .name = "follow-clocks",
+     .arity = 1,
+     .flags = flag_write | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::automatic_time_resets),
+     .traits = trait_changes_catalog,
+     .family = Family::internal,
+     .summary = "Asks for a reset of log time, which has stayed ahead of the clocks."},
     {.number = ask_time_reset_number,
      .name = "ask-time-reset",
      .arity = 1,
@@ -45,11 +63,14 @@ constexpr CommandDefinition time_reset_definitions[] = {
      .arguments = "request"},
 };
 
-// The newest leap that can be the error. Without one, no key is known to be older than the error.
+// That before the newest leap that can be the error. Without one, an operator vouches that the clocks were
+// wrong all along. But clocks that a leader has found behind may have gone wrong just then, and their
+// correction would remove every key whose deadline was moved. So that takes a leap of about the same size.
 Revision revision_before_error(const TimeResets& resets, int64_t error_ms) {
-  Revision before;
+  Revision before = resets.ahead_since;
   for (const TimeLeap& leap : resets.leaps) {
-    if (leap.span_ms >= error_ms / 2) before = leap.before;
+    if (leap.span_ms >= error_ms / 2 && (resets.ahead_ms == 0 || leap.span_ms / 2 <= error_ms))
+      before = leap.before;
   }
   return before;
 }
@@ -257,6 +278,14 @@ class TimeShift {
 
 std::span<const CommandDefinition> time_reset_commands() { return time_reset_definitions; }
 
+void note_time_ahead(StateData& state, const CommandView& command) {
+  const int64_t ahead_ms = command.argc() == 1 ? parse_integer(command.arg(0)).value_or(-1) : -1;
+  if (ahead_ms < 0 || !state.has(Feature::automatic_time_resets)) return;
+  TimeResets& resets = state.settings.time_resets;
+  if (std::exchange(resets.ahead_ms, ahead_ms) == 0) resets.ahead_since = state.revision;
+  if (ahead_ms == 0) resets.ahead_since = {};
+}
+
 void ask_time_reset(StateData& state, ReplyBuilder& reply) {
   TimeResets& resets = state.settings.time_resets;
   ++resets.asked;
@@ -282,6 +311,8 @@ void reset_time(StateData& state, const CommandView& command, int64_t present_ms
   resets.done = request;
   if (present_ms > 0 && state.now_ms - present_ms > time_reset_ms_least)
     TimeShift(state, present_ms).apply();
+  resets.ahead_ms = 0;
+  resets.ahead_since = {};
 }
 
 void note_time_passed(StateData& state, int64_t before_ms, Revision before) {

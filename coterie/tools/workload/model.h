@@ -104,7 +104,8 @@ struct Data {
   // The streams of feeds, which no flush or swap moves. Each is an empty item: their entries have a check of
   // their own.
   std::set<Key> feeds;
-  int64_t token = 0;  // the highest that SET has given
+  int64_t token = 0;                    // the highest that SET has given
+  bool deletes_empty_documents = true;  // the setting json-delete-empty
   // Since the caller last cleared them.
   std::vector<Change> changes;
   std::vector<Message> published;

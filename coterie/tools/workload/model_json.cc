@@ -239,6 +239,8 @@ Reply json_remove(Call& c) {
   if (!clears && target.is_root()) return c.put(c.command.args[0], {}), integer(1);
   const int64_t count = (clears ? clear_selected : remove_selected)(target, target.root);
   target.store();
+  if (!clears && count > 0 && target.root.children.empty() && c.data.deletes_empty_documents)
+    c.put(c.command.args[0], {});
   return integer(count);
 }
 

@@ -311,6 +311,7 @@ std::string stats_section(const Facts& facts) {
   out.fraction("instantaneous_input_kbps", services.traffic().per_second().input_bytes / 1'024);
   out.fraction("instantaneous_output_kbps", services.traffic().per_second().output_bytes / 1'024);
   out.add("rejected_connections", counters.connections_rejected);
+  out.add("expired_subkeys", keys.expired_fields);
   out.add("expired_keys", keys.expired);
   out.add("evicted_keys", keys.evicted);
   out.add("evicted_clients", counters.clients_evicted);

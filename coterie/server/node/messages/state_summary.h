@@ -19,15 +19,18 @@ struct StateSummary {
   Index applied = {};
   Revision revision = {};
   int64_t now_ms = 0;
+  int64_t ahead_ms = 0;  // of the clocks, unless a reset of log time has been asked for
 };
 
 inline StateSummary summary_of(const state::StateData& state) {
-  return {.has_keys = !state.keys_dropped,
-          .has_transactions = state.shard != nullptr && !state.shard->locks.all().empty(),
-          .has_subscribers = !state.subscribers.by_session().empty(),
-          .applied = state.applied,
-          .revision = state.revision,
-          .now_ms = state.now_ms};
+  return {
+      .has_keys = !state.keys_dropped,
+      .has_transactions = state.shard != nullptr && !state.shard->locks.all().empty(),
+      .has_subscribers = !state.subscribers.by_session().empty(),
+      .applied = state.applied,
+      .revision = state.revision,
+      .now_ms = state.now_ms,
+      .ahead_ms = state.settings.time_resets.pending() ? 0 : state.settings.time_resets.ahead_ms};
 }
 
 // Commands that add data are refused, and no eviction is about to change that.

@@ -2,6 +2,7 @@
 #include "coterie/server/node/replica/proposer.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 #include <string>
 
@@ -38,6 +39,7 @@ void Proposer::follow_role() {
     group_commit_ = {};
     evictor_.reset();
     ceiling_.reset();
+    ahead_proposed_ms_.reset();
     if (leads) {
       newest_stamp_ms_ = newest_stamp(core_.raft, core_.state);
       levels_.begin_to_lead();
@@ -91,7 +93,8 @@ Instant Proposer::next_deadline() const {
     next = std::min(next, set_aside_.next_deadline());
   if (core_.majority_space.is_last()) return next;
   const bool rests = core_.raft.rests();
-  if (!rests) next = std::min(next, housekeeping_at_);
+  if (!rests || core_.state.settings().time_resets.ahead_ms > 0)
+    next = std::min(next, housekeeping_at_);
   const int64_t due_ms = next_due_ms();
   if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
     const Now now = core_.io.now();
@@ -148,6 +151,7 @@ Instant Proposer::batch_closes_at() const {
 void Proposer::propose_batches(Now now) {
   raise_feature_level();
   propose_revision_skip();
+  propose_time_note(now);
   if (ceiling_.may_be_due(core_.raft)) propose_memory_ceiling();
   propose_eviction();
   propose_verdict(now);
@@ -325,20 +329,49 @@ void Proposer::propose_revision_skip() {
   propose(EntryKind::commands, body);
 }
 
+// It stands before the writes that arrive once the clocks have gone back. REQUIRES: proposing()
+void Proposer::propose_time_note(Now now) {
+  constexpr int64_t error_ms = clock::LogTime::error_max_ms;
+  const int64_t noted_ms = ahead_proposed_ms_.value_or(core_.state.settings().time_resets.ahead_ms);
+  const bool is_own_right =
+      now.wall.ms >= std::max(log_time_.reading_ms(now), core_.state.now_ms()) - 2 * error_ms;
+  if ((noted_ms == 0 && is_own_right && now.monotonic < housekeeping_at_) ||
+      !level_has(levels_.of_proposals(), Feature::automatic_time_resets) || is_reset_on_its_way() ||
+      core_.majority_space.is_last())
+    return;
+  const int64_t time_ms = std::max(log_time_.stamp_ms(now), core_.state.now_ms());
+  int64_t ahead_ms = log_time_.majority_behind_ms(time_ms, now);
+  // Clocks that show a year before 2020 have not been set yet.
+  if (ahead_ms <= 2 * error_ms || !state::revision_floor_at(time_ms - ahead_ms)) ahead_ms = 0;
+  if (std::abs(ahead_ms - noted_ms) <= error_ms) return;
+  ahead_proposed_ms_ = ahead_ms;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  state::encode_leader_block(body, state::note_time_ahead_number, static_cast<uint64_t>(ahead_ms));
+  propose(EntryKind::commands, body);
+}
+
+bool Proposer::is_reset_on_its_way() const {
+  return reset_proposed_ > std::pair(core_.raft.term(), core_.state.settings().time_resets.done);
+}
+
 // The first entry brings the state up to the wrong time, and the second has the right one as its stamp,
 // like all that follow. REQUIRES: proposing()
 void Proposer::propose_time_reset(Now now) {
-  if (!state::is_time_reset_due(core_.state.data())) return;
+  if (!state::is_time_reset_due(core_.state.data()) || is_reset_on_its_way()) return;
   const state::TimeResets& resets = core_.state.settings().time_resets;
-  if (reset_proposed_ > std::pair(core_.raft.term(), resets.done)) return;  // it is on its way
-  reset_proposed_ = {core_.raft.term(), resets.asked};
   propose_revision_skip();  // by the time that the lost entries may have had
+  propose_time_note(now);
+  reset_proposed_ = {core_.raft.term(), resets.asked};
+  ahead_proposed_ms_ = 0;
   PayloadBuilder stamp;
   reserve_entry_header(stamp);
   propose(EntryKind::stamp, stamp);
   log_time_.drop_outdated_readings();
-  const int64_t present_ms = log_time_.estimate_ms(now);
-  const int64_t ahead_ms = std::max(newest_stamp_ms_, core_.state.now_ms()) - present_ms;
+  const int64_t time_ms = std::max(newest_stamp_ms_, core_.state.now_ms());
+  const int64_t ahead_ms =
+      std::min(time_ms - log_time_.estimate_ms(now), log_time_.majority_behind_ms(time_ms, now));
+  const int64_t present_ms = time_ms - ahead_ms;
   if (present_ms > 0 && ahead_ms > state::time_reset_ms_least) {
     core_.io.log(world::LogLevel::info,
                  "log time is set back by " + std::to_string(ahead_ms / 1'000) + " s");
@@ -355,8 +388,7 @@ void Proposer::propose_time_reset(Now now) {
 // had applied the reset, it has started from that time, but has not proposed anything yet.
 void Proposer::follow_time_reset(Now now) {
   const uint64_t done = core_.state.settings().time_resets.done;
-  if (state::is_time_reset_due(core_.state.data()) &&
-      reset_proposed_ <= std::pair(core_.raft.term(), done) && may_propose())
+  if (state::is_time_reset_due(core_.state.data()) && !is_reset_on_its_way() && may_propose())
     core_.io.want_turn();
   if (std::exchange(resets_followed_, done) == done) return;
   log_time_.drop_outdated_readings();

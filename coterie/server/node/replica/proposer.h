@@ -70,6 +70,8 @@ class Proposer {
   void propose_housekeeping(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;
   void propose_revision_skip();
+  void propose_time_note(Now now);
+  bool is_reset_on_its_way() const;
   void propose_time_reset(Now now);
   void follow_time_reset(Now now);
 
@@ -93,6 +95,7 @@ class Proposer {
   Instant housekeeping_at_{0};
   std::pair<Term, uint64_t> reset_proposed_;  // when it last proposed a reset of time, and which
   uint64_t resets_followed_ = 0;
+  std::optional<int64_t> ahead_proposed_ms_;  // TimeResets::ahead_ms after this leader's entries
   bool cold_ = core_.options.resumes;  // it has applied no command of a leader that it has met
   Term skipped_in_;                    // the term in which it has proposed to skip revisions
 };

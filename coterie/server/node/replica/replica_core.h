@@ -78,6 +78,7 @@ struct ReplicaOptions {
   RemoteSessions* remote_sessions = nullptr;  // likewise
   // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
   bool may_have_promised_leases = false;
+  bool resets_time = true;  // its node follows clocks that have gone back (state/time_reset.h)
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
   TieringOptions tiering = {};

@@ -23,11 +23,14 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
                                             Instant now) {
   std::vector<std::string> lines;
   if (is_warning_due(ahead_ms > log_time_ahead_ms_tolerated, ahead_at_, now)) {
-    lines.push_back(fmt::format(
-        "log time is {} s ahead of the clocks, so keys with EXAT expire early, and those with EX "
-        "late. Check the clocks. If they are right, send COTERIE RESETTIME{}",
-        ahead_ms / 1'000,
-        !state.has(Feature::time_resets) ? " when feature level 10 is in force" : ""));
+    const std::string_view advice =
+        state.has(Feature::automatic_time_resets)
+            ? ". Check the clocks. If those of a majority stay behind, it is set back to them"
+            : ", so keys with EXAT expire early, and those with EX late. Check the clocks. If they "
+              "are right, send COTERIE RESETTIME";
+    lines.push_back(
+        fmt::format("log time is {} s ahead of the clocks{}{}", ahead_ms / 1'000, advice,
+                    !state.has(Feature::time_resets) ? " when feature level 10 is in force" : ""));
   }
   const auto& import = state.data().current_import;
   const int64_t silent_ms =

@@ -193,6 +193,9 @@ struct Executed {
   std::vector<Access> accesses = {};
   uint64_t expired = 0;  // keys
   uint64_t evicted = 0;
+  uint64_t expired_fields = 0;
+
+  static constexpr size_t wire_fields_min = 4;
 };
 using LinkEvent = std::variant<KeptReply, Attached, Advanced, state::SessionOpened, SessionClosed,
                                state::SessionReply, GapRefused, ReadReply, Notices, Executed>;

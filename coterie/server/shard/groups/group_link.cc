@@ -397,6 +397,7 @@ void GroupLink::tell_clients(Executed&& executed) {
   }
   if (activity == nullptr) return;
   activity->counters.expired += executed.expired;
+  activity->counters.expired_fields += executed.expired_fields;
   activity->counters.evicted += executed.evicted;
   if (!activity->lists_accesses) return;
   for (Access& access : executed.accesses)

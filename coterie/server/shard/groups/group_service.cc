@@ -330,7 +330,8 @@ void GroupService::follow_own_session(SessionId session) {
 void GroupService::report_executed() {
   const uint64_t expired = std::exchange(activity_.counters.expired, 0);
   const uint64_t evicted = std::exchange(activity_.counters.evicted, 0);
-  if (tracer_.empty() && activity_.accesses.empty() && expired + evicted == 0) return;
+  const uint64_t fields = std::exchange(activity_.counters.expired_fields, 0);
+  if (tracer_.empty() && activity_.accesses.empty() && expired + evicted + fields == 0) return;
   std::map<NodeId, Executed> news;
   std::vector<CallTrace> traces = tracer_.take();
   for (CallTrace& trace : traces) {
@@ -353,6 +354,7 @@ void GroupService::report_executed() {
     if (!stream.replica) continue;
     stream.expired += expired;
     stream.evicted += evicted;
+    stream.expired_fields += fields;
     if (!stream.interests.accesses && !news.contains(node)) continue;
     Executed& own = news[node];
     for (const auto& [kind, origin, key] :
@@ -425,11 +427,12 @@ bool GroupService::tell_progress(Stream& stream) {
 
 // Under eviction nearly every entry removes keys, and a frame for each would go to all nodes.
 void GroupService::tell_counts(Stream& stream, Instant now) {
-  if (stream.expired + stream.evicted == 0) return;
+  if (stream.expired + stream.evicted + stream.expired_fields == 0) return;
   if (stream.events.empty() && now < stream.tell_counts_at) return;
   stream.tell_counts_at = now + key_counts_interval;
   add_event(stream, Executed{.expired = std::exchange(stream.expired, 0),
-                             .evicted = std::exchange(stream.evicted, 0)});
+                             .evicted = std::exchange(stream.evicted, 0),
+                             .expired_fields = std::exchange(stream.expired_fields, 0)});
 }
 
 // A new leader may have begun with a snapshot. A link that is known to be past it has missed nothing.
@@ -543,7 +546,8 @@ Instant GroupService::next_deadline() const {
   Instant next = announce_at_;
   for (const auto& [node, stream] : streams_) {
     next = std::min(next, stream.end.next_deadline());
-    if (stream.expired + stream.evicted > 0) next = std::min(next, stream.tell_counts_at);
+    if (stream.expired + stream.evicted + stream.expired_fields > 0)
+      next = std::min(next, stream.tell_counts_at);
   }
   return next;
 }

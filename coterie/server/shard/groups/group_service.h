@@ -78,7 +78,8 @@ class GroupService final : public node::RemoteSessions {
     std::deque<LinkEvent> events = {};      // that are not in `end` yet
     uint64_t event_bytes = 0;
     uint64_t notice_bytes = 0;  // of those
-    uint64_t expired = 0;       // keys, of which it has not been told yet
+    uint64_t expired_fields = 0;
+    uint64_t expired = 0;  // keys, of which it has not been told yet
     uint64_t evicted = 0;
     Instant tell_counts_at = {INT64_MIN};
     Interests interests = {};

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/execution.h"
@@ -19,6 +20,11 @@ inline int64_t current_ms(Execution& x) {
   const StateData* state = x.context().state;
   if (state == nullptr || state->activity == nullptr) return x.now_ms();
   return std::max(x.now_ms(), state->activity->now_ms);
+}
+
+// The deadlines of an import are its source's, and are never refused.
+inline DeadlineClock deadline_clock(const Execution& x) {
+  return {x.now_ms(), x.expiry_ms() < x.now_ms() ? 0 : x.settings().time_resets.ahead_ms};
 }
 
 // Whether it is TIME, which is of class write only to get the time of a new entry.

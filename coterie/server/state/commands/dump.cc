@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/text/keywords.h"
@@ -77,7 +78,7 @@ Result<RestoreOptions> parse_restore_options(std::span<const std::string_view> w
 Result<int64_t> restored_deadline(const Execution& x, DeadlineBase base) {
   COTERIE_TRY(ttl, parse_up_to(x.arg(1), INT64_MAX, "ERR Invalid TTL value, must be >= 0"));
   if (ttl == 0) return no_deadline;
-  return parse_deadline(x.arg(1), DeadlineUnit::milliseconds, base, true, x.now_ms(),
+  return parse_deadline(x.arg(1), DeadlineUnit::milliseconds, base, true, deadline_clock(x),
                         x.command().name);
 }
 
@@ -93,10 +94,14 @@ Result<bool> restore_key(Execution& x) {
   const rdb::Reader::Allowance allowance = [&](uint64_t bytes) {
     return has_memory = x.may_grow(bytes);
   };
-  auto restored =
-      restore_value(x.arg(2), now_ms, x.feature_level(), &allowance, x.expiry_ms() < now_ms);
+  const DeadlineClock clock = deadline_clock(x);
+  auto restored = restore_value(x.arg(2), clock.clocks_ms(), x.feature_level(), &allowance,
+                                x.expiry_ms() < now_ms);
   if (!has_memory) return false;
   COTERIE_TRY(value, std::move(restored));
+  if (clock.ahead_ms > 0 && value.is(ValueType::hash) &&
+      value.hash().expired(clock.caught_up_ms()) > 0)
+    return clock.refusal();
   if (!x.may_grow(value.footprint())) return false;
   const bool replaced = x.erase(key);
   if (deadline_ms <= x.expiry_ms() || value.elements() == 0) {

@@ -14,7 +14,8 @@ namespace {
 void expire_by(Execution& x, DeadlineUnit unit, DeadlineBase base) {
   const auto options = parse_expire_options(x.args().subspan(2));
   if (!options) return reply_error(x, options.error());
-  const auto deadline = parse_deadline(x.arg(1), unit, base, false, x.now_ms(), x.command().name);
+  const auto deadline =
+      parse_deadline(x.arg(1), unit, base, false, deadline_clock(x), x.command().name);
   if (!deadline) return reply_error(x, deadline.error());
   const Record* record = x.find(x.arg(0));
   if (record == nullptr || option_forbids(*options, record->deadline_ms(), *deadline))

@@ -41,10 +41,10 @@ Result<Words> take_fields(Words& words, size_t each, std::string_view bad_count)
 }
 
 Result<int64_t> parse_field_deadline(std::string_view text, DeadlineUnit unit, DeadlineBase base,
-                                     int64_t now_ms, std::string_view command) {
+                                     DeadlineClock clock, std::string_view command) {
   if (parse_integer(text).value_or(0) < 0)
     return refuse_fields("invalid expire time, must be >= 0");
-  auto deadline = parse_deadline(text, unit, base, false, now_ms, command);
+  auto deadline = parse_deadline(text, unit, base, false, clock, command);
   if (deadline && *deadline > HashValue::deadline_ms_max)
     return refuse_fields(fmt::format("invalid expire time in '{}' command", command));
   return deadline;
@@ -53,8 +53,8 @@ Result<int64_t> parse_field_deadline(std::string_view text, DeadlineUnit unit, D
 // HGETEX and HSETEX differ in a few words.
 class GetOrSetParser {
  public:
-  GetOrSetParser(Words words, bool sets, int64_t now_ms, bool asks_about_key = false)
-      : rest_(words), sets_(sets), asks_about_key_(asks_about_key), now_ms_(now_ms) {}
+  GetOrSetParser(Words words, bool sets, DeadlineClock clock, bool asks_about_key = false)
+      : rest_(words), sets_(sets), asks_about_key_(asks_about_key), clock_(clock) {}
 
   Result<FieldOptions> parse() {
     while (!rest_.empty()) COTERIE_CHECK(take_option(take_word(rest_)));
@@ -110,8 +110,7 @@ class GetOrSetParser {
   Result<void> take_time(DeadlineUnit unit, DeadlineBase base) {
     COTERIE_CHECK(check_no_time_yet());
     if (rest_.empty()) return refuse_fields("missing expire time");
-    COTERIE_TRY(deadline_ms,
-                parse_field_deadline(take_word(rest_), unit, base, now_ms_, command()));
+    COTERIE_TRY(deadline_ms, parse_field_deadline(take_word(rest_), unit, base, clock_, command()));
     options_.deadline_ms = deadline_ms;
     return {};
   }
@@ -125,7 +124,7 @@ class GetOrSetParser {
   Words rest_;
   bool sets_;
   bool asks_about_key_;  // NX and XX are options
-  int64_t now_ms_;
+  DeadlineClock clock_;
   FieldOptions options_;
 };
 
@@ -144,10 +143,10 @@ Result<FieldOptions> parse_field_list(Words words) {
 }
 
 Result<FieldOptions> parse_hexpire(Words words, DeadlineUnit unit, DeadlineBase base,
-                                   int64_t now_ms, std::string_view command) {
+                                   DeadlineClock clock, std::string_view command) {
   FieldOptions options;
   ExpireOptions& condition = options.condition;
-  COTERIE_TRY(deadline_ms, parse_field_deadline(take_word(words), unit, base, now_ms, command));
+  COTERIE_TRY(deadline_ms, parse_field_deadline(take_word(words), unit, base, clock, command));
   options.deadline_ms = deadline_ms;
   while (!words.empty()) {
     const std::string_view word = take_word(words);
@@ -167,12 +166,12 @@ Result<FieldOptions> parse_hexpire(Words words, DeadlineUnit unit, DeadlineBase 
   return options;
 }
 
-Result<FieldOptions> parse_hgetex(Words words, int64_t now_ms) {
-  return GetOrSetParser(words, false, now_ms).parse();
+Result<FieldOptions> parse_hgetex(Words words, DeadlineClock clock) {
+  return GetOrSetParser(words, false, clock).parse();
 }
 
-Result<FieldOptions> parse_hsetex(Words words, int64_t now_ms, uint16_t feature_level) {
-  return GetOrSetParser(words, true, now_ms, level_has(feature_level, Feature::hsetex_conditions))
+Result<FieldOptions> parse_hsetex(Words words, DeadlineClock clock, uint16_t feature_level) {
+  return GetOrSetParser(words, true, clock, level_has(feature_level, Feature::hsetex_conditions))
       .parse();
 }
 

@@ -27,9 +27,10 @@ struct FieldOptions {
 // REQUIRES: there are three at least, as the arity of each command demands.
 Result<FieldOptions> parse_field_list(std::span<const std::string_view> words);  // without options
 Result<FieldOptions> parse_hexpire(std::span<const std::string_view> words, DeadlineUnit unit,
-                                   DeadlineBase base, int64_t now_ms, std::string_view command);
-Result<FieldOptions> parse_hgetex(std::span<const std::string_view> words, int64_t now_ms);
-Result<FieldOptions> parse_hsetex(std::span<const std::string_view> words, int64_t now_ms,
+                                   DeadlineBase base, DeadlineClock clock,
+                                   std::string_view command);
+Result<FieldOptions> parse_hgetex(std::span<const std::string_view> words, DeadlineClock clock);
+Result<FieldOptions> parse_hsetex(std::span<const std::string_view> words, DeadlineClock clock,
                                   uint16_t feature_level = feature_level_known);
 
 }  // namespace coterie::state

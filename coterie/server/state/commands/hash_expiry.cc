@@ -79,7 +79,8 @@ void change_deadlines(Execution& x, const Result<FieldOptions>& options) {
 
 template <DeadlineUnit unit, DeadlineBase base>
 void hexpire(Execution& x) {
-  change_deadlines(x, parse_hexpire(x.args().subspan(1), unit, base, x.now_ms(), x.command().name));
+  change_deadlines(
+      x, parse_hexpire(x.args().subspan(1), unit, base, deadline_clock(x), x.command().name));
 }
 
 void hpersist(Execution& x) { change_deadlines(x, parse_field_list(x.args().subspan(1))); }
@@ -121,7 +122,7 @@ void get_and_change_deadlines(Execution& x, const Result<FieldOptions>& options)
 }
 
 void hgetex(Execution& x) {
-  get_and_change_deadlines(x, parse_hgetex(x.args().subspan(1), x.now_ms()));
+  get_and_change_deadlines(x, parse_hgetex(x.args().subspan(1), deadline_clock(x)));
 }
 
 void hgetdel(Execution& x) {
@@ -131,7 +132,7 @@ void hgetdel(Execution& x) {
 }
 
 void hsetex(Execution& x) {
-  const auto options = parse_hsetex(x.args().subspan(1), x.now_ms(), x.feature_level());
+  const auto options = parse_hsetex(x.args().subspan(1), deadline_clock(x), x.feature_level());
   if (!options) return reply_error(x, options.error());
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/commands/string_handlers.h"
@@ -195,7 +196,7 @@ Result<void> increment_within_bounds(Execution& x, const Options& options) {
   std::optional<int64_t> deadline_ms;
   if (const auto& expiry = options.expiry) {
     COTERIE_TRY(parsed, parse_deadline(*expiry->deadline, expiry->unit, expiry->base, true,
-                                       x.now_ms(), x.command().name));
+                                       deadline_clock(x), x.command().name));
     deadline_ms = parsed;
   } else if (options.only_first_deadline) {
     return refuse_increment("ERR ENX flag requires an expiration");

@@ -116,8 +116,16 @@ Result<ExpireOptions> parse_expire_options(std::span<const std::string_view> opt
   return parsed;
 }
 
+tl::unexpected<Error> DeadlineClock::refusal() const {
+  return fail(
+      Fault::refused,
+      fmt::format("ERR log time is ahead of the clocks by {} s, so this deadline would come "
+                  "too early. Try again in a few seconds, or give a duration",
+                  ahead_ms / 1'000));
+}
+
 Result<int64_t> parse_deadline(std::string_view text, DeadlineUnit unit, DeadlineBase base,
-                               bool positive, int64_t now_ms, std::string_view command) {
+                               bool positive, DeadlineClock clock, std::string_view command) {
   auto time = parse_integer(text);
   if (!time) return fail(Fault::invalid, std::string(errors::not_an_integer));
   const auto refused = [&] {
@@ -129,8 +137,10 @@ Result<int64_t> parse_deadline(std::string_view text, DeadlineUnit unit, Deadlin
     *time *= 1000;
   }
   if (base == DeadlineBase::relative) {
-    if (*time > INT64_MAX - now_ms) return refused();
-    *time += now_ms;
+    if (*time > INT64_MAX - clock.now_ms) return refused();
+    *time += clock.now_ms;
+  } else if (*time > clock.clocks_ms() && *time < clock.caught_up_ms()) {
+    return clock.refusal();
   }
   return std::min(*time, INT64_MAX - 1);  // INT64_MAX says that there is none
 }

@@ -9,12 +9,27 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/server/state/format/log_time.h"
 
 namespace coterie::state {
 
 // How a client says when a key expires.
 enum class DeadlineUnit : uint8_t { seconds, milliseconds };
 enum class DeadlineBase : uint8_t { relative, absolute };  // from now, or from 1970
+
+// The present, against which a deadline is read.
+struct DeadlineClock {
+  // NOLINTNEXTLINE(*-explicit-*): a log time alone is one that agrees with the clocks
+  DeadlineClock(int64_t now, int64_t ahead = 0) : now_ms(now), ahead_ms(ahead) {}
+
+  // While log time is ahead of the clocks, it would reach a point in time between these two too early.
+  int64_t clocks_ms() const { return now_ms - ahead_ms; }
+  int64_t caught_up_ms() const { return add_ms(now_ms, ahead_ms); }
+  tl::unexpected<Error> refusal() const;
+
+  int64_t now_ms;    // log time
+  int64_t ahead_ms;  // as in TimeResets
+};
 
 struct SetOptions {
   enum class Condition : uint8_t {
@@ -58,6 +73,6 @@ Result<ExpireOptions> parse_expire_options(std::span<const std::string_view> opt
 // in it. `positive`: SET and its kin refuse times of zero and below; EXPIRE takes them, and deletes
 // the key.
 Result<int64_t> parse_deadline(std::string_view text, DeadlineUnit unit, DeadlineBase base,
-                               bool positive, int64_t now_ms, std::string_view command);
+                               bool positive, DeadlineClock clock, std::string_view command);
 
 }  // namespace coterie::state

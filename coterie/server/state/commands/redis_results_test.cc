@@ -7,6 +7,7 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/reply_value.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
 namespace {
@@ -224,6 +225,118 @@ TEST_F(RedisResults, AMoveAnnouncesItsPushFirst) { EXPECT_EQ(events_of_move(), "
 TEST_F(RedisResults, AFilterThatDoesNotScaleHasNoExpansion) {
   EXPECT_EQ(run({"bf.reserve", "f", "0.1", "9", "EXPANSION", "2", "NONSCALING"}),
             "-Nonscaling filters cannot expand");
+}
+
+TEST_F(RedisResults, ASmallSortedSetIsScannedByScore) {
+  run({"zadd", "z", "3", "a", "1", "d", "2", "cc", "2", "b", "0", "e"});
+  EXPECT_EQ(run({"zscan", "z", "0", "MATCH", "?", "NOSCORES"}), "*[$0 *[$e $d $b $a ] ]");
+}
+
+TEST_F(RedisResults, InfinityTimesZeroAndMalformedRangesAreAsInRedis8) {
+  for (const char* key : {"a", "b"}) run({"zadd", key, "inf", "x"});
+  EXPECT_EQ(run({"zinterstore", "c", "2", "a", "b", "WEIGHTS", "1", "0"}), ":1");
+  EXPECT_EQ(run({"zcount", "c", "0", "0"}), ":1");
+  EXPECT_THAT(run({"bitcount", "none", "a", "b"}), ::testing::HasSubstr("not an integer"));
+  EXPECT_THAT(run({"bitpos", "none", "1", "0", "1", "WORD"}), ::testing::HasSubstr("syntax"));
+}
+
+TEST_F(RedisResults, ExpiredFieldsAreCountedAndIdleStreamsForgetTheirProducers) {
+  Activity activity;
+  log_.state.report_to(&activity);
+  run({"hset", "part", "stays", "1"});
+  for (const char* key : {"part", "whole"})
+    run({"hsetex", key, "PX", "5", "FIELDS", "2", "a", "1", "b", "2"});
+  run({"xadd", "s", "IDMP", "p", "m", "*", "f", "v"});
+  log_.stamp(log_.now_ms + 5);
+  EXPECT_EQ(activity.counters.expired_fields, 4u);
+  activity.now_ms += 200'000;
+  const std::string_view words[] = {"xinfo", "stream", "s"};
+  EXPECT_THAT(log_.state.read(*command_table().find(words), 0, std::span(words).subspan(2)).text(),
+              ::testing::HasSubstr("iids-tracked\r\n:0"));
+  log_.state.report_to(nullptr);
+}
+
+// These are the bytes in a dump of Redis 8.8.
+TEST_F(RedisResults, IdmpautoNamesAMessageAsRedisDoes) {
+  const std::string name = "\x9c\x61\x9b\xe8\xd9\xac\xa2\x70\x67\x79\x91\x2f\x94\x0f\xb1\x39";
+  const std::string id = run({"xadd", "s", "IDMP", "p", name, "*", "f", "v"});
+  EXPECT_EQ(run({"xadd", "s", "IDMPAUTO", "p", "*", "ab", "c", "d", "ef"}), id);
+}
+
+TEST_F(RedisResults, DeletingTheLastMemberDeletesTheDocument) {
+  run({"json.set", "cart", "$", R"({"tea":1})"});
+  reload();
+  EXPECT_EQ(run({"json.del", "cart", "$.tea"}), ":1");
+  EXPECT_EQ(run({"exists", "cart"}), ":0");
+}
+
+std::string library_that_runs(const std::string& body) {
+  return "#!lua name=l\nlocal n, t, words = 0, {1, k = {}}, ('a b'):gmatch('%a')\n"
+         "redis.register_function('f', function() redis.call('incr', 'calls') " +
+         body + " return n end)";
+}
+
+TEST_F(RedisResults, AFunctionThatChangesItsLibraryIsUndone) {
+  for (const char* body : {"n = n + 1", "t[1] = 2", "t[2] = 2", "t.k.x = true", "t.k = nil",
+                           "setmetatable(t, {})", "table.remove(t)", "words()"}) {
+    run({"function", "load", "replace", library_that_runs(body)});
+    EXPECT_THAT(run({"fcall", "f", "0"}), ::testing::HasSubstr("functions-forget-state")) << body;
+  }
+  EXPECT_EQ(run({"exists", "calls"}), ":0");
+  for (const char* body : {"n = 5 t[1] = 2 n = 0 t[1] = 1", "local own = {t} own[2] = n",
+                           "for i = 1, 30000 do local u = {i} end collectgarbage()"}) {
+    run({"function", "load", "replace", library_that_runs(body)});
+    for (int i = 0; i < 3; ++i) EXPECT_EQ(run({"fcall", "f", "0"}), ":0") << body;
+  }
+  run({"function", "load", "replace", library_that_runs("n = n + 1")});
+  run({"#8", "functions-forget-state", "yes"});
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(run({"fcall", "f", "0"}), ":1");
+}
+
+TEST_F(RedisResults, NoPointInTimeIsTakenThatLogTimeWouldReachEarly) {
+  log_.stamp(1'000'000);
+  run({"hsetex", "h", "PXAT", "1050000", "FIELDS", "1", "f", "v"});
+  run({"set", "k", "1"});
+  const std::string hash = ask({"dump", "h"}).text, text = ask({"dump", "k"}).text;
+  log_.apply(block_of({}, {encoded({"#" + std::to_string(note_time_ahead_number), "100000"})}));
+  reload();
+  for (const char* ms : {"900001", "1099999"}) {
+    for (const LogDriver::Words& words :
+         std::vector<LogDriver::Words>{{"set", "k", "2", "PXAT", ms},
+                                       {"getex", "k", "PXAT", ms},
+                                       {"msetex", "1", "k", "2", "PXAT", ms},
+                                       {"increx", "k", "PXAT", ms},
+                                       {"pexpireat", "k", ms},
+                                       {"restore", "new", ms, text, "ABSTTL"},
+                                       {"restore", "new", "0", hash},
+                                       {"hpexpireat", "h", ms, "FIELDS", "1", "f"},
+                                       {"hgetex", "h", "PXAT", ms, "FIELDS", "1", "f"},
+                                       {"hsetex", "h", "PXAT", ms, "FIELDS", "1", "f", "w"}})
+      EXPECT_THAT(run(words), ::testing::StartsWith("-ERR log time is ahead")) << words[0];
+  }
+  EXPECT_EQ(run({"pexpire", "k", "5"}), ":1");
+  EXPECT_EQ(run({"pexpireat", "k", "1100000"}), ":1");
+  EXPECT_EQ(run({"pexpireat", "k", "900000"}), ":1");
+}
+
+class UpgradedResults : public RedisResults {
+ protected:
+  UpgradedResults() : RedisResults(first_level_of(Feature::redis_results)) {}
+};
+
+TEST_F(UpgradedResults, KeepWhatDocumentsLibrariesAndStoredRepliesDo) {
+  run({"function", "load", library_that_runs("n = n + 1")});
+  run({"once", "me", "1", "incr", "a"});
+  const std::string id = run({"xadd", "s", "IDMPAUTO", "p", "*", "f", "v"});
+  EXPECT_EQ(run({"bitcount", "none", "a", "b"}), ":0");
+  log_.feature_level = feature_level_known;
+  run({"json.set", "cart", "$", R"({"tea":1})"});
+  reload();
+  run({"json.del", "cart", "$.tea"});
+  EXPECT_EQ(run({"json.get", "cart"}), "${}");
+  EXPECT_EQ(run({"fcall", "f", "0"}), ":1");
+  EXPECT_EQ(run({"once", "me", "1", "incr", "a"}), ":1");
+  EXPECT_EQ(run({"xadd", "s", "IDMPAUTO", "p", "*", "f", "v"}), id);
 }
 
 class EarlierResults : public RedisResults {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/hash_pieces.h"
+#include "coterie/server/state/commands/current_time.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/commands/string_handlers.h"
@@ -79,7 +80,7 @@ bool condition_holds(const SetOptions& options, const Record* old) {
 inline std::optional<int64_t> deadline_of(Execution& x, const SetOptions& options) {
   if (!options.deadline) return no_deadline;
   const auto parsed = parse_deadline(*options.deadline, options.unit, options.base, true,
-                                     x.now_ms(), x.command().name);
+                                     deadline_clock(x), x.command().name);
   if (parsed) return *parsed;
   reply_error(x, parsed.error());
   return std::nullopt;

@@ -55,6 +55,7 @@ class Activity {
     uint64_t expired = 0;
     uint64_t evicted = 0;
     uint64_t changes = 0;
+    uint64_t expired_fields = 0;
   };
   Counters counters;
   std::shared_ptr<SearchCopies> search_copies;  // null until the first search across groups

@@ -56,6 +56,11 @@ constexpr ClusterSetting setting_table[] = {
      syntax::integer(10'000, 20'000'000'000),
      {},
      first_level_of(Feature::script_kills)},
+    {"functions-forget-state",
+     &ClusterSettings::functions_forget_state,
+     syntax::yes_or_no,
+     {},
+     first_level_of(Feature::stateless_libraries)},
     {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
     {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
     {"stream-idmp-duration", &ClusterSettings::stream_idmp_duration, syntax::integer(1, 86'400)},
@@ -183,6 +188,13 @@ const ClusterSettings& default_cluster_settings(uint16_t feature_level) {
     settings.script_steps_max = default_script_steps_of_level_5;
     return settings;
   }();
+  static const ClusterSettings of_level_19 = [] {
+    ClusterSettings settings = of_level_5;
+    settings.defaults_level = first_level_of(Feature::redis_8_results);
+    settings.json_delete_empty = 1;
+    return settings;
+  }();
+  if (level_has(feature_level, Feature::redis_8_results)) return of_level_19;
   return level_has(feature_level, Feature::large_script_budgets) ? of_level_5 : of_level_4;
 }
 
@@ -289,7 +301,7 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
     settings.backups = {in.get<int64_t>(), in.get<int64_t>()};
   if ((bits & bit_has_time_resets) != 0 && level_has(level, Feature::time_resets)) {
     const auto resets = from_wire<TimeResets>(Payload::copy_of(in.get_bytes()));
-    if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0)
+    if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0 && resets->ahead_ms >= 0)
       settings.time_resets = *resets;
   }
   if ((bits & bit_has_erasure) != 0 && level_has(level, Feature::erasure))

@@ -327,6 +327,11 @@ void JudgedState::judge(const Command& command, const resp::Value& reply) {
   // That its keys stay as they were is seen at the end of the entry.
   if (says(reply, "OOM") || (reply.is_error() && state_.feature_level() < feature_level_known))
     return;
+  // In a sharded cluster, the control group's note may have decided.
+  if (says(reply, "ERR log time is ahead") &&
+      (is_sharded() || state_.settings().time_resets.ahead_ms > 0))
+    return;
+  model_.data().deletes_empty_documents = state_.settings().json_delete_empty != 0;
   const model::Verdict verdict = model_.judge(command, reply);
   fail(verdict.wrong);
   count(command, reply, verdict.judged);

@@ -82,7 +82,7 @@ TEST_F(Documents, NotifyWhatHasChanged) {
   };
   EXPECT_EQ(events_of({"JSON.MSET", "k", "$", "[]", "other", "$", "1"}), "json.mset json.mset ");
   EXPECT_EQ(events_of({"JSON.ARRPOP", "k"}), "");
-  EXPECT_EQ(events_of({"JSON.ARRAPPEND", "k", "$", "1"}), "json.arrappend ");
+  EXPECT_EQ(events_of({"JSON.ARRAPPEND", "k", "$", "1", "2"}), "json.arrappend ");
   EXPECT_EQ(events_of({"JSON.FORGET", "k", "$[0]"}), "json.del ");
   EXPECT_EQ(events_of({"JSON.DEL", "k"}), "json.del ");
 }
@@ -273,6 +273,7 @@ TEST_F(Documents, AnEmptiedOneIsDeletedIfTheSettingSaysSo) {
     ask({"JSON.DEL", "k", path});
     return ask({"EXISTS", "k"}) == ":0" ? "no key" : ask({"JSON.GET", "k"});
   };
+  ASSERT_EQ(ask({"#8", "json-delete-empty", "no"}), "+OK");
   EXPECT_EQ(rest_of(R"({"a":1})", "$.a"), "${}");
   ASSERT_EQ(ask({"#8", "json-delete-empty", "yes"}), "+OK");
   EXPECT_EQ(rest_of(R"({"a":1})", "$.a"), "no key");

@@ -1,0 +1,45 @@
+// See clock_watch.h.
+#include "coterie/server/shard/groups/clock_watch.h"
+
+#include <algorithm>
+
+#include "coterie/server/node/messages/status.h"
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/server/state/time_reset.h"
+
+namespace coterie::shard {
+
+namespace {
+
+// A data group hears only its members' clocks, so the control group's time must confirm them.
+bool is_ahead_of_clocks(const Groups& groups, GroupId group) {
+  const node::StateSummary own = groups.summary(group);
+  return own.ahead_ms > node::log_time_ahead_ms_tolerated &&
+         (group == state::control_group ||
+          own.now_ms - groups.summary(state::control_group).now_ms >
+              state::TimeLeap::span_ms_least);
+}
+
+}  // namespace
+
+void ClockWatch::look(Groups& groups) {
+  const Instant now = groups.now().monotonic;
+  if (now < look_at_) return;
+  look_at_ = now + milliseconds(500);
+  if (std::ranges::none_of(groups.led_here(),
+                           [&](GroupId group) { return is_ahead_of_clocks(groups, group); }))
+    return ahead_since_.reset();
+  if (!ahead_since_) ahead_since_ = now;
+  if (now - asked_at_ > seconds(3'600)) patience_ = usual_patience;
+  if (now - *ahead_since_ < patience_) return;
+  // Transactions can bring a wrong time back from another group, and each such leap ends leases.
+  patience_ = patience_ * 2;
+  asked_at_ = now;
+  ahead_since_.reset();
+  groups.write(state::control_group, *state::command_by_number(state::follow_clocks_number), {},
+               [](const Response& /*reply*/) {});
+}
+
+}  // namespace coterie::shard
