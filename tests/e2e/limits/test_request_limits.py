@@ -87,8 +87,8 @@ class Requests(RefusalTest):
 
     def test_what_once_and_fence_cannot_hold(self):
         for wrapper in "ONCE", "FENCE":
-            for command in "VIEW SCAN 1 0", "VIEW GET 1 k 0", "EVENTUAL INCR k", "PING":
-                self.refused(f"{wrapper} name 1 {command}", "cannot hold|no other command can hold")
+            for number, command in enumerate(["VIEW SCAN 1 0", "VIEW GET 1 k 0", "EVENTUAL INCR k", "PING"]):
+                self.refused(f"{wrapper} name {number} {command}", "cannot hold|no other command can hold")
 
 
 class Scripts(RefusalTest):
