@@ -41,6 +41,12 @@ class Files(JobTest):
                 self.write("the file", data)
                 self.assertRegex(self.fails(65, "--input", "the file", "--mapper", "cat"), f"the file.*{message}")
 
+    def test_a_line_that_jq_skips_fails_the_job(self):
+        self.write("in", b'{"a":1}\n{"a":{"b":2}}\n')
+        self.assertIn("jq has skipped a line", self.fails(1, "--input", "in", "--mapper", "jq .a.b"))
+        self.run_job("--input", "in", "--mapper", "jq 'try (.a.b)'")
+        self.assertEqual(self.parts(), [b"2\n"])
+
     def test_empty_files(self):
         self.write("in/empty", b"")
         self.assertIn("the input is empty", self.run_job("--input", "in", "--mapper", "false", "--reducer", "wc -l")["said"])

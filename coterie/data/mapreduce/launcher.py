@@ -43,10 +43,11 @@ class Dask:
         self.workers = workers
         self.cluster: Any = None
         if not address:
-            # The work is done by child processes, so threads are enough.
+            # The work is done by child processes, so threads are enough. Any user of the machine could send code to a port.
+            distributed.comm.inproc.global_manager._ip = "127.0.0.1"  # only a label, for which Dask would look for a route to the internet
             self.cluster = distributed.LocalCluster(
-                n_workers=1, threads_per_worker=workers or len(os.sched_getaffinity(0)), processes=False, protocol="tcp://", host="127.0.0.1",
-                scheduler_port=0, dashboard_address="127.0.0.1:0", worker_dashboard_address="127.0.0.1:0", scheduler_kwargs={"dashboard": False},
+                n_workers=1, threads_per_worker=workers or len(os.sched_getaffinity(0)), processes=False, protocol="inproc://",
+                dashboard_address="127.0.0.1:0", worker_dashboard_address="127.0.0.1:0", scheduler_kwargs={"dashboard": False},
                 dashboard=False, local_directory=scratch)
         self.client: Any = distributed.Client(address or self.cluster)
 

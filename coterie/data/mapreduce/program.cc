@@ -165,6 +165,11 @@ Result<void> run_program(const Program& program, const GuardedGroup& group, Sour
                 fmt::format("the {} {}{}{}", program.role, WIFSIGNALED(status) ? "was " : "",
                             os::describe_end(status), advice_for(program, status)));
   }
+  if (reporter.has_jq_complained()) {
+    return fail(Fault::refused, fmt::format("jq has skipped a line in the {}: if it is meant to, "
+                                            "write try (...) around its filter",
+                                            program.role));
+  }
   COTERIE_TRY(has_unread, pump.has_unread_input());
   if (!has_unread) return {};
   return fail(Fault::refused, fmt::format("the {} ended without reading all of its input: if it is "

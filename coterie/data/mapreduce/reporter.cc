@@ -75,6 +75,7 @@ Result<void> Reporter::take_line(std::string_view line) {
                          fields.substr(first + 1, last - first - 1), *amount);
     }
   }
+  has_jq_complained_ |= line.starts_with("jq: error");
   tail_.add(line);
   tail_.add("\n");
   return {};

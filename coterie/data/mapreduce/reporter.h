@@ -38,6 +38,8 @@ class Reporter : public Sink {
 
   const std::vector<Counter>& counters() const { return counters_; }
   std::string other_text() const { return tail_.text(); }
+  // jq goes on after an error in one line, and exits with 0 unless that line was the last.
+  bool has_jq_complained() const { return has_jq_complained_; }
 
   // Another thread may use these two.
   Activity& activity() { return activity_; }
@@ -49,6 +51,7 @@ class Reporter : public Sink {
   std::string line_;
   std::vector<Counter> counters_;
   Tail tail_;
+  bool has_jq_complained_ = false;
   Activity activity_ = 1;
   mutable std::mutex status_mutex_;
   std::string status_;
