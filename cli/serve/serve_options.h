@@ -60,7 +60,7 @@ struct ServeSettings {
   std::string peer_routes;
   std::string zone;
   std::string prefer_zone;
-  std::string peer_compression = "yes";
+  std::string peer_compression = "auto";
   std::string data;  // empty: ./coterie-data/NODE
   std::string fsync = "always";
   std::string disk_io = "direct";

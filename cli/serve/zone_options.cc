@@ -16,10 +16,13 @@ Result<void> parse_zone_options(const ServeSettings& settings, server::ServeOpti
                 fmt::format("--zone: '{}': {}", readable(options.zone), valid.error().message));
   }
   const std::string choice = in_lower_case(without_blanks(settings.peer_compression));
-  options.peer_compression = choice == "yes" || choice == "true";
-  if (options.peer_compression || choice == "no" || choice == "false") return {};
+  // The size of a compressed frame tells how much its writes have in common, in spite of TLS.
+  options.peer_compression =
+      choice == "yes" || choice == "true" || (choice == "auto" && !options.peer_credentials);
+  if (options.peer_compression || choice == "auto" || choice == "no" || choice == "false")
+    return {};
   return fail(Fault::invalid,
-              fmt::format("--peer-compression: '{}' is not one of yes|no", readable(choice)));
+              fmt::format("--peer-compression: '{}' is not one of auto|yes|no", readable(choice)));
 }
 
 }  // namespace coterie::cli

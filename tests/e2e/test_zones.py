@@ -94,6 +94,18 @@ class Zones(ClusterTest):
         cluster.wait_same_state()
         self.assertGreater(frame_bytes(sender, far)[1] - total_after, len(huge))
 
+    def test_frames_under_tls_are_compressed_only_on_request(self):
+        cluster = self.cluster(3, start=False)
+        use_tls(cluster)
+        for node in cluster.nodes[:2]:
+            node.flags += ["--peer-compression", "yes"]
+        sender, willing, usual = self.start_in(cluster, ["a", "b", "c"]).nodes
+        cluster.make_leader(sender)
+        sender.client().set("orders", "delivered " * 10_000)
+        cluster.wait_same_state()
+        self.assertGreater(frame_bytes(sender, willing)[0], 0)
+        self.assertEqual(frame_bytes(sender, usual), (0, 0))
+
     def test_a_drain_ends_when_its_node_is_removed(self):
         cluster = self.cluster(3)
         url = cluster[1].url()
