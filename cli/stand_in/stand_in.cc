@@ -16,6 +16,7 @@
 #include "cli/stand_in/daemon.h"
 #include "cli/stand_in/data_folder.h"
 #include "cli/stand_in/first_load.h"
+#include "cli/stand_in/load_marker.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
 #include "coterie/base/text/readable.h"
@@ -114,10 +115,13 @@ class StandInNode {
     COTERIE_CHECK(daemon_.begin());
     COTERIE_TRY(folder, choose_folder(may_share_dir));
     options_.data = folder.path();
-    if (!source_.empty() && is_alone() && !is_there(folder.path())) {
+    const bool loads = !source_.empty() && is_alone() && !is_there(folder.path());
+    if (loads) {
+      COTERIE_CHECK(check_not_loaded_before(source_, folder.path()));
       fmt::print(stderr, "{}: loading {}\n", stand_in_name, readable(source_));
       COTERIE_CHECK(load_redis_data(source_, options_));
     }
+    if (!source_.empty() && is_there(folder.path())) mark_as_loaded(source_, folder.path(), loads);
     server::AclFile& users = options_.node_parameters.acl_file;
     const bool has_users = !users.path.empty();
     const std::filesystem::path marker = folder.path() / users_marker;

@@ -195,6 +195,18 @@ class Data(StandInTest):
         (self.folder / "key").chmod(0o600)
         self.check_loaded_once(old, "--encryption-key-file", self.folder / "key", "--tiering", "yes")
 
+    def test_a_lost_folder_does_not_bring_the_old_dump_back(self):
+        old = self.redis()
+        old.client.set("balance", 100)
+        self.saved(old)
+        shutil.copytree(old.directory, self.dir, dirs_exist_ok=True)
+        self.kill(self.start())
+        shutil.rmtree(self.dir / "dump.rdb.coterie")
+        self.assert_refused(65, "lacks all writes since it was loaded")
+        (self.dir / "dump.rdb.coterie.loaded").unlink()
+        self.start()
+        self.assertEqual(self.client().get("balance"), b"100")
+
     def test_the_append_only_folder_wins_over_an_older_dump(self):
         old = self.redis("--appendonly", "yes", "--appendfsync", "always")
         self.saved(old)
