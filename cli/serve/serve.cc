@@ -15,6 +15,7 @@
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/encryption/key_source.h"
+#include "coterie/server/serve/protection_record.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::cli {
@@ -79,6 +80,8 @@ void apply_flags(const Flags& flags, const ServeSettings& given, ServeSettings& 
 int finish_check(const server::ServeOptions& options) {
   if (const auto fits = encryption::check_directory_keys(options.data, options.keys.get()); !fits)
     return refuse_to_serve(fits.error(), exit_data);
+  if (const auto kept = server::check_protection(options); !kept)
+    return refuse_to_serve(kept.error(), exit_config);
   fmt::print("the configuration is good: node {} of {}, data in {}\n", options.node,
              options.cluster.empty() ? size_t{1} : options.cluster.size(), options.data);
   return exit_done;

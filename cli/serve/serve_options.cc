@@ -26,6 +26,7 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_number.h"
 #include "coterie/base/text/written_text.h"
+#include "coterie/server/connection/access/protection.h"
 #include "coterie/server/connection/commands/parameters.h"
 
 namespace coterie::cli {
@@ -410,6 +411,8 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
                                      {{"true", true}, {"false", false}}));
   static_cast<void>(insecure);
+  COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
+  options.dropped_safeguards = dropped;
   COTERIE_CHECK(parse_tls(settings, options));
   COTERIE_CHECK(parse_peer_tls(settings, options));
   COTERIE_CHECK(parse_join(settings, options));

@@ -108,6 +108,7 @@ struct ServeSettings {
   std::string log_format = "text";
   std::string enable_debug_command = "no";
   std::string insecure_network = "false";
+  std::string drop_safeguards;
 };
 
 // A name, the member it sets, and what the help says of it.

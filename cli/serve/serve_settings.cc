@@ -76,6 +76,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"insecure-network", &ServeSettings::insecure_network, "",
      "let --cluster and --http be reached from other machines without TLS. Anyone who reaches "
      "them can then read and change everything"},
+    {"drop-safeguards", &ServeSettings::drop_safeguards, "NAME,...",
+     "start without these safeguards, although this node or its cluster had them"},
 
     {"fsync", &ServeSettings::fsync, "always|interval|never",
      "when the log is synced; any mode other than always may lose acknowledged writes", "Disk"},

@@ -118,7 +118,7 @@ class Cluster(ClusterTest):
                           f"--audit-log={cluster.directory}/audit{node.number}", *(f"--allow-{who}=127.0.0.0/8" for who in ("clients", "peers", "http"))]
             node.start()
         cluster.binary = its_program
-        cluster[3].start()
+        cluster[3].start(*([] if its_program else ["--drop-safeguards", "all"]))
         cluster.binary = ""
         cluster.wait_ready()
         if shards:
@@ -159,7 +159,7 @@ class Cluster(ClusterTest):
         for node in cluster.nodes[:2]:
             node.flags = authority.issue(f"node{node.number}").flags()
         for node in cluster.nodes:
-            node.start()
+            node.start("--drop-safeguards", "client_tls")
         wait_until(lambda: "node 3 is less protected" in cluster[1].log_text(), "the warning")
         found = findings(url(cluster[1], "rediss"), f"--cacert={authority.certificate}")
         self.assertIn("lacks required TLS for clients", found["warning", "protection", 3]["text"])

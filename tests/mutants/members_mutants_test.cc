@@ -37,6 +37,16 @@ TEST_F(MemberMutants, ANoticeOfRemovalThatIsIgnoredIsFound) {
   EXPECT_FALSE(a_leaving_node_accepts_no_write_that_it_may_lose(1));
 }
 
+TEST_F(MemberMutants, ALoneNodeThatYieldsToOneClaimIsFound) {
+  ASSERT_TRUE(choose_mutant("one-claim-takes-the-data"));
+  EXPECT_FALSE(only_a_majority_makes_a_lone_node_yield(1));
+}
+
+TEST_F(MemberMutants, ALessProtectedNodeThatIsTakenInIsFound) {
+  ASSERT_TRUE(choose_mutant("less-protected-node-is-taken-in"));
+  EXPECT_FALSE(a_less_protected_node_gets_no_data(1));
+}
+
 TEST_F(MemberMutants, ALateRequestThatIsObeyedIsFound) {
   ASSERT_TRUE(choose_mutant("late-member-request"));
   EXPECT_FALSE(a_late_request_undoes_nothing(1));

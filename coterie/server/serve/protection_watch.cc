@@ -4,9 +4,8 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <sys/xattr.h>
 
-#include "coterie/server/net/sockets/tls_acceptor.h"
+#include "coterie/server/serve/protection_record.h"
 #include "coterie/server/state/acl/users.h"
 
 namespace coterie::server {
@@ -16,8 +15,6 @@ constexpr Duration protection_look_interval = milliseconds(250);
 // A node announces its own changes, so asking again only makes up for lost messages.
 constexpr Duration ask_interval_if_unknown = seconds(1), ask_interval_if_known = seconds(10);
 constexpr Duration protection_answer_timeout = milliseconds(500);
-// Of the data directory: the keys of the safeguards that the node has, each between two spaces.
-constexpr const char* safeguards_attribute = "user.coterie.safeguards";
 }  // namespace
 
 ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& context,
@@ -32,28 +29,17 @@ ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& cont
   timer_ = world_.call_at(world_.now().monotonic, [this] { look(); });
 }
 
-Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const {
+Protection ProtectionWatch::own_protection() const {
   using enum Safeguard;
-  const world::TlsPort* tls = options_.tls_port.get();
-  const bool requires_tls =
-      tls != nullptr && !tls->accepts_plaintext && !options_.listen.plaintext_port;
-  Protection own{{client_tls, requires_tls},
-                 {client_certificates,
-                  requires_tls && tls->client_certificates == tls::ClientCertificates::required},
-                 {peer_tls, options_.peer_credentials != nullptr && !options_.peer_tls_optional},
-                 {encryption, status.encryption && status.encryption->key_id != 0},
-                 {audit_log, !options_.audit_log.empty()},
-                 {client_allow_list, !context_.settings().allowed_clients.empty()},
-                 {peer_allow_list, !options_.allowed_peers.empty()}};
-  const bool has_http = !options_.http.host.empty();
-  if (has_http) own[http_allow_list] = !options_.allowed_http.empty();
+  Protection own = protection_of(options_);
+  own[client_allow_list] = !context_.settings().allowed_clients.empty();
   // The users can protect all nodes at once, and a node that is starting may not know them yet.
   const auto& anybody = logins_.users().default_user()->rules;
-  const auto by_flag_or_users = [&](Safeguard safeguard, bool by_flag) {
-    if (by_flag || !logins_.starting()) own[safeguard] = by_flag || !anybody.on || !anybody.nopass;
-  };
-  by_flag_or_users(login, !context_.settings().password.empty());
-  if (has_http) by_flag_or_users(http_login, options_.http_auth);
+  for (const Safeguard safeguard : {login, http_login}) {
+    if (!own.contains(safeguard) || own[safeguard]) continue;
+    own[safeguard] = !anybody.on || !anybody.nopass;
+    if (logins_.starting()) own.erase(safeguard);
+  }
   return own;
 }
 
@@ -66,8 +52,7 @@ void ProtectionWatch::look() {
     if (member.connected && !member.silent) reachable.push_back(member.node);
   }
   board_.keep_only(reachable);
-  const bool own_is_new = board_.set_own(own_protection(status));
-  if (own_is_new) report_losses(board_.all().at(options_.node));
+  const bool own_is_new = board_.set_own(own_protection());
   const bool peers_are_new = std::exchange(reachable_, reachable) != reachable;
   // A change of the users reaches the nodes one after the other, so a gap must be seen twice.
   const ProtectionGaps gaps = protection_gaps(board_.all());
@@ -79,30 +64,6 @@ void ProtectionWatch::look() {
                                                           : ask_interval_if_known);
   board_.asked(context_.administration().ask_others(board_.question(), protection_answer_timeout));
   world_.want_turn();
-}
-
-// A file system without extended attributes remembers nothing, which is no reason to stop.
-void ProtectionWatch::report_losses(const Protection& own) {
-  char bytes[512];
-  const ssize_t size = ::getxattr(options_.data.c_str(), safeguards_attribute, bytes, sizeof bytes);
-  const std::string_view before(bytes, size < 0 ? 0 : static_cast<size_t>(size));
-  std::string after;
-  for (const SafeguardWords& words : safeguards) {
-    const std::string key = fmt::format(" {} ", words.key);
-    const bool had = before.find(key) != before.npos;
-    const auto known = own.find(words.safeguard);
-    if (known == own.end() ? had : known->second) {
-      after += key;
-    } else if (had) {
-      world_.log(
-          world::LogLevel::warning,
-          fmt::format(
-              "this node had {}, and now runs without. If that is a mistake, restart it with {}",
-              words.name, words.flag));
-    }
-  }
-  if (after != before)
-    ::setxattr(options_.data.c_str(), safeguards_attribute, after.data(), after.size(), 0);
 }
 
 void ProtectionWatch::report(const ProtectionGaps& gaps, Instant now) {

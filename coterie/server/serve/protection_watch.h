@@ -1,6 +1,6 @@
 // Keeps a node's ProtectionBoard up to date, and writes a warning to the log about each node, this one
-// included, that is less protected than another. A warning is repeated every hour. It also warns when
-// this node has lost a safeguard, as after a start without a flag.
+// included, that is less protected than another. That happens only while the members gain or drop a
+// safeguard one by one. A warning is repeated every hour.
 #pragma once
 
 #include <vector>
@@ -24,9 +24,8 @@ class ProtectionWatch {
   ProtectionWatch& operator=(const ProtectionWatch&) = delete;
 
  private:
-  Protection own_protection(const node::NodeStatus& status) const;
+  Protection own_protection() const;
   void look();
-  void report_losses(const Protection& own);
   void report(const ProtectionGaps& gaps, Instant now);
 
   world::NetWorld& world_;

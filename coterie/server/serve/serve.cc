@@ -24,6 +24,7 @@
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/serve/addresses.h"
+#include "coterie/server/serve/claim_watch.h"
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/joiner.h"
@@ -35,6 +36,7 @@
 #include "coterie/server/serve/node_tokens.h"
 #include "coterie/server/serve/port_filters.h"
 #include "coterie/server/serve/process_memory.h"
+#include "coterie/server/serve/protection_keeper.h"
 #include "coterie/server/serve/protection_watch.h"
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
@@ -52,7 +54,7 @@ constexpr int exit_data = 65;          // EX_DATAERR: the data directory is not 
 constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute wrong results
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
-constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
+constexpr int exit_config = 78;  // EX_CONFIG: too few files, too little memory, or a safeguard less
 constexpr uint64_t small_segment_bytes = 1u << 20;
 constexpr uint64_t plenty_of_descriptors = 16'384;
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
@@ -114,6 +116,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.peer_address = node.named[options.node];
   node.default_peer_address = options.default_peer_address;
   node.joins = options.join != nullptr;
+  node.claim_patience = claim_patience_of(options);
   node.process_id = getpid();
   node.zone = options.zone;
   node.fingerprint = state::behaviour_fingerprint();
@@ -150,14 +153,19 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
 // One node of this process, from its parts to its end.
 class Server {
  public:
-  Server(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard)
-      : options_(std::move(options)), shares_(shares), guard_(guard) {}
+  Server(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard,
+         ProtectionRecord protection)
+      : options_(std::move(options)),
+        shares_(shares),
+        guard_(guard),
+        keeper_(options_, std::move(protection)) {}
 
-  Result<void> open() {
-    COTERIE_CHECK(encryption::check_directory_keys(options_.data, options_.keys.get()));
+  // `was_claimed`: it has yielded, and founds no cluster again.
+  Result<void> open(bool was_claimed) {
     const std::vector<std::string> warnings = settle_addresses(options_);
     world::NetOptions net = net_options(options_, shares_);
     net.filter = filters_.peers();
+    net.secret = keeper_.secret();
     const bool is_temporary = options_.node_parameters.stand_in == StandIn::temporary;
     COTERIE_TRY(world,
                 world::NetWorld::open(std::move(net), is_temporary ? &unnamed_files_ : nullptr));
@@ -174,15 +182,8 @@ class Server {
     tls_.emplace(*world_, options_, shares_);
     process_ = std::make_unique<ThisProcess>(*world_, [this] { begin_end(); });
     COTERIE_CHECK(open_hub());
-    node::NodeOptions node_settings = node_options(options_, world_->entropy());
-    node_settings.memory_use = [this] { return memory_.use(); };
-    node_settings.allocator = &guard_.allocator();
-    node_settings.on_removed = [this] {
-      world_->post([this] {
-        if (!ending_) begin_end();
-      });
-    };
-    guard_.fit(node_settings.replica);
+    node::NodeOptions node_settings = settings_of_node();
+    node_settings.joins = node_settings.joins || was_claimed;
     std::optional<http::StartupServer> early_http;
     if (!options_.http.host.empty()) early_http.emplace(startup_options());
     COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
@@ -205,6 +206,8 @@ class Server {
     protection_watch_.emplace(*world_, *hub_, node_->control(), hub_->logins(), protections_,
                               options_);
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
+    tend_protection(world_->now().monotonic);
+    claim_watch_.emplace(*world_, node_->control(), hub_->logins(), options_);
     guard_.start(*world_, options_.data, static_cast<bool>(options_.read_keys));
     return {};
   }
@@ -218,15 +221,39 @@ class Server {
       std::fprintf(stderr, "coterie serve: %s\n", node_->control().removal_message().c_str());
       return exit_removed;
     }
+    if (const uint32_t lacked = node_->control().lacked_safeguards()) {
+      std::fprintf(stderr, "coterie serve: %s\n",
+                   lack_text("this node", lacked, "other members have").c_str());
+      return exit_config;
+    }
     if (!end.reason.empty()) std::fprintf(stderr, "coterie serve: %s\n", end.reason.c_str());
     return node_->misplaced() || (joiner_ && joiner_->misplaced()) ? exit_data : end.exit_code;
   }
 
   // After run(): the node has given its replica up, and joins as a new one when it starts again.
-  bool starts_again() const { return !ending_ && node_->rejoins(); }
+  bool starts_again() const { return !ending_ && (node_->rejoins() || yields()); }
+  bool yields() const { return node_->control().yields(); }
   const std::shared_ptr<const store::Keyring>& keys() const { return options_.keys; }
 
  private:
+  node::NodeOptions settings_of_node() {
+    node::NodeOptions node = node_options(options_, world_->entropy());
+    node.safeguards = keeper_.safeguards();
+    node.memory_use = [this] { return memory_.use(); };
+    node.allocator = &guard_.allocator();
+    node.on_removed = [this] {
+      world_->post([this] {
+        if (!ending_) begin_end();
+      });
+    };
+    guard_.fit(node.replica);
+    return node;
+  }
+
+  void tend_protection(Instant now) {
+    keeper_.tend(*world_, node_->control(), now, hub_->settings().allowed_clients.empty());
+  }
+
   // With what its clients' logins need.
   Result<void> open_hub() {
     if (!options_.audit_log.empty()) {
@@ -356,6 +383,7 @@ class Server {
     turns_->after_replies();
     world_->count_reads(read_activity());
     count_refused();
+    tend_protection(turns_->turn_time());
     monitor_->after_turn();
     if (audit_) audit_->watch_members(node_->control());
     memory_.sample(turns_->turn_time());
@@ -434,6 +462,7 @@ class Server {
   ServeOptions options_;
   const world::DescriptorShares shares_;
   MemoryGuard& guard_;
+  ProtectionKeeper keeper_;
   PortFilters filters_{options_};
   ProtectionBoard protections_{options_.node};
   uint64_t refused_counted_ = 0;
@@ -452,6 +481,7 @@ class Server {
   std::optional<TurnRunner> turns_;
   std::unique_ptr<ClientListener> listener_;
   std::optional<ProtectionWatch> protection_watch_;
+  std::optional<ClaimWatch> claim_watch_;
   std::optional<WorkWatch> work_watch_;
   std::optional<NodeMonitor> monitor_;
   std::optional<KeyBrowser> key_browser_;
@@ -459,6 +489,36 @@ class Server {
   bool ending_ = false;   // it was asked for
   bool hurried_ = false;  // and asked for again
 };
+
+int refuse_start(const Error& error, int exit_code) {
+  std::fprintf(stderr, "coterie serve: %s\n", error.message.c_str());
+  return exit_code;
+}
+
+// Starts the node again for as long as it asks for that.
+int run_node(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard) {
+  for (bool was_claimed = false;;) {
+    if (const auto fits = encryption::check_directory_keys(options.data, options.keys.get()); !fits)
+      return refuse_start(fits.error(), exit_code_of(fits.error().fault));
+    const Result<ProtectionRecord> protection = check_protection(options);
+    if (!protection) return refuse_start(protection.error(), exit_config);
+    std::optional<Server> server(std::in_place, options, shares, guard, *protection);
+    if (const auto opened = server->open(was_claimed); !opened)
+      return refuse_start(opened.error(), exit_code_of(opened.error().fault));
+    const int exit_code = server->run();
+    if (!server->starts_again()) return exit_code;
+    options.keys = server->keys();
+    if (!server->yields()) continue;
+    server.reset();
+    const Result<std::string> aside = set_files_aside(options.data);
+    if (!aside) return refuse_start(aside.error(), exit_input_output);
+    std::fprintf(stderr,
+                 "coterie serve: it joins that cluster. What it has stored alone is not part of "
+                 "that cluster's data, and is now in %s\n",
+                 aside->c_str());
+    was_claimed = true;
+  }
+}
 
 }  // namespace
 
@@ -472,30 +532,13 @@ int run_server(const ServeOptions& options) {
   const auto shares =
       world::share_descriptors(descriptors, std::max(nodes, options.cluster.size()),
                                options.clients_max, options.tls_port != nullptr, options.tiering);
-  if (!shares) {
-    std::fprintf(stderr, "coterie serve: %s\n", shares.error().message.c_str());
-    return exit_config;
-  }
+  if (!shares) return refuse_start(shares.error(), exit_config);
   MemoryGuard guard(options.memory_limit_bytes);
-  if (const auto reserved = guard.reserve(); !reserved) {
-    std::fprintf(stderr, "coterie serve: %s\n", reserved.error().message.c_str());
-    return exit_config;
-  }
-  if (const auto behaves = state::check_behaviour(); !behaves) {
-    std::fprintf(stderr, "coterie serve: %s\n", behaves.error().message.c_str());
-    return exit_software;
-  }
-  ServeOptions latest = options;
-  while (true) {
-    Server server(latest, *shares, guard);
-    if (auto opened = server.open(); !opened) {
-      std::fprintf(stderr, "coterie serve: %s\n", opened.error().message.c_str());
-      return exit_code_of(opened.error().fault);
-    }
-    const int exit_code = server.run();
-    if (!server.starts_again()) return exit_code;
-    latest.keys = server.keys();
-  }
+  if (const auto reserved = guard.reserve(); !reserved)
+    return refuse_start(reserved.error(), exit_config);
+  if (const auto behaves = state::check_behaviour(); !behaves)
+    return refuse_start(behaves.error(), exit_software);
+  return run_node(options, *shares, guard);
 }
 
 }  // namespace coterie::server

@@ -84,6 +84,7 @@ struct ServeOptions {
   size_t clients_max = 10'000;  // fewer where the process may not open so many files
   bool io_uring = true;         // as in ClientLimits
   std::string password;         // empty: none is asked for, and clients beyond loopback are refused
+  uint32_t dropped_safeguards = 0;        // that it may do without; see bit_of() in protection.h
   AllowList allowed_peers, allowed_http;  // that of the clients is among `node_parameters`
   DebugAccess debug_access = DebugAccess::no;
   // What flags and file say of the parameters of CONFIG SET (client/parameters.h).

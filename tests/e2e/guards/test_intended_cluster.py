@@ -112,18 +112,10 @@ class KeptFlags(InAFolder):
         self.assertIn("has not recorded all flags", self.up())
         self.assertTrue(self.assert_protected().ping())
 
-    def test_a_node_names_the_safeguards_that_it_has_lost(self):
-        cluster = self.cluster(1, start=False)
-        try:
-            os.setxattr(cluster.directory, "user.probe", b"")
-        except OSError:
-            self.skipTest("the file system has no extended attributes")
-        node = cluster[1].start("--requirepass", "secret", "--allow-clients", "127.0.0.1")
-        cluster.wait_ready()
-        node.terminate()
-        node.start("--allow-clients", "127.0.0.1")
-        wait_until(lambda: "this node had a password" in node.log_text(), "a warning")
-        self.assertNotIn("had an allow-list", node.log_text())
+    def test_the_cluster_ports_stay_open(self):
+        self.up("--shards 1")
+        self.assertIn("keeping from the last start: --shards 1", self.up())
+        self.assertTrue(self.enterContext(redis.Redis("127.0.0.1", self.port + 50)).ping())
 
 
 if __name__ == "__main__":

@@ -140,7 +140,7 @@ class Audit(ClusterTest):
         before = self.expect(leader, event="members")["members"]
         follower.kill()
         follower.wipe()
-        follower.start()
+        follower.start("--audit-log", str(follower.audit))
         cluster.wait_ready()
         now = [f"{node.number} voter {node.status()['replica']}" for node in cluster.nodes]
         self.assertNotEqual(now, before)

@@ -88,7 +88,7 @@ class EncryptionTest(ClusterTest):
         node, first, second, third = cluster[1], new_key(), new_key(), new_key()
         flags = ["--encryption-key-file", key_file(node, first)]
         node.start(*flags)
-        cluster[2].start()
+        cluster[2].start("--drop-safeguards", "encryption")
         cluster.wait_ready()
         node.client().set("key", MARKER)
         first_id = up_to_date(node)
@@ -127,7 +127,7 @@ class EncryptionTest(ClusterTest):
         command = ["--encryption-key-command", "cat " + key_file(cluster[1], old)]
         cluster[1].start(*command)
         cluster[2].start()
-        cluster[3].start()
+        cluster[3].start("--drop-safeguards", "encryption")
         cluster.wait_ready()
         acknowledged = []
 

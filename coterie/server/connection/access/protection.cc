@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -32,6 +33,40 @@ std::string list_in_words(const std::vector<Safeguard>& which,
 }
 
 }  // namespace
+
+Result<uint32_t> parse_safeguards(std::string_view list) {
+  uint32_t set = 0;
+  while (!list.empty()) {
+    const std::string_view key = list.substr(0, list.find_first_of(", "));
+    list.remove_prefix(std::min(list.size(), key.size() + 1));
+    if (key == "all") return UINT32_MAX;
+    if (const auto known = std::ranges::find(safeguards, key, &SafeguardWords::key);
+        known != safeguards.end()) {
+      set |= bit_of(known->safeguard);
+    } else if (!key.empty()) {
+      std::string keys = "all";
+      for (const SafeguardWords& one : safeguards) keys += fmt::format("|{}", one.key);
+      return fail(Fault::invalid,
+                  fmt::format("--drop-safeguards: '{}' is not one of {}", readable(key), keys));
+    }
+  }
+  return (set & bit_of(Safeguard::login)) != 0 ? set | bit_of(Safeguard::http_login) : set;
+}
+
+std::string lack_text(std::string_view who, uint32_t lacked, std::string_view other) {
+  // The password brings the login for HTTP with it.
+  if ((lacked & bit_of(Safeguard::login)) != 0) lacked &= ~bit_of(Safeguard::http_login);
+  std::vector<Safeguard> which;
+  std::string keys;
+  for (const SafeguardWords& one : safeguards) {
+    if ((lacked & bit_of(one.safeguard)) == 0) continue;
+    which.push_back(one.safeguard);
+    keys += fmt::format("{}{}", keys.empty() ? "" : ",", one.key);
+  }
+  return fmt::format("{} lacks {}, which {}. Give it {}, or accept that with --drop-safeguards {}",
+                     who, list_in_words(which, &SafeguardWords::name), other,
+                     list_in_words(which, &SafeguardWords::flag), keys);
+}
 
 ProtectionGaps protection_gaps(const Protections& nodes) {
   std::set<Safeguard> in_use;

@@ -1,5 +1,6 @@
 // Passwords, TLS, encryption and the like are settings of each node, and a cluster is only as well
-// protected as its weakest node. This compares the nodes (docs/operate/doctor.md).
+// protected as its weakest node. This names these safeguards, and compares the nodes
+// (docs/secure/security.md).
 #pragma once
 
 #include <array>
@@ -12,9 +13,11 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
+#include "coterie/base/result.h"
 
 namespace coterie::server {
 
+// The values are part of formats: see bit_of().
 enum class Safeguard : uint8_t {
   login,
   client_tls,
@@ -53,6 +56,14 @@ inline constexpr std::array<SafeguardWords, 10> safeguards{{
 constexpr const SafeguardWords& words_of(Safeguard safeguard) {
   return safeguards[static_cast<size_t>(safeguard)];
 }
+
+// Sets of safeguards are stored and sent as sums of these.
+constexpr uint32_t bit_of(Safeguard safeguard) { return 1u << static_cast<unsigned>(safeguard); }
+// The value of --drop-safeguards: keys with commas between them, or "all".
+Result<uint32_t> parse_safeguards(std::string_view list);
+// "`who` lacks a password, which `other`. Give it --requirepass-file, or accept that with
+// --drop-safeguards login"
+std::string lack_text(std::string_view who, uint32_t lacked, std::string_view other);
 
 // Whether a node has each safeguard. One is left out if that is not known, or if the node has no use
 // for it, such as a login for HTTP without an HTTP port.

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/node/messages/roster.h"
 
@@ -95,6 +96,57 @@ inline ::testing::AssertionResult an_id_returns_without_its_old_data(uint64_t se
   cluster.simulation.crash(NodeId(3));
   cluster.simulation.start(NodeId(3));
   return cluster.set(3, "key", "after a restart");
+}
+
+// Node 1 runs alone, and hears from two members of a cluster of three that has a seat for it.
+inline ::testing::AssertionResult only_a_majority_makes_a_lone_node_yield(uint64_t seed) {
+  NodeCluster cluster(1, seed);
+  cluster.options.claim_patience = seconds(3);
+  restore(cluster, 1, {});
+  cluster.simulation.run_for(seconds(2));
+  if (cluster.replica(1) != nullptr) return verdict(false, "it has not waited for a claim");
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_TRUE(cluster.set(1, "key", "alone"));
+  Roster other{.cluster = {}, .version = 2, .seats = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}}};
+  other.cluster.low = 7;
+  other.seats.push_back({.node = NodeId(4), .read_replica = true});
+  const auto survives_claim_of = [&](uint64_t id) {
+    cluster.simulation.poke(NodeId(1), [&] {
+      cluster.at(1)->on_frame(NodeId(id), encode_frame(NodeMessage{RosterNotice{other}})[0]);
+    });
+    cluster.simulation.run_for(milliseconds(100));
+    return cluster.simulation.running(NodeId(1));
+  };
+  if (!survives_claim_of(2) || !survives_claim_of(2) || !survives_claim_of(4))
+    return verdict(false, "it has yielded to one voter");
+  if (!cluster.ask(1, "get", {"key"}).value_or("").starts_with("-CLUSTERDOWN"))
+    return verdict(false, "it serves in spite of a claim");
+  return verdict(!survives_claim_of(3), "it has not yielded to a majority");
+}
+
+// Nodes 1 and 2 gain a safeguard, and then node 3 is replaced.
+inline ::testing::AssertionResult a_less_protected_node_gets_no_data(uint64_t seed) {
+  ChangingCluster cluster(3, seed);
+  cluster.options.safeguards = {.has = 1};
+  for (const uint64_t id : {1u, 2u}) {
+    EXPECT_TRUE(cluster.stop(id));
+    cluster.simulation.start(NodeId(id));
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); })) << "beside node 3 without it";
+  }
+  cluster.options.safeguards = {};
+  cluster.options.replica.feature_level = first_level_of(Feature::cluster_safeguards) - 1;
+  restore(cluster, 3, {});
+  cluster.simulation.run_for(seconds(10));
+  if (cluster.replica(3) != nullptr || !cluster.simulation.running(NodeId(3)))
+    return verdict(false, "a node that says nothing of its safeguards is taken in");
+  cluster.options.replica.feature_level = feature_level_known;
+  cluster.options.safeguards = {.lacks = 1};
+  restore(cluster, 3, {});
+  cluster.simulation.run_for(seconds(10));
+  if (cluster.simulation.running(NodeId(3))) return verdict(false, "it runs without the safeguard");
+  cluster.options.safeguards = {};  // it was told to drop it
+  cluster.simulation.start(NodeId(3));
+  return verdict(cluster.comes_to_vote(3), "it is not taken in after it has dropped it");
 }
 
 // A node that has lost its file `members` meets the removal of its predecessor in the log.

@@ -19,6 +19,8 @@ class Reloadable;
 
 namespace coterie::world {
 
+struct PeerSecret;
+
 struct PeerLimits {
   Duration backoff_least = milliseconds(20);  // before the first new attempt to reach a peer
   Duration backoff_most = seconds(1);
@@ -80,7 +82,8 @@ struct NetOptions {
   LogSettings log;
   PeerLimits peers;
   PeerTls peer_tls;
-  bool compression = false;  // frames may be compressed: frame_compression.h
+  std::shared_ptr<PeerSecret> secret;  // see peer_secret.h; null: it has none
+  bool compression = false;            // frames may be compressed: frame_compression.h
   DiskLimits disk;
 };
 

@@ -10,6 +10,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/net/peers/notices.h"
+#include "coterie/server/net/peers/peer_secret.h"
 #include "coterie/server/net/peers/peer_tls.h"
 #include "coterie/server/net/peers/peer_wire.h"
 #include "coterie/server/net/peers/slow_link_watch.h"
@@ -46,8 +47,10 @@ struct IncomingLinks::Connection : std::enable_shared_from_this<Connection> {
   uint64_t process = 0;
   Instant heard_at;
   TimerId timer = 0;  // unidentified: the end of patience; identified: the renewal
-  std::array<char, preamble_bytes> preamble{};
+  std::array<char, preamble_bytes + response_bytes> preamble{};
   size_t preamble_received = 0;
+  SecretExchange exchange;
+  PeerSecret::Proof proof = PeerSecret::Proof::none;
   FrameDecoder decoder;
   SlowLinkWatch watch;
 };
@@ -111,6 +114,13 @@ void IncomingLinks::drop_strangers() {
   std::erase_if(turned_away_, is_stranger);
 }
 
+void IncomingLinks::drop_unproven() {
+  for (const auto& [peer, connection] : std::map(identified_)) {
+    if (connection->proof == PeerSecret::Proof::none)
+      close(connection, "it has not proved that it has the password");
+  }
+}
+
 void IncomingLinks::turn_away(NodeId peer) {
   const auto found = identified_.find(peer);
   if (found == identified_.end()) return;
@@ -158,9 +168,10 @@ void IncomingLinks::await_preamble(Accepted accepted) {
 }
 
 void IncomingLinks::receive_preamble(const ConnectionPtr& connection) {
-  const Received received =
-      receive_some(connection->socket.fd(), connection->session.get(),
-                   std::span(connection->preamble).subspan(connection->preamble_received));
+  const size_t expected = preamble_bytes + (connection->exchange.has_begun() ? response_bytes : 0);
+  const Received received = receive_some(
+      connection->socket.fd(), connection->session.get(),
+      std::span(connection->preamble).first(expected).subspan(connection->preamble_received));
   if (received.ended) return close(connection, received.reason());
   connection->preamble_received += received.bytes;
   on_preamble(connection);
@@ -180,9 +191,10 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
                                          *version, peer_protocol_version));
   }
   if (received.size() < preamble_bytes) return;
-  const Result<Preamble> preamble = decode_preamble(received);
+  const Result<Preamble> preamble = decode_preamble(received.substr(0, preamble_bytes));
   COTERIE_ASSERT(preamble.has_value());
-  const Verdict verdict = judge(*preamble, connection->session.get());
+  if (awaits_response(connection, *preamble)) return;
+  const Verdict verdict = judge(*preamble, *connection);
   answer(connection, verdict);
   const NodeId from = preamble->from;
   const auto refuse = [&](const std::string& reason) {
@@ -201,6 +213,9 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
       return close(connection,
                    fmt::format("it says it is node {}, but {}", from,
                                check_member(*connection->session, from, options_).error().message));
+    case Verdict::wrong_secret:
+      return close(connection,
+                   fmt::format("it says it is node {}, but lacks the cluster's password", from));
     case Verdict::taken:
       COTERIE_COVERAGE_MARK("two processes say they are one node");
       return refuse(fmt::format("it says it is node {}, as does {}, which stays", from,
@@ -209,6 +224,22 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
       connection->process = preamble->process;
       return welcome(connection, from);
   }
+}
+
+// False: `proof` is settled.
+bool IncomingLinks::awaits_response(const ConnectionPtr& connection, const Preamble& preamble) {
+  if (connection->session) connection->proof = PeerSecret::Proof::newest_key;
+  if (connection->session || !preamble.has_secret || !options_.secret) return false;
+  const std::string_view received(connection->preamble.data(), connection->preamble_received);
+  if (!connection->exchange.has_begun()) {
+    const auto head = encode_answer({.verdict = Verdict::challenge, .from = options_.self});
+    send_some(connection->socket.fd(), nullptr,
+              std::string(head.data(), head.size()) + connection->exchange.challenge(received));
+  }
+  if (received.size() < connection->preamble.size()) return true;
+  connection->proof =
+      connection->exchange.check_response(*options_.secret, received.substr(preamble_bytes));
+  return false;
 }
 
 // A stranger has no host to compare, so only a certificate with its node name speaks for it.
@@ -229,7 +260,11 @@ void IncomingLinks::forget_unidentified(const ConnectionPtr& connection,
             fmt::format("peer connection from {} closed: {}", connection->remote, reason));
 }
 
-Verdict IncomingLinks::judge(const Preamble& preamble, const tls::Session* session) const {
+Verdict IncomingLinks::judge(const Preamble& preamble, const Connection& connection) const {
+  const tls::Session* session = connection.session.get();
+  if (options_.secret && options_.secret->is_demanded &&
+      connection.proof == PeerSecret::Proof::none)
+    return Verdict::wrong_secret;
   if (preamble.to != options_.self) return Verdict::other_target;
   if (preamble.from == options_.self || !options_.nodes.contains(preamble.from))
     return Verdict::unknown_node;
@@ -247,8 +282,10 @@ Verdict IncomingLinks::judge(const Preamble& preamble, const tls::Session* sessi
 
 // An empty socket takes so few bytes; one that does not is broken, and that shows itself.
 void IncomingLinks::answer(const ConnectionPtr& connection, Verdict verdict) {
-  const auto bytes = encode_answer({.verdict = verdict, .from = options_.self});
-  send_some(connection->socket.fd(), connection->session.get(), {bytes.data(), bytes.size()});
+  const auto head = encode_answer({.verdict = verdict, .from = options_.self});
+  std::string bytes(head.data(), head.size());
+  if (connection->exchange.has_begun()) bytes += connection->exchange.confirmation(bytes);
+  send_some(connection->socket.fd(), connection->session.get(), bytes);
 }
 
 void IncomingLinks::welcome(const ConnectionPtr& connection, NodeId peer) {
@@ -270,6 +307,7 @@ void IncomingLinks::welcome(const ConnectionPtr& connection, NodeId peer) {
     if (!resumed) loop_.link_changed(peer, LinkChange::incoming_down);
   }
   identified_.emplace(peer, connection);
+  if (options_.secret) options_.secret->proofs[peer] = connection->proof;
   buffer_.resize(receive_bytes);
   on_welcome_(peer, resumed);
 }
@@ -315,6 +353,7 @@ void IncomingLinks::close(const ConnectionPtr& connection, const std::string& re
   connection->socket.close();
   if (!connection->peer) return forget_unidentified(connection, reason);
   identified_.erase(connection->peer);
+  if (options_.secret) options_.secret->proofs.erase(connection->peer);
   loop_.log(LogLevel::info,
             fmt::format("node {}'s connection to us closed: {}", connection->peer, reason));
   if (!retired_.contains(connection->peer))

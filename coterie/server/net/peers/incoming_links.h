@@ -36,6 +36,7 @@ class IncomingLinks {
   void renew();
   // The options name other nodes now: closes the connections of those that are gone.
   void drop_strangers();
+  void drop_unproven();  // the secret is demanded now
   // See Network::turn_away().
   void turn_away(NodeId peer);
 
@@ -52,7 +53,8 @@ class IncomingLinks {
   void await_preamble(Accepted accepted);
   void receive_preamble(const ConnectionPtr& connection);
   void on_preamble(const ConnectionPtr& connection);
-  Verdict judge(const Preamble& preamble, const tls::Session* session) const;
+  bool awaits_response(const ConnectionPtr& connection, const Preamble& preamble);
+  Verdict judge(const Preamble& preamble, const Connection& connection) const;
   void exchange_notices(const ConnectionPtr& connection, NodeId from, const std::string& reason);
   void forget_unidentified(const ConnectionPtr& connection, const std::string& reason);
   void answer(const ConnectionPtr& connection, Verdict verdict);

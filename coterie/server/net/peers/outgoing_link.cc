@@ -10,6 +10,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/peers/awaited.h"
 #include "coterie/server/net/peers/notices.h"
 #include "coterie/server/net/peers/peer_tls.h"
 #include "coterie/server/net/sockets/address.h"
@@ -45,6 +46,7 @@ void OutgoingLink::set_addresses(std::vector<std::string> addresses) {
   if (addresses == addresses_) return;
   addresses_ = std::move(addresses);
   complaints_.clear();
+  awaited_.reset();
   const auto kept = std::find(addresses_.begin(), addresses_.end(), address_);
   next_address_ =
       up() && kept != addresses_.end() ? static_cast<size_t>(kept - addresses_.begin()) : 0;
@@ -215,7 +217,14 @@ void OutgoingLink::tls_failed(const std::string& reason) {
 void OutgoingLink::greet() {
   state_ = State::greeting;
   preamble_ = encode_preamble(
-      {.from = options_.self, .to = peer_, .process = loop_.process, .takes_notice = true});
+      {.from = options_.self,
+       .to = peer_,
+       .process = loop_.process,
+       .takes_notice = true,
+       .has_secret = options_.secret && !options_.secret->keys.empty() && !session_});
+  exchange_ = {};
+  is_confirmed_ = false;
+  expected_bytes_ = answer_bytes;
   // An empty socket takes so few bytes.
   const ssize_t sent =
       send_some(socket_.fd(), session_.get(), {preamble_.data(), preamble_.size()});
@@ -230,40 +239,65 @@ void OutgoingLink::greet() {
 void OutgoingLink::receive_answer() {
   do {
     const Received received =
-        receive_some(socket_.fd(), session_.get(), std::span(answer_).subspan(answered_bytes_));
+        receive_some(socket_.fd(), session_.get(),
+                     std::span(answer_).first(expected_bytes_).subspan(answered_bytes_));
     if (received.ended) {
       const std::string reason = fmt::format("it closed the connection ({})", received.reason());
       return session_ ? tls_failed(reason) : give_up(reason);
     }
     answered_bytes_ += received.bytes;
-    if (answered_bytes_ == answer_.size()) return on_answer();
+    if (answered_bytes_ == expected_bytes_) return on_answer();
   } while (session_ && session_->has_buffered_input());
 }
 
 void OutgoingLink::on_answer() {
-  const Result<Answer> answer = decode_answer({answer_.data(), answer_.size()});
+  const std::string_view bytes(answer_.data(), answer_.size()),
+      head = bytes.substr(0, answer_bytes);
+  const Result<Answer> answer = decode_answer(head);
   if (!answer) return give_up("what answers at that address is no Coterie node");
+  if (exchange_.has_begun()) {
+    is_confirmed_ =
+        exchange_.check_confirmation(*options_.secret, head, bytes.substr(answer_bytes));
+  } else if (answer->verdict == Verdict::challenge && options_.secret && !session_) {
+    return respond();
+  }
   if (answer->verdict != Verdict::welcome) {
     const std::string reason =
         fmt::format("refused by node {}: {}", answer->from, verdict_text(answer->verdict));
     if (session_ && answer->verdict == Verdict::wrong_certificate) return tls_failed(reason);
+    // A node without the secret is not believed, but it must hear that this cluster expects it.
+    const bool is_believed = !lacks_proof();
     if (notices_follow(answer->verdict) && answer->from == peer_) {
-      loop_.notices->exchange(socket_.release(), std::move(session_), peer_);
-    } else if (answer->verdict == Verdict::other_target) {
+      loop_.notices->exchange(socket_.release(), std::move(session_),
+                              is_believed ? peer_ : NodeId());
+    } else if (answer->verdict == Verdict::other_target && is_believed) {
       loop_.notices->exchange(socket_.release(), std::move(session_), options_.self);
     }
     // Of a peer that insists on TLS, the interesting news is why TLS failed.
     give_up(tls_failure_ && answer->verdict == Verdict::tls_required ? *tls_failure_ : reason);
-    taken_ = answer->verdict == Verdict::taken;
+    taken_ = answer->verdict == Verdict::taken && is_believed;
     return;
   }
   if (answer->from != peer_ || answer->version != peer_protocol_version) {
     return give_up(fmt::format("node {} answers at that address", answer->from));
   }
+  if (lacks_proof()) return give_up("it lacks the cluster's password");
   come_up();
 }
 
+// The challenge follows its head. A socket that takes only a part of the response is broken, and
+// then the attempt runs out of time.
+void OutgoingLink::respond() {
+  if (std::exchange(expected_bytes_, answer_.size()) != answer_.size()) return;
+  const std::string response =
+      exchange_.respond(*options_.secret, {preamble_.data(), preamble_.size()},
+                        {&answer_[answer_bytes], proof_bytes});
+  answered_bytes_ = 0;
+  send_some(socket_.fd(), nullptr, response);
+}
+
 void OutgoingLink::come_up() {
+  awaited_.reset();
   loop_.timers.cancel(std::exchange(timer_, 0));
   state_ = State::up;
   replaced_ = {};
@@ -346,6 +380,9 @@ void OutgoingLink::give_up(const std::string& reason) {
   const std::string complaint = fmt::format(
       "{} node {}{}: {}", was_up ? "lost the connection to" : "cannot reach", peer_, where, reason);
   disconnect();
+  if (const Result<HostPort> place = parse_host_port(addresses_.front());
+      !awaited_.is_open() && place && is_loopback(place->host))
+    awaited_ = mark_as_awaited(peer_, place->port);
   if (std::exchange(complaints_[address_], complaint) != complaint)
     loop_.log(was_up ? LogLevel::warning : LogLevel::info, complaint);
   // The back-off comes when all addresses have been tried.

@@ -17,6 +17,7 @@
 
 #include "coterie/server/net/peers/backoff.h"
 #include "coterie/server/net/peers/peer_network.h"
+#include "coterie/server/net/peers/peer_secret.h"
 #include "coterie/server/net/peers/peer_wire.h"
 #include "coterie/server/net/peers/preamble.h"
 #include "coterie/server/net/sockets/name_lookup.h"
@@ -45,6 +46,10 @@ class OutgoingLink {
   void renew();
   bool up() const { return state_ == State::up; }
   bool encrypted() const { return up() && session_ != nullptr; }
+  // The peer has shown neither a certificate nor the secret, which is demanded.
+  bool lacks_proof() const {
+    return options_.secret && options_.secret->is_demanded && !session_ && !is_confirmed_;
+  }
   // The last attempt was refused because another process has this node's id.
   bool taken() const { return taken_; }
   uint64_t queued_bytes() const { return wire_.bytes(); }
@@ -69,6 +74,7 @@ class OutgoingLink {
   void greet();
   void receive_answer();
   void on_answer();
+  void respond();
   void come_up();
   void receive_end();
   void attempt_timed_out();
@@ -99,8 +105,11 @@ class OutgoingLink {
   std::unique_ptr<tls::Session> session_;  // null: plaintext. While the link is up, the wire has it
   std::optional<std::string> tls_failure_;  // why this attempt has fallen back to plaintext
   std::array<char, preamble_bytes> preamble_{};
-  std::array<char, answer_bytes> answer_{};
-  size_t answered_bytes_ = 0;
+  std::array<char, answer_bytes + proof_bytes> answer_{};
+  size_t answered_bytes_ = 0, expected_bytes_ = 0;
+  SecretExchange exchange_;
+  bool is_confirmed_ = false;  // the peer has proved the secret
+  Descriptor awaited_;         // see awaited.h
   PeerWire wire_{options_.peers.silent_timeout};
   bool writable_ = true;                     // false: wait until the socket is
   std::optional<std::string> break_reason_;  // break at the end of the turn

@@ -105,6 +105,7 @@ void PeerNetwork::start() {
 void PeerNetwork::flush() {
   end_if_taken();
   if (options_.peer_tls.credentials) renew_after_reload();
+  if (options_.secret && options_.secret->is_demanded != demands_secret_) follow_demand();
   for (const auto& [node, link] : outgoing_) link->flush();
 }
 
@@ -122,6 +123,15 @@ void PeerNetwork::renew_after_reload() {
   if (std::exchange(tls_generation_, generation) == generation) return;
   incoming_->renew();
   for (const auto& [node, link] : outgoing_) link->renew();
+}
+
+void PeerNetwork::follow_demand() {
+  demands_secret_ = options_.secret->is_demanded;
+  if (!demands_secret_) return;
+  incoming_->drop_unproven();
+  for (const auto& [node, link] : outgoing_) {
+    if (link->lacks_proof()) link->break_off("it has not proved that it has the password");
+  }
 }
 
 std::string PeerNetwork::tls_info() const {

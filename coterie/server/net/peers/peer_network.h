@@ -73,12 +73,14 @@ class PeerNetwork final : public Network {
   void on_welcome(NodeId peer, bool resumed);
   void end_if_taken();
   void renew_after_reload();
+  void follow_demand();
 
   NetOptions options_;  // its addresses follow set_peers()
   NetworkLoop loop_;
   std::unique_ptr<Notices> notices_;
   bool started_ = false;
-  std::mutex links_mutex_;  // held to change `outgoing_`, and to read it on another thread
+  bool demands_secret_ = false;  // as of the last turn
+  std::mutex links_mutex_;       // held to change `outgoing_`, and to read it on another thread
   std::map<NodeId, std::unique_ptr<OutgoingLink>> outgoing_;
   std::unique_ptr<IncomingLinks> incoming_;
   std::unique_ptr<FrameCompression> compression_;  // null: there is none

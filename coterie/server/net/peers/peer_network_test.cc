@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/net/peers/peer_secret.h"
 #include "coterie/server/net/peers/preamble.h"
 #include "coterie/server/net/testing/loop_for_test.h"
 #include "coterie/server/world/frame.h"
@@ -75,6 +76,52 @@ TEST_F(PeerNetworkTest, TwoNodesFindEachOtherAndTalk) {
   run_until({one.world.get(), two.world.get()}, [&] { return !two.process.frames.empty(); });
   EXPECT_EQ(two.process.frames.front(), (std::pair{NodeId(1), std::string("hello")}));
   EXPECT_FALSE(one.world->network().connected(NodeId(1))) << "a node never dials itself";
+}
+
+TEST_F(PeerNetworkTest, ALinkNeedsOneKeyInCommonOnceTheSecretIsDemanded) {
+  const PeerKey old_key{'o'}, new_key{'n'};
+  NetOptions first = options(1), second = options(2);
+  first.secret = std::make_shared<PeerSecret>(PeerSecret{{new_key}, false, {}});
+  second.secret = std::make_shared<PeerSecret>(PeerSecret{{old_key}, false, {}});
+  Node one(first), two(second);
+  one.world->set_peer_address(NodeId(2), loopback(two.port()));
+  two.world->set_peer_address(NodeId(1), loopback(one.port()));
+  const auto until = [&](const std::function<bool()>& condition) {
+    run_until({one.world.get(), two.world.get()}, condition);
+  };
+  const auto links = [&] {
+    return (one.world->network().connected(NodeId(2)) ? 1 : 0) +
+           (two.world->network().connected(NodeId(1)) ? 1 : 0);
+  };
+  until([&] { return links() == 2; });
+  EXPECT_EQ(first.secret->proofs.at(NodeId(2)), PeerSecret::Proof::none);
+
+  first.secret->is_demanded = true;
+  until([&] { return log(2).find("this node lacks the cluster's password") != std::string::npos; });
+  until([&] { return log(1).find("it lacks the cluster's password") != std::string::npos; });
+  EXPECT_FALSE(one.world->network().connected(NodeId(2)));
+  EXPECT_TRUE(first.secret->proofs.empty());
+
+  first.secret->keys.push_back(old_key);
+  until([&] { return links() == 2; });
+  EXPECT_EQ(first.secret->proofs.at(NodeId(2)), PeerSecret::Proof::earlier_key);
+  one.send(2, "hello");
+  until([&] { return !two.process.frames.empty(); });
+}
+
+TEST(SecretExchange, AProofCountsOnlyOnceAndOnlyForItsLink) {
+  const PeerSecret secret{{key_of_password("word")}, true, {}};
+  SecretExchange dialler, listener, later, elsewhere, misled;
+  const std::string response = dialler.respond(secret, "1 to 2", listener.challenge("1 to 2"));
+  EXPECT_EQ(listener.check_response(secret, response), PeerSecret::Proof::newest_key);
+  EXPECT_TRUE(dialler.check_confirmation(secret, "welcome", listener.confirmation("welcome")));
+  EXPECT_FALSE(dialler.check_confirmation(secret, "welcome", listener.confirmation("taken")));
+  EXPECT_FALSE(
+      dialler.check_confirmation(secret, "welcome", response.substr(proof_bytes, proof_bytes)));
+  later.challenge("1 to 2");
+  EXPECT_EQ(later.check_response(secret, response), PeerSecret::Proof::none);
+  const std::string for_another = misled.respond(secret, "1 to 3", elsewhere.challenge("1 to 2"));
+  EXPECT_EQ(elsewhere.check_response(secret, for_another), PeerSecret::Proof::none);
 }
 
 TEST_F(PeerNetworkTest, NamesAreResolved) {

@@ -18,7 +18,8 @@ std::array<char, preamble_bytes> encode_preamble(const Preamble& preamble) {
   std::array<char, preamble_bytes> out{};
   std::copy(magic.begin(), magic.end(), out.begin());
   store_le(out.data() + 4, preamble.version);
-  store_le(out.data() + 6, static_cast<uint16_t>(preamble.takes_notice ? 1 : 0));
+  store_le(out.data() + 6,
+           static_cast<uint16_t>((preamble.takes_notice ? 1 : 0) | (preamble.has_secret ? 2 : 0)));
   store_le(out.data() + 8, preamble.from.value);
   store_le(out.data() + 16, preamble.to.value);
   store_le(out.data() + 24, preamble.process);
@@ -47,7 +48,8 @@ Result<Preamble> decode_preamble(std::string_view bytes) {
                   .from = NodeId(load_le<uint64_t>(bytes.data() + 8)),
                   .to = NodeId(load_le<uint64_t>(bytes.data() + 16)),
                   .process = load_le<uint64_t>(bytes.data() + 24),
-                  .takes_notice = (load_le<uint16_t>(bytes.data() + 6) & 1) != 0};
+                  .takes_notice = (load_le<uint16_t>(bytes.data() + 6) & 1) != 0,
+                  .has_secret = (load_le<uint16_t>(bytes.data() + 6) & 2) != 0};
 }
 
 Result<Answer> decode_answer(std::string_view bytes) {
@@ -75,6 +77,11 @@ std::string_view verdict_text(Verdict verdict) {
     case Verdict::wrong_certificate:
       return "this node's certificate names neither this node nor its host in that node's "
              "--cluster";
+    case Verdict::challenge:
+      return "its challenge is out of place";
+    case Verdict::wrong_secret:
+      return "this node lacks the cluster's password: give it the --requirepass-file of the "
+             "members";
   }
   return "for a reason this version does not know";
 }

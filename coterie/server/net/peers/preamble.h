@@ -2,7 +2,8 @@
 // a preamble: who it is and whom it means to reach, since addresses can be mistaken and reused. The
 // other side answers with a welcome or says why not, and then only listens: a connection carries
 // frames in one direction. The first eight bytes are the same in all versions, so that two versions
-// can tell each other. With TLS (peer_tls.h) the same bytes follow the TLS handshake.
+// can tell each other. With TLS (peer_tls.h) the same bytes follow the TLS handshake. Without it, a
+// challenge and its response (peer_secret.h) may come before the answer.
 //
 //   preamble, 32 bytes:  "COTP"  u16 version  u16 flags    u64 from  u64 to  u64 process
 //   answer, 16 bytes:    "COTP"  u16 version  u16 verdict  u64 who answers
@@ -30,6 +31,8 @@ enum class Verdict : uint16_t {
   taken,              // another process that says it is this node is connected, and alive
   tls_required,       // the dialler speaks plaintext, and this node accepts only TLS
   wrong_certificate,  // the dialler's certificate does not name the node that it claims to be
+  challenge,          // no verdict yet: the dialler is to prove the secret
+  wrong_secret,       // it has not
 };
 
 struct Preamble {
@@ -38,6 +41,7 @@ struct Preamble {
   NodeId to;
   uint64_t process = 0;       // random, another one at each start of a process
   bool takes_notice = false;  // bit 0 of the flags: see notices.h
+  bool has_secret = false;    // bit 1: it can respond to a challenge
 };
 
 struct Answer {

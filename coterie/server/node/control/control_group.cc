@@ -33,6 +33,9 @@ void ControlGroup::start_replica(store::Recovery&& recovery,
                                  std::optional<LoadedSnapshot>&& snapshot,
                                  const BootstrapRecord& record) {
   Group::start_replica(std::move(recovery), std::move(snapshot), record);
+  // For the notice of a cluster that has no roster.
+  if (options_.claim_patience && options_.named.size() > 1 && roster().version == 0)
+    io_.links()->set_peers(members_->peers());
   replica_->snapshotter().scrubber().also_check(
       [this](store::FileChecks& checks) { eventual_.backlog().list_checks(checks); });
   replica_->snapshotter().renewal().also_wait_for(
@@ -124,6 +127,9 @@ Hello ControlGroup::own_hello() const {
   hello.cluster_port = options_.cluster_port;
   hello.eventual_commands = eventual_.backlog().stored() - eventual_.backlog().dropped();
   hello.erased_ms = erased_ms_of_node_;
+  hello.safeguards = options_.safeguards.has;
+  hello.lacked_safeguards = options_.safeguards.lacks;
+  hello.demands_secret = options_.safeguards.demands_secret;
   zones_.add_to(hello, replica());
   return hello;
 }
@@ -194,6 +200,10 @@ void ControlGroup::set_addresses(std::string resp, std::string http, uint16_t cl
   options_.resp_address = std::move(resp);
   options_.http_address = std::move(http);
   say_hello_soon();
+}
+
+void ControlGroup::set_safeguards(const NodeSafeguards& safeguards) {
+  if (std::exchange(options_.safeguards, safeguards) != safeguards) say_hello_soon();
 }
 
 bool ControlGroup::is_peer(NodeId node) const {

@@ -51,6 +51,7 @@ class ControlGroup final : public Group, public EventualGateway {
 
   // The addresses by which others should know this node, once its listeners have their ports.
   void set_addresses(std::string resp, std::string http, uint16_t cluster_port = 0);
+  void set_safeguards(const NodeSafeguards& safeguards);
   // Why clients should be sent to other nodes, even if this one is ready; empty: they need not.
   std::string drain_reason() const { return zones_.drain_reason(replica()); }
   std::string removal_message() const;

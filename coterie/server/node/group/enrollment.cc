@@ -33,6 +33,7 @@ Result<std::optional<BootstrapRecord>> Enrollment::open(const store::Recovery& r
   }
   auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
   if (record) replaces_ = record->replaces;
+  founded_alone_ = record && record->founded_alone;
   if (identity_.cluster) members_.belong_to(identity_.cluster, record ? record->generation : 0);
   if (members_.removed())
     return std::nullopt;  // it starts no replica, and leaves in its first turn
@@ -146,9 +147,11 @@ void Enrollment::try_bootstrap(uint16_t level_max) {
     ClusterId cluster;
     cluster.high = io_.entropy();
     cluster.low = io_.entropy();
-    const BootstrapRecord founded =
+    BootstrapRecord founded =
         bootstrap_->found(cluster, allowed_level(options_.replica.feature_level, level_max),
                           options_.replica.raft.witness);
+    founded.founded_alone =
+        options_.claim_patience && options_.named.size() == 1 && io_.group() == only_group;
     if (const std::string why = why_not_founded(founded); !why.empty()) {
       if (std::exchange(objection_, why) != why) io_.log(world::LogLevel::error, why);
       return;
@@ -164,6 +167,7 @@ void Enrollment::adopt(const BootstrapRecord& record) {
   phase_ = Phase::bootstrap;
   former_ = {};
   replaces_ = record.replaces;
+  founded_alone_ = record.founded_alone;
   identity_.cluster = record.cluster;
   io_.set_identity(record.cluster);
   BootstrapRecord own = record;

@@ -52,6 +52,7 @@ class Enrollment {
   bool await_successor(const BootstrapRecord& record);
 
   bool replaces(ClusterId identity) const;  // see BootstrapRecord
+  bool was_founded_alone() const { return founded_alone_; }
   const store::ReplicaIdentity& identity() const { return identity_; }
   // Zero: the files are empty, and no cluster has taken this replica in yet.
   ClusterId belongs_to() const { return identity_.cluster ? identity_.cluster : former_; }
@@ -80,6 +81,7 @@ class Enrollment {
   store::ReplicaIdentity identity_;
   ClusterId former_;  // whose data the files hold, if they were given up
   std::vector<ClusterId> replaces_;
+  bool founded_alone_ = false;
   std::unique_ptr<Bootstrap> bootstrap_;
   std::string objection_;  // why this node does not found the cluster
 };

@@ -164,6 +164,7 @@ Ticket Group::refuse(Ticket ticket, std::string_view error) {
 std::string Group::refusal() const {
   if (is_witness()) return std::string(witness_error);
   if (has_diverged()) return "CLUSTERDOWN not executed: " + divergence_.refusal();
+  if (claims_.cluster()) return "CLUSTERDOWN not executed: " + claims_.reason();
   return removed_ ? std::string(refusal_of_removed) : std::string();
 }
 
@@ -285,7 +286,7 @@ void Group::run_replica(uint16_t level_limit) {
     return early_.give_up();
   }
   if (replica_ && replica_->was_busy()) excuse_own_work();
-  if (enrollment_->is_empty())
+  if (enrollment_->is_empty() && !claims_.cluster() && now().monotonic >= found_from_)
     enrollment_->try_bootstrap(allowed_level(level_limit, parameters_.feature_level_max));
   if (!replica_) early_.tick(now());
   if (replica_ && disks_.check_own_disk(*replica_)) say_hello_soon();

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/node/group/claims.h"
 #include "coterie/server/node/group/disk_watch.h"
 #include "coterie/server/node/group/divergence.h"
 #include "coterie/server/node/group/early_requests.h"
@@ -155,6 +156,12 @@ class Group : public GroupPort {
   // It has stopped the process because its files went back in time. When it is started again it gives
   // its replica up and joins as a new one.
   bool rejoins() const { return history_->stopped_to_rejoin(); }
+  // It is alone, and is empty or has founded its cluster that way. Once false, it stays so.
+  bool may_be_claimed() const;
+  // It has stopped the process, so that its files are set aside and it joins the cluster that claims it.
+  bool yields() const { return claims_.have_majority(); }
+  // Not 0: it has stopped the process, because it is empty and lacks these safeguards of a peer.
+  uint32_t lacked_safeguards() const { return lacked_safeguards_; }
 
  protected:
   // `sink` hears what the replica publishes and executes. It and `tickets` outlive the group.
@@ -190,7 +197,9 @@ class Group : public GroupPort {
 
   Ticket refuse(std::string_view error) { return refuse(tickets_.take(), error); }
   Ticket refuse(Ticket ticket, std::string_view error);
-  bool serves_clients() const { return !is_witness() && !has_diverged() && !removed_; }
+  bool serves_clients() const {
+    return !is_witness() && !has_diverged() && !removed_ && !claims_.cluster();
+  }
   // Empty: it is sure enough to be a member. `outcome` says what has not happened.
   std::string refusal_in_doubt(const std::string& outcome) const;
   void on_busy(NodeId from, const Busy& busy);
@@ -250,7 +259,9 @@ class Group : public GroupPort {
   bool admits(Peer& peer);
   void stop_if_of_wrong_kind();
   bool welcomes(NodeId from, const Hello& hello);
+  bool safeguards_fit(Peer& peer, const Hello& hello);
   void on_notice(NodeId from, const Roster& roster);
+  void on_claim(NodeId from, const Roster& roster);
   void send_notice(NodeId to);
   void follow_members();
   void update_peers();
@@ -263,7 +274,10 @@ class Group : public GroupPort {
   std::optional<Enrollment> enrollment_;
   ClusterSize size_{options_.named.size() + (options_.joins ? 1 : 0), options_.joins};
   uint64_t told_roster_version_ = 0;  // in the last Hellos
-  ClusterId claimed_by_;              // another cluster that has a seat for this node
+  Claims claims_{options_.node};
+  ClusterId ignored_claim_;  // the last one that was logged
+  Instant found_from_ = io_.now().monotonic + options_.claim_patience.value_or(Duration());
+  uint32_t lacked_safeguards_ = 0;
   bool removed_ = false;
   std::optional<Now> first_request_at_;  // of this turn
   EarlyRequests early_{

@@ -124,6 +124,7 @@ void Group::on_hello(NodeId from, const Hello& hello) {
   const ClusterId mine = belongs_to();
   if (mine && hello.belongs_to() && hello.belongs_to() != mine)
     return on_hello_of_other_cluster(peer, hello);
+  if (io_.group() == only_group && !safeguards_fit(peer, hello)) return;
   // Replicas of data groups come and go while the link stays up, so this one may have missed ours.
   if (io_.group() != only_group && (!peer.heard || another)) say_hello_soon();
   peer.hello = hello;
@@ -138,6 +139,28 @@ void Group::on_hello(NodeId from, const Hello& hello) {
   members_->heard(hello);
   if (replica_) replica_->on_hello(hello, admits(peer));
   if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
+}
+
+// Only empty nodes are compared, so that the members can gain a safeguard one by one. A node with data
+// keeps those that its directory records (serve/safeguard_record.h).
+bool Group::safeguards_fit(Peer& peer, const Hello& hello) {
+  const NodeSafeguards& own = options_.safeguards;
+  if (const uint32_t lacked = own.lacks & hello.safeguards; lacked != 0 && !belongs_to()) {
+    lacked_safeguards_ |= lacked;
+    io_.stop("this node is less protected than " + name(hello.node));
+    return false;
+  }
+  const bool is_too_old = has(Feature::cluster_safeguards) &&
+                          !level_has(hello.feature_level, Feature::cluster_safeguards);
+  if (hello.belongs_to() || (own.has & (is_too_old ? UINT32_MAX : hello.lacked_safeguards)) == 0)
+    return true;
+  peer.heard = false;
+  if (!std::exchange(peer.warned, true)) {
+    io_.log(world::LogLevel::error, name(hello.node) + " is new, and gets no data: " +
+                                        (is_too_old ? "it needs this version"
+                                                    : "it lacks safeguards, which its log names"));
+  }
+  return false;
 }
 
 void Group::on_hello_of_other_cluster(Peer& peer, const Hello& hello) {
@@ -341,15 +364,34 @@ void Group::on_notice(NodeId from, const Roster& roster) {
     return;
   // A node that serves gets the roster from its leader, and need not believe a stranger.
   if (!peers_.contains(from) && not_ready_reason().empty() && size_.nodes > 1) return;
-  if (belongs_to() && roster.cluster != belongs_to() && roster.find(options_.node) != nullptr &&
-      std::exchange(claimed_by_, roster.cluster) != roster.cluster) {
-    io_.log(world::LogLevel::error,
-            fmt::format("another cluster ({}) expects its node {} at this address. If this is "
-                        "that node, start it with an empty --data and --join",
-                        roster.cluster.text(), options_.node));
-  }
+  // An empty node simply takes a roster over.
+  if (belongs_to() ? roster.cluster != belongs_to() : roster.version == 0) on_claim(from, roster);
   members_->learn(roster);
+  if (!belongs_to() && members_->committed().version != 0) claims_ = Claims(options_.node);
   follow_members();
+}
+
+bool Group::may_be_claimed() const {
+  if (!options_.claim_patience || io_.group() != only_group || options_.named.size() > 1 ||
+      members_->newest().version != 0)
+    return false;
+  if (!replica_) return !belongs_to() || enrollment_->was_founded_alone();
+  return enrollment_->was_founded_alone() && replica_->raft().membership().members.size() == 1;
+}
+
+void Group::on_claim(NodeId from, const Roster& roster) {
+  if (may_be_claimed() && (belongs_to() || !options_.joins)) {
+    if (claims_.hear(from, roster)) io_.log(world::LogLevel::error, claims_.reason());
+    if (claims_.have_majority())
+      io_.stop("a majority of cluster " + roster.cluster.text() + " expects this node");
+  } else if (belongs_to() && roster.find(options_.node) != nullptr &&
+             std::exchange(ignored_claim_, roster.cluster) != roster.cluster) {
+    io_.log(
+        world::LogLevel::error,
+        fmt::format("another cluster ({}) expects its node {} at this address: stop its node {}. "
+                    "If that is the right cluster, start this node with an empty --data and --join",
+                    roster.cluster.text(), options_.node, from));
+  }
 }
 
 void Group::follow_members() {

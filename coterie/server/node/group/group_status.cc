@@ -44,7 +44,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
 }  // namespace
 
 NodeId Group::leader() const {
-  if (!replica_ || replica_->raft().hands_over()) return {};
+  if (!replica_ || replica_->raft().hands_over() || claims_.cluster()) return {};
   const NodeId leader = replica_->leader();
   const auto peer = peers_.find(leader);
   return peer == peers_.end() || peer->second.linked ? leader : NodeId{};
@@ -70,6 +70,9 @@ std::string Group::role_text() const {
 
 std::string Group::own_trouble() const {
   if (removed_) return "this node was removed from the cluster";
+  if (claims_.cluster()) return claims_.reason();
+  if (!replica_ && now().monotonic < found_from_ && may_be_claimed())
+    return "waiting to hear whether a cluster expects this node";
   if (!replica_) return enrollment_->waiting_for();
   if (has_diverged()) return divergence_.refusal();
   if (replica_->state().keys_dropped()) return "it is loading a snapshot from the leader";

@@ -171,8 +171,13 @@ world::Peers Members::peers() const {
     }
   }
   for (const auto& [node, leaving] : leaving_) offer(node, leaving.address);
-  if (committed_.version != 0)
-    peers.notice = encode_frame(NodeMessage{RosterNotice{committed_}}).front();
+  Roster told = committed_;
+  if (told.version == 0 && cluster_ && named_.size() > 1) {
+    told.cluster = cluster_;  // only as a claim (claims.h)
+    for (const auto& [node, address] : named_) told.seats.push_back({node});
+  }
+  if (!told.seats.empty())
+    peers.notice = encode_frame(NodeMessage{RosterNotice{std::move(told)}}).front();
   return peers;
 }
 

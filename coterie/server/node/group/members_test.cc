@@ -100,6 +100,11 @@ TEST(Members, ALeaderThatIsCutOffDoesNotSayThatNothingIsToBeDone) {
   EXPECT_THAT(cluster.change(leader, MemberAction::add, 4), ::testing::HasSubstr("no majority"));
 }
 
+TEST(Members, OnlyAMajorityMakesALoneNodeYield) {
+  EXPECT_TRUE(only_a_majority_makes_a_lone_node_yield(1));
+}
+TEST(Members, ALessProtectedNodeGetsNoData) { EXPECT_TRUE(a_less_protected_node_gets_no_data(1)); }
+
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
 TEST(Members, MoreThanSixteenNeedFeatureLevelNine) {

@@ -16,6 +16,16 @@ namespace coterie::node {
 
 inline constexpr Duration usual_distant_from = milliseconds(1);
 
+// An empty node gets no data from a peer that has a safeguard which it lacks. Each bit is a
+// server::Safeguard. One that the node has no use for, or was told to drop, is in neither set.
+struct NodeSafeguards {
+  uint32_t has = 0;
+  uint32_t lacks = 0;
+  bool demands_secret = false;  // of its peers: see net/peers/peer_secret.h
+
+  bool operator==(const NodeSafeguards&) const = default;
+};
+
 struct NodeOptions {
   NodeId node{1};
   std::map<NodeId, std::string> named;  // --cluster: this node and others, with peer addresses
@@ -24,6 +34,10 @@ struct NodeOptions {
   std::string peer_address;
   std::string default_peer_address;
   bool joins = false;  // it waits to be added to a cluster, and never founds one alone
+  // How long it waits for a claim (claims.h) before it founds a cluster alone. None: it neither makes
+  // claims nor heeds them.
+  std::optional<Duration> claim_patience;
+  NodeSafeguards safeguards;
   // Is to call shut_down(). Empty: the node does that itself, and then stops its world.
   std::function<void()> on_removed;
   std::string resp_address;  // where this node serves clients, as others should know it

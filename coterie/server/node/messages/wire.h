@@ -34,6 +34,8 @@ struct BootstrapRecord {
   // The identities that this group of a sharded cluster had before each `coterie recover`.
   std::vector<ClusterId> replaces = {};
   bool witness = false;  // the directory that holds this copy is that of a witness
+  // An empty node has founded it by itself, which may have been an accident: see group/claims.h.
+  bool founded_alone = false;
 
   static constexpr size_t wire_fields_min = 3;
 };
@@ -110,6 +112,9 @@ struct Hello {
   bool witness = false;
   uint64_t rules_digest = 0;  // of a witness; 0: it has got no WitnessRules since its start
   int64_t erased_ms = 0;      // the last request for an erasure that the node has finished
+  uint32_t safeguards = 0;    // these three as in NodeSafeguards
+  uint32_t lacked_safeguards = 0;
+  bool demands_secret = false;
 
   static constexpr size_t wire_fields_min = 19;
 
