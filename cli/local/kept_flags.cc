@@ -14,6 +14,7 @@
 #include "cli/serve/config_file.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_number.h"
 #include "coterie/os/files.h"
 #include "coterie/os/shell_word.h"
 #include "coterie/server/connection/commands/parameters.h"
@@ -26,6 +27,7 @@ constexpr size_t kept_flags_bytes_max = 1u << 20;
 
 // They weaken the cluster, or belong to a repair or a transition.
 constexpr std::string_view flags_of_one_start[] = {"check-config",
+                                                   "drop-safeguards",
                                                    "enable-debug-command",
                                                    "encryption-previous-key-file",
 
@@ -69,6 +71,7 @@ KeptFlags listed_flags(const NodeFlags& flags) {
   KeptFlags all;
   if (flags.tls) all.push_back({"tls"});
   if (flags.audit) all.push_back({"audit"});
+  if (flags.shards != 0) all.push_back({"shards", std::to_string(flags.shards)});
   const std::vector<std::string>& words = flags.serve_arguments;
   for (size_t i = 0; i < words.size(); ++i) {
     // Flags also takes the long dashes of word processors.
@@ -140,7 +143,8 @@ Result<KeptFlags> add_earlier_flags(NodeFlags& flags, const KeptFlags& earlier) 
   std::vector<std::string> words;
   for (const KeptFlag& flag : earlier) {
     if (replaced.contains(flag.name)) continue;
-    if (!flag.value && !value_kind_of(flag.name).empty()) {
+    // Any number of shards keeps the cluster ports open.
+    if (!flag.value && !value_kind_of(flag.name).empty() && flag.name != "shards") {
       return fail(Fault::invalid,
                   fmt::format("this cluster was started with --{0}, whose value is not kept: give "
                               "it again after --, or drop it with --forget {0}",
@@ -150,6 +154,8 @@ Result<KeptFlags> add_earlier_flags(NodeFlags& flags, const KeptFlags& earlier) 
       flags.tls = true;
     } else if (flag.name == "audit") {
       flags.audit = true;
+    } else if (flag.name == "shards") {
+      flags.shards = read_whole_number(flag.value.value_or("")).value_or(1);
     } else {
       words.push_back("--" + flag.name + (flag.value ? "=" + *flag.value : ""));
     }

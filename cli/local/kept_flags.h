@@ -1,7 +1,8 @@
 // The flags that `coterie up` keeps from one start of a cluster to the next, so that leaving one out
-// drops no protection: --tls, --audit, and those for `coterie serve`.
+// drops no protection: --tls, --audit, --shards, and those for `coterie serve`.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@ using KeptFlags = std::vector<KeptFlag>;
 struct NodeFlags {
   bool tls = false, audit = false;
   std::vector<std::string> serve_arguments{};
+  uint64_t shards = 0;
 };
 
 // Those that the next start is to have as well. Paths become absolute. Secrets are left out, because

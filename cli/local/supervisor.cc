@@ -278,7 +278,7 @@ std::string Supervisor::shards_missing() {
     if (group.leader == 0 && group.slot_count > 0)
       return fmt::format("group {} has no leader", group.id);
   }
-  if (list->count(false) != options_.shards) {
+  if (options_.checks_shards && list->count(false) != options_.shards) {
     fmt::print(stderr,
                "coterie up: warning: the cluster keeps its {} groups: `coterie shard` adds and "
                "removes them\n",

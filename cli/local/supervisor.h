@@ -27,6 +27,7 @@ struct SupervisorOptions {
   bool tls = false;     // with the certificates in the folder, which are renewed while it runs
   bool audit = false;   // each node writes an audit log into the folder
   uint64_t shards = 0;  // not 0: a cluster that is not sharded gets so many groups
+  bool checks_shards = true;     // another number of groups is worth a warning
   Duration grace = seconds(10);  // between TERM and KILL
 };
 

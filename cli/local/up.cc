@@ -25,8 +25,7 @@ namespace {
 
 struct UpOptions : NodeFlags {
   uint64_t nodes = 3;
-  bool nodes_given = false;
-  uint64_t shards = 0;
+  bool nodes_given = false, shards_given = false;
   uint64_t port = 7379;
   std::string data = "./coterie-data";
   bool fresh = false, no_restart = false, detach = false, relay = false;
@@ -67,6 +66,10 @@ Result<void> settle_flags(const ClusterFolder& folder, UpOptions& options) {
              return word == "all" || word == name || word == "--" + name;
            });
   };
+  // The nodes lose only what is forgotten, because all other flags are kept.
+  const auto drops = [](const std::string& word) { return word.starts_with("--drop-safeguards"); };
+  if (!options.forget.empty() && std::ranges::none_of(options.serve_arguments, drops))
+    options.serve_arguments.insert(options.serve_arguments.begin(), "--drop-safeguards=all");
   const Result<KeptFlags> earlier = read_kept_flags(folder);
   if (!earlier) return forgets("all") ? Result<void>() : tl::unexpected(earlier.error());
   if (!options.fresh) options.earlier = *earlier;
@@ -109,7 +112,8 @@ int supervise(const ClusterFolder& folder, const UpOptions& options,
                                  .serve_arguments = with_share_of_memory(options),
                                  .tls = options.tls,
                                  .audit = options.audit,
-                                 .shards = options.shards});
+                                 .shards = options.shards,
+                                 .checks_shards = options.shards_given});
   if (const Result<void> free = supervisor.check_ports(); !free)
     return refuse(free.error().message, exit_unavailable);
   if (const auto started = options.relay ? supervisor.start_relay() : Result<void>(); !started)
@@ -209,7 +213,8 @@ void declare_up_flags(Flags& flags, UpOptions& options) {
                  "all: every one");
   flags.epilogue(
       "Arguments after -- are passed to every `coterie serve`: coterie up -- --fsync interval\n"
-      "Later starts keep --tls, --audit and these arguments, except those that weaken the "
+      "Later starts keep --tls, --audit, --shards and these arguments, except those that weaken "
+      "the "
       "cluster.\n"
       "A secured cluster: coterie up --tls -- --requirepass-file FILE --encryption-key-file FILE");
 }
@@ -228,6 +233,7 @@ int up(Arguments arguments) {
   declare_up_flags(flags, options);
   if (const auto code = flags.parse(arguments)) return *code;
   options.nodes_given = flags.given("--nodes");
+  options.shards_given = options.shards != 0;
   if (options.nodes < 1 || options.nodes > supervised_nodes_max) {
     return refuse(
         fmt::format("--nodes: {} is not from 1 to {}", options.nodes, supervised_nodes_max),
