@@ -18,6 +18,7 @@
 #include "coterie/operate/import/connection.h"
 #include "coterie/operate/standby/follower.h"
 #include "coterie/operate/standby/roles.h"
+#include "coterie/server/connection/access/protection.h"
 
 namespace coterie::cli {
 
@@ -179,12 +180,56 @@ std::string possible_loss(const standby::Role& role) {
                    inconsistency_of(role));
 }
 
+// The safeguards that some member has, and those that some member lacks.
+struct ClusterSafeguards {
+  uint32_t has = 0, lacks = 0;
+};
+
+Result<ClusterSafeguards> safeguards_at(ClusterLink& cluster) {
+  COTERIE_TRY(node, cluster.connect());
+  const std::string_view words[] = {"COTERIE", "STATUS"};
+  const Result<resp::Value> reply = node->ask(words);
+  if (!reply) return cluster.named(reply.error());
+  boost::json::error_code error;
+  const boost::json::value status = boost::json::parse(reply->text, error);
+  const boost::json::value* members = status.find_pointer("/members", error);
+  if (members == nullptr || !members->is_array())
+    return cluster.named({Fault::refused, readable(reply->text, 400)});
+  ClusterSafeguards found;
+  for (const boost::json::value& member : members->get_array()) {
+    for (const server::SafeguardWords& one : server::safeguards) {
+      const auto* has = member.find_pointer(fmt::format("/protection/{}", one.key), error);
+      if (has != nullptr && has->is_bool())
+        (has->get_bool() ? found.has : found.lacks) |= bit_of(one.safeguard);
+    }
+  }
+  if (members->get_array().size() == 1)
+    found.lacks &=
+        ~(bit_of(server::Safeguard::peer_tls) | bit_of(server::Safeguard::peer_allow_list));
+  return found;
+}
+
+Result<void> check_safeguards(StandbyRun& run, uint32_t dropped) {
+  COTERIE_TRY(of_primary, safeguards_at(*run.primary));
+  COTERIE_TRY(of_standby, safeguards_at(*run.standby));
+  const uint32_t lacked = of_primary.has & of_standby.lacks & ~dropped;
+  if (lacked == 0) return {};
+  return fail(Fault::refused, server::lack_text("the standby", lacked, "the primary has"));
+}
+
 int create_standby(Arguments arguments) {
   StandbyRun run("create", "Makes a cluster a standby of another. From then on it refuses writers.",
                  true);
   bool replaces = false;
   run.flags.on("--replace", replaces, "also if it has data, which the follower will delete");
+  std::string dropped_text;
+  run.flags.text("--drop-safeguards", "NAME,...", dropped_text,
+                 "safeguards of the primary that it may lack, such as audit_log; all: every one");
   if (const auto code = run.open(arguments)) return *code;
+  const Result<uint32_t> dropped = server::parse_safeguards(dropped_text);
+  if (!dropped) return run.wrong(dropped.error().message);
+  if (const Result<void> fit = check_safeguards(run, *dropped); !fit)
+    return run.failed(fit.error());
   const Result<bool> created = standby::create_standby(*run.primary, *run.standby, replaces);
   if (!created) return run.failed(created.error());
   return run.report(

@@ -178,6 +178,16 @@ class Following(StandbyTest):
             west.execute_command("COTERIE SHARD ADD")
         self.assertEqual((east.set("k", "v"), west.get("precious")), (True, "data!"))
 
+    def test_a_standby_needs_the_safeguards_of_its_primary(self):
+        self.pair(primary_flags=["--requirepass", "secret"])
+        password = self.east.directory / "password"
+        password.write_text("secret")
+        self.login = ("--from-password-file", str(password))
+        wait_until(lambda: "login" in self.west[1].status()["members"][0]["protection"], "the standby to know its users")
+        self.assertIn("the standby lacks a password, which the primary has", self.standby("create", code=1))
+        self.assertTrue(self.west[1].client().set("still", "no standby"))
+        self.standby("create", "--replace", "--drop-safeguards", "login")
+
     def test_users_keep_their_retries_and_nobody_keeps_a_login_under_another_name(self):
         east, west = self.pair()
         east.execute_command("ACL SETUSER admin on >a ~* &* +@all")
