@@ -160,6 +160,8 @@ void print_next_steps(const node::ForceNewCluster& survivor, NodeId node, GroupI
         node);
   }
   fmt::print("new fencing tokens are above {}\n", survivor.revision_floor().value);
+  if (group > node::only_group) return;
+  fmt::print("the users are those of this replica: check ACL LIST before you let clients in\n");
 }
 
 int recover_replica(const RecoverOrder& order) {
@@ -274,7 +276,8 @@ int recover(Arguments arguments) {
               "directory holds, and with --accept-loss turns it into a new cluster.");
   flags.text("--data", "FOLDER", order.data, "the data directory of a node that is stopped");
   flags.on("--accept-loss", order.accept,
-           "continue from this replica alone; writes that only the lost disks held are gone");
+           "continue from this replica alone; writes and changes of users that only the lost disks "
+           "held are gone");
   flags.text(
       "--skip-entry", "INDEX", order.skip,
       "also remove the requests of this entry from the log; for an entry that crashes every node");

@@ -7,6 +7,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/sharding/staging.h"
@@ -25,6 +26,23 @@ void count_skipped(const state::CommandView& request, std::map<std::string, uint
     ++counts[command_name(inner->command())];
     rest.remove_prefix(inner->size_bytes());
   }
+}
+
+bool is_about_users(const state::CommandView& request) {
+  return request.command() == state::number::change_users ||
+         request.command() == state::change_limits_number;
+}
+
+// The substitutes of an earlier attempt do not count.
+bool holds_more_than_user_changes(const Entry& entry) {
+  bool found = false;
+  (void)state::each_block(entry.body().view(), [&](const state::BlockView& block) {
+    block.each([&](uint64_t, const state::CommandView& request) {
+      found |= block.header().session && !is_about_users(request) &&
+               request.command() != state::number::revisions;
+    });
+  });
+  return found;
 }
 
 // A decided transaction must end here without its steps, or a resolver would send them again.
@@ -70,10 +88,13 @@ Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index) {
   }
   SkippedEntry skipped;
   PayloadBuilder body;
+  const bool keeps_users =
+      found->kind == EntryKind::commands && holds_more_than_user_changes(*found);
   const auto copy_without_requests = [&](const state::BlockView& block) {
     if (!block.header().session) return body.append(block.bytes());
     PayloadBuilder commands;
     block.each([&](uint64_t, const state::CommandView& request) {
+      if (keeps_users && is_about_users(request)) return commands.append(request.bytes());
       count_skipped(request, skipped.requests);
       encode_substitute(request, commands);
     });

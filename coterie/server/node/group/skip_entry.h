@@ -21,7 +21,8 @@ struct SkippedEntry {
 };
 
 // Each request is replaced by one that changes no key, so that the numbers of its session have no gap
-// and later requests are applied. Fault::invalid: `log` has no such entry with requests.
+// and later requests are applied. Changes of users and their limits stay, so that nothing revoked comes back,
+// unless the entry holds nothing else. Fault::invalid: `log` has no such entry with requests.
 Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index);
 
 // For a message. The number may be unknown to this version.

@@ -34,6 +34,19 @@ TEST(SkipEntry, TakesOutItsRequestsAndKeepsThoseBehindIt) {
   EXPECT_EQ(effects.replies.back().reply.view(), "+OK\r\n");
 }
 
+TEST(SkipEntry, KeepsChangesOfUsersUnlessNothingElseIsLeft) {
+  std::vector<Entry> log = three_entries();
+  const std::string change = "#" + std::to_string(state::number::change_users);
+  log[1] = entry_of(2, 1'000,
+                    block_of({SessionId(1), 1, 0},
+                             {encoded({"SET", "a", "1"}), encoded({change, "delete", "leaked"})}));
+  const auto first = skip_entry(log, Index(2));
+  EXPECT_THAT(first->requests, ::testing::ElementsAre(::testing::Pair("SET", 1u)));
+  EXPECT_THAT(std::string(first->entries[0].body().view()), ::testing::HasSubstr("leaked"));
+  EXPECT_THAT(std::string(skip_entry(first->entries, Index(2))->entries[0].body().view()),
+              ::testing::Not(::testing::HasSubstr("leaked")));
+}
+
 TEST(SkipEntry, RefusesAnEntryThatIsNotThereOrHoldsNoRequest) {
   EXPECT_THAT(skip_entry(three_entries(), Index(4)).error().message,
               ::testing::HasSubstr("is not in this node's log"));
