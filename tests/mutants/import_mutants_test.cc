@@ -12,7 +12,7 @@ TEST(ImportMutants, AreFound) {
   ASSERT_TRUE(import_is_exact(1));
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",
-        "import-loses-expired-keys", "snapshot-without-import"}) {
+        "import-loses-expired-keys", "snapshot-without-import", "import-admits-writers"}) {
     ASSERT_TRUE(choose_mutant(name));
     bool found = false;
     for (uint64_t seed = 1; seed <= 5 && !found; ++seed) found = !import_is_exact(seed);

@@ -130,7 +130,7 @@ std::vector<std::string> within_reach() {
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",
-        "import-loses-expired-keys", "snapshot-without-import"})
+        "import-loses-expired-keys", "snapshot-without-import", "import-admits-writers"})
     std::erase(names, name);
   // These need clients that use EVENTUAL: eventual_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("eventual-"); });

@@ -106,6 +106,20 @@ TEST_F(ShardedImport, StepsSeeExpiredKeysAlsoAfterTheirSlotsHaveMoved) {
   EXPECT_THAT(ask({"status"}), HasSubstr("failed\r\n:1"));
 }
 
+TEST_F(ShardedImport, OneThatIsAloneBarsWritersInAllGroupsUntilItEnds) {
+  ask({"end", "me"});
+  ask({"begin", "me", "redis", "restart", "alone"});
+  ASSERT_EQ(ask(step(1, {"mset {a}n 1 {b}n 2"})), no_failures);
+  cluster.change({.count = 1});
+  ASSERT_TRUE(cluster.settles());
+  for (const Words& write : {Words{"incr", "{b}n"}, Words{"mset", "{a}n", "7", "{b}n", "7"},
+                             Words{"rename", "{a}n", "{b}n"}, Words{"flushall"}})
+    EXPECT_THAT(cluster.run(write), StartsWith("-READONLY an import")) << write[0];
+  EXPECT_EQ(ask(step(2, {"incr {b}n"})), no_failures);
+  EXPECT_EQ(ask({"end"}), "+OK\r\n");
+  EXPECT_EQ(cluster.run({"incr", "{a}n"}) + cluster.run({"incr", "{b}n"}), ":2\r\n:4\r\n");
+}
+
 TEST_F(ShardedImport, NoticesTheWritesOfOthers) {
   int number = 0;
   for (const Words& write : {Words{"incr", "{b}own"}, Words{"mset", "{a}own", "1", "{b}own", "1"},

@@ -37,8 +37,8 @@ inline std::vector<std::string> import_step(const std::string& owner, int step, 
   return words;
 }
 
-// Steps are repeated, come early, and come from a run that was replaced, while nodes crash. In the
-// end the source takes the deadline away: the key must hold each number once, on all nodes.
+// Steps are repeated, come early, and come from a run that was replaced, while nodes crash and a client tries
+// to write. In the end the source takes the deadline away: the key must hold each number once, on all nodes.
 inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
   constexpr int count = 40;
   NodeCluster cluster(3, seed);
@@ -55,15 +55,15 @@ inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
     return false;
   };
   const auto knows_imports = [&] {
-    return cluster.whole() && cluster.replica(1)->state().has(Feature::imports);
+    return cluster.whole() && cluster.replica(1)->state().has(Feature::guarded_imports);
   };
-  if (!cluster.run_until(knows_imports)) return ::testing::AssertionFailure() << "no level 7";
+  if (!cluster.run_until(knows_imports)) return ::testing::AssertionFailure() << "no level 19";
   std::string owner, expected;
   int step = 0;
   for (int n = 1; n <= count; ++n) {
     if (n % 10 == 1) {
       const std::string old_owner = std::exchange(owner, "run" + std::to_string(n));
-      succeeds({"BEGIN", owner, "source", "RESUME"});
+      succeeds({"BEGIN", owner, "source", "RESUME", "ALONE"});
       send(import_step(old_owner, 1, -n));
       step = 0;
     }
@@ -71,6 +71,7 @@ inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
     if (!succeeds(import_step(owner, ++step, n)))
       return ::testing::AssertionFailure() << "the step for " << n << " gets " << last_reply;
     expected += std::to_string(n) + ",";
+    if (n % 4 == 0) cluster.ask(1, "append", {"log", "client,"});
     if (random.below(5) == 0) {
       const NodeId victim(random.below(2) == 0 ? cluster.leader() : 1 + random.below(3));
       cluster.simulation.crash(victim, {.kind = sim::CrashKind::process});
