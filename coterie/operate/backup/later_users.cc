@@ -9,10 +9,14 @@
 #include "coterie/operate/backup/logged_commands.h"
 #include "coterie/server/node/group/ancestry.h"
 #include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/user_limits.h"
+#include "coterie/server/state/execution/imported_commands.h"
+#include "coterie/server/state/sharding/catalog.h"
 
 namespace coterie::backup {
 
@@ -120,6 +124,28 @@ Result<void> carry_users(const state::StateData& later, UsersFrom choice, state:
   return {};
 }
 
+// A standby gets its users in the steps of its import.
+void apply_to_users(uint16_t number, state::ImportWords args, state::StateData& data) {
+  constexpr size_t words_before_commands = 4;
+  if (args.empty()) return;
+  if (number == state::number::change_users) {
+    ReplyBuilder ignored;
+    state::change_users(data, args, ignored);
+  } else if (number == state::change_limits_number && args.size() > 1) {
+    ReplyBuilder ignored;
+    state::change_limits(data, args, ignored);
+  } else if (number == state::standby_catalog_number) {
+    state::install_standby_catalog(data, Payload::copy_of(args[0]));
+  } else if (number == state::import_number && args.size() > words_before_commands) {
+    const auto commands = state::imported_commands(
+        state::command_table(), args.subspan(words_before_commands), data.feature_level, true);
+    for (size_t i = 0; commands && i < commands->size(); ++i) {
+      const state::ImportedCommand& one = (*commands)[i];
+      if (one.command != nullptr) apply_to_users(one.command->number, one.args(), data);
+    }
+  }
+}
+
 }  // namespace
 
 LaterUsers::LaterUsers(object_store::ObjectStore& store, const std::vector<Chain>& ends,
@@ -159,12 +185,8 @@ Result<void> LaterUsers::follow_log(Chain chain, const LogPosition& after,
   chain.manifest->position = after;
   std::vector<std::string_view> args;
   const auto change = [&](const state::CommandView& command) {
-    const bool is_of_users = command.command() == state::number::change_users;
-    if (!is_of_users && command.command() != state::change_limits_number) return;
     command.args(args);
-    ReplyBuilder ignored;
-    if (is_of_users && !args.empty()) state::change_users(later, args, ignored);
-    if (!is_of_users && args.size() > 1) state::change_limits(later, args, ignored);
+    apply_to_users(command.command(), args, later);
   };
   const auto look = [&](const Entry& entry, const node::StateDigest*) {
     later.feature_level = entry.feature_level;

@@ -7,7 +7,7 @@ import unittest
 
 import redis
 
-from harness import BINARY, PATIENCE_S, ClusterTest
+from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 
 
 class RestoredSecrets(ClusterTest):
@@ -75,6 +75,23 @@ class RestoredSecrets(ClusterTest):
         self.coterie("restore", "--from", place, "--data", place.parent / "refused", *first, code=1, says="--users latest")
         report = json.loads(self.coterie("restore", "--from", place, "--data", place.parent / "refused", *first, "--users", "latest", "--json"))
         self.assertFalse(report["needs_requirepass"])
+
+    def test_the_backup_of_a_standby_has_the_revocations_of_its_primary(self):
+        for shards in 0, 2:
+            primary, standby = self.cluster(1)[1], self.cluster(1, shards=shards)[1]
+            place = standby.cluster.directory / "backup"
+            primary.client().execute_command("ACL", "SETUSER", "app", "on", ">old", "~*", "+@all")
+            primary.client().set("orders", "secret")
+            self.coterie("standby", "create", "--from", primary.url(), "--url", standby.url())
+            follower = self.enterContext(subprocess.Popen([BINARY, "standby", "follow", "--from", primary.url(), "--url", standby.url(), "--interval", "20ms"],
+                                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+            self.addCleanup(follower.kill)
+            wait_until(lambda: self.reads(standby, "app", "old"), "the first copy")
+            moment = f"index:{self.back_up(standby, place)['index']}"
+            primary.client().execute_command("ACL", "DELUSER", "app")
+            wait_until(lambda: standby.client().acl_users() == ["default"], "the revocation to arrive")
+            self.assertEqual(self.back_up(standby, place)["snapshots"], 0)
+            self.assertEqual(self.restored(place, "--at", moment).client().acl_users(), ["default"])
 
     def test_encrypted_data_leave_in_plaintext_only_with_a_flag(self):
         cluster = self.cluster(1, start=False)
