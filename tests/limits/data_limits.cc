@@ -212,7 +212,8 @@ Section feeds_and_views() {
                     bytes(ViewLeases::prefix_bytes_max)),
         "their leases are replicated. One user gets a quarter",
         "Views.test_open_views Views.test_their_prefixes"},
-       {"the TTL of a view", "100 ms to a day", "", "Changes.test_the_definition_of_a_view"}}};
+       {"the TTL of a view", "100 ms to a day", "", "Changes.test_the_definition_of_a_view"},
+       {"the payload of `VIEW GET ... DUMP`", "16 MiB", "", "Views.DumpAKeyAsItWas"}}};
 }
 
 Section recipes() {
@@ -266,7 +267,8 @@ Section pipes() {
       "",
       {{"a value in a [pipe](../data/pipe.md)", "64 MiB, or 16 MiB into Coterie",
         "the record is set aside", "Pipes.test_a_value Pipes.test_a_value_for_coterie"},
-       {"vector sets and Bloom filters in a pipe", "not possible", "they are set aside",
+       {"vector sets and Bloom filters in a pipe",
+        "only into a mirror in Coterie, without a program", "they are set aside",
         "Pipes.test_filters_and_vector_sets"},
        {"a key for PostgreSQL", "2,600 bytes", "the record is set aside",
         "MirrorTest.test_what_no_table_of_text_can_hold_is_set_aside"},

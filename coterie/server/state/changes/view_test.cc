@@ -129,6 +129,37 @@ TEST_F(Views, KeepEveryTypeAsItWas) {
   EXPECT_EQ(scan(open_view()), Contents());
 }
 
+TEST_F(Views, DumpAKeyAsItWas) {
+  ask({"xadd", "x", "1-1", "f", "v"}), ask({"xgroup", "create", "x", "g", "0"});
+  ask({"setrange", "large", "17000000", "v"});
+  const std::string id = open_view(), payload = ask({"dump", "x"}).text;
+  ask({"xgroup", "destroy", "x", "g"}), ask({"set", "new", "v"});
+  EXPECT_EQ(read({"view", "get", id, "x", "dump"}).text, payload);
+  EXPECT_EQ(read({"view", "get", id, "new", "dump"}).text, "");
+  EXPECT_THAT(read({"view", "get", id, "large", "dump"}).text, testing::HasSubstr("larger than"));
+}
+
+TEST_F(Views, AndFeedsFromLevel19OnShowDeadlinesAndSayWhatTheyOmit) {
+  ask({"hset", "h", "f", "v", "g", "w"}), ask({"hpexpireat", "h", "90000", "fields", "1", "g"});
+  ask({"xadd", "x", "1-1", "f", "v"}), ask({"xgroup", "create", "x", "g", "0"});
+  const auto record = [&](const char* key) {
+    return read({"view", "get", open_view(), key, "0"}).elements.at(1).elements.at(0);
+  };
+  EXPECT_EQ(field(record("h"), "@g") + field(record("h"), "@f"), "90000");
+  EXPECT_EQ(field(record("x"), "omits"), "1");
+  for (const int level : {18, 19}) {
+    LogDriver log;
+    log.feature_level = static_cast<uint16_t>(level);
+    const SessionId writer = log.open(1);
+    log.run(writer, {"feed", "create", "f", "prefix", "h"});
+    log.run(writer, {"hset", "h", "f", "v"});
+    log.run(writer, {"hpexpireat", "h", "90000", "fields", "1", "f"});
+    const std::string entries = log.run(writer, {"xrange", "f", "-", "+"});
+    EXPECT_THAT(entries, testing::HasSubstr("hexpire"));
+    EXPECT_EQ(entries.find("@f") != std::string::npos, level == 19);
+  }
+}
+
 TEST_F(Views, LeaveOutWhatHasExpiredButIsNotYetRemoved) {
   Words many{"msetex", "3000"};
   for (int i = 0; i < 3'000; ++i) many.insert(many.end(), {"k" + std::to_string(i), "v"});
