@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/host/testing/node_test_util.h"
+#include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 
@@ -347,23 +348,28 @@ TEST(LostValues, AnyWriteMayBeTheFirstToMeetOne) {
   }
 }
 
-TEST(LostValues, AReadThatDoesNotNameOneGetsAnError) {
+TEST(LostValues, AReadThatCannotForeseeOneGetsAnError) {
   CheckedCluster cluster(1, with_cold_values);
-  cluster.ask(1, "rpush", {"numbers", "6", "7"});
-  cluster.make_files();
-  cluster.damage(".values", "<7>");
-  EXPECT_THAT(cluster.read("sort_ro", {"numbers", "GET", "*"}), HasSubstr("damaged"));
-  EXPECT_THAT(cluster.read("sort_ro", {"numbers", "LIMIT", "0", "1", "GET", "*"}),
-              HasSubstr("<6>"));
+  for (int id = 1; id <= 30; ++id)
+    cluster.ask(1, "xadd", {"events", std::to_string(id), "body", CheckedCluster::value(id)});
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.damage(".values", "<10>");
+  EXPECT_THAT(cluster.request([](ControlGroup& node) {
+    const std::string_view words[] = {"xinfo", "stream", "events", "full"};
+    return node.read(*state::command_table().find(words), 0, std::span(words).last(2), false);
+  }),
+              HasSubstr("damaged"));
+  EXPECT_THAT(cluster.read("xrange", {"events", "1", "1"}), HasSubstr("<1>"));
+  EXPECT_EQ(cluster.ask(1, "del", {"events"}), ":1\r\n");
 }
 
 TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
   CheckedCluster cluster(1, with_cold_values);
-  for (const int key : {1, 2})
+  for (int key = 1; key <= 60; ++key)
     cluster.ask(1, "hset", {std::to_string(key), "body", CheckedCluster::value(key)});
   ASSERT_EQ(cluster.save(), "+OK\r\n");
   cluster.damage(".values", "<1>");
-  cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"});
+  ASSERT_EQ(cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"}), "+OK\r\n");
   for (int run = 0; run < 2; ++run) {
     cluster.simulation.run_for(milliseconds(100));
     ASSERT_TRUE(cluster.set(1, "other", "1"));
@@ -372,7 +378,8 @@ TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
   }
   EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
   cluster.simulation.run_for(milliseconds(100));
-  EXPECT_THAT(cluster.read("ft.search", {"all", "2", "NOCONTENT"}), HasSubstr(":1\r\n"));
+  EXPECT_THAT(cluster.read("ft.search", {"all", "*", "NOCONTENT"}), HasSubstr(":59\r\n"));
+  EXPECT_FALSE(state::is_indexing(cluster.replica(1)->state().data()));
 }
 
 TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
