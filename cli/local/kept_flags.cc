@@ -30,6 +30,7 @@ constexpr std::string_view flags_of_one_start[] = {"check-config",
                                                    "drop-safeguards",
                                                    "enable-debug-command",
                                                    "encryption-previous-key-file",
+                                                   "eventual-accept-loss",
 
                                                    "fsync",
                                                    "help",

@@ -115,13 +115,13 @@ ServeSettings without_slips(ServeSettings settings) {
         &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
         &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
-        &ServeSettings::set_aside_when_removed})
+        &ServeSettings::eventual_accept_loss, &ServeSettings::set_aside_when_removed})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
-        &ServeSettings::set_aside_when_removed})
+        &ServeSettings::eventual_accept_loss, &ServeSettings::set_aside_when_removed})
     settings.*word = in_lower_case(settings.*word);
   return settings;
 }
@@ -413,6 +413,9 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   static_cast<void>(insecure);
   COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
   options.dropped_safeguards = dropped;
+  COTERIE_TRY(accepts_loss, one_of<bool>("--eventual-accept-loss", settings.eventual_accept_loss,
+                                         {{"true", true}, {"false", false}}));
+  options.accepts_damaged_backlog = accepts_loss;
   COTERIE_CHECK(parse_tls(settings, options));
   COTERIE_CHECK(parse_peer_tls(settings, options));
   COTERIE_CHECK(parse_join(settings, options));

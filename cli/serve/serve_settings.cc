@@ -107,6 +107,8 @@ constexpr ServeSetting serve_setting_rows[] = {
      "Redis' policies"},
     {"eventual-backlog-max", &ServeSettings::eventual_backlog_max, "SIZE",
      "how much of the writes of EVENTUAL may wait on this node; 0 refuses them all [32mb]"},
+    {"eventual-accept-loss", &ServeSettings::eventual_accept_loss, "",
+     "start although writes of EVENTUAL are damaged on the disk, and apply the others"},
 
     {"maxclients", &ServeSettings::maxclients, "N",
      "the maximum number of clients; lowered if the process may not open that many files (ulimit "

@@ -144,6 +144,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.replica.snapshot_replay_time = seconds(1);
   node.replica.scrub_pause = seconds(60);
   node.replica.raft.witness = options.witness;
+  node.accepts_damaged_backlog = options.accepts_damaged_backlog;
   node.replica.request_timeout = options.request_timeout;
   node.replica.raft.tolerated_silence = options.tolerated_silence;
   node::set_election_timeout(node.replica.raft, options.election_timeout);

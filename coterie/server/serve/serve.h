@@ -52,6 +52,7 @@ struct ServeOptions {
   std::shared_ptr<JoinTarget> join;               // null: no --join
   bool read_replica = false;                      // as which it adds itself
   bool witness = false;
+  bool accepts_damaged_backlog = false;
   std::optional<world::HostPort> peer_listen;         // none: at this node's address in `cluster`
   std::shared_ptr<tls::Reloadable> peer_credentials;  // null: no TLS between the nodes
   bool peer_tls_optional = false;                     // as in world::PeerTls

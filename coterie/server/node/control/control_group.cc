@@ -16,7 +16,8 @@ Result<std::unique_ptr<ControlGroup>> ControlGroup::start(world::World& world, N
                                                           ClientSink& clients, Tickets& tickets) {
   std::unique_ptr<ControlGroup> group(
       new ControlGroup(world, std::move(options), clients, tickets));
-  COTERIE_CHECK(group->eventual_.backlog().open(group->options_.log.keys));
+  COTERIE_CHECK(group->eventual_.backlog().open(group->options_.log.keys,
+                                                group->options_.accepts_damaged_backlog));
   COTERIE_CHECK(group->open());
   return group;
 }

@@ -34,7 +34,7 @@ void Backlog::File::note_written(const Payload& bytes) {
   crc = crc32c(bytes.view(), crc);
 }
 
-Result<void> Backlog::open(std::shared_ptr<const store::Keyring> keys) {
+Result<void> Backlog::open(std::shared_ptr<const store::Keyring> keys, bool accepts_damage) {
   keys_ = std::move(keys);
   COTERIE_TRY(found, world_.disk().list());
   for (const world::FileInfo& file : found) {
@@ -42,20 +42,22 @@ Result<void> Backlog::open(std::shared_ptr<const store::Keyring> keys) {
     const auto name = store::BacklogName::parse(file.name);
     if (!name) continue;
     last_sequence_ = name->sequence;
-    const Result<void> loaded = load(file.name, name->stream);
+    const Result<void> loaded = load(file.name, name->stream, accepts_damage);
     if (loaded) continue;
     const Error& error = loaded.error();
-    return fail(error.fault,
-                fmt::format("{}: {}{}", file.name, error.message,
-                            error.fault == Fault::invalid
-                                ? ""
-                                : ". It holds writes of EVENTUAL. To start without them, move it "
-                                  "out of the data directory"));
+    return fail(
+        error.fault,
+        fmt::format(
+            "{}: {}{}", file.name, error.message,
+            error.fault == Fault::invalid
+                ? ""
+                : ". The file holds writes of EVENTUAL. To start without all of them, move it "
+                  "out of the data directory"));
   }
   return {};
 }
 
-Result<void> Backlog::load(const std::string& name, uint64_t stream) {
+Result<void> Backlog::load(const std::string& name, uint64_t stream, bool accepts_damage) {
   COTERIE_TRY(bytes, world_.disk().load(name));
   COTERIE_TRY(scan, store::scan_backlog(bytes, stream, keys_.get()));
   File& file = files_.emplace_back(File{name, std::move(scan.header)});
@@ -65,7 +67,14 @@ Result<void> Backlog::load(const std::string& name, uint64_t stream) {
     if (!keep(file, file.header.wide ? Payload::copy_of(batch.view()) : batch))
       return fail(Fault::corrupt, "a write in it is malformed");
   }
+  if (scan.damaged_bytes > 0 && !accepts_damage) {
+    return fail(Fault::corrupt,
+                fmt::format("{} bytes are damaged. To lose only their writes, start once with "
+                            "--eventual-accept-loss",
+                            scan.damaged_bytes));
+  }
   if (scan.damaged_bytes > 0) {
+    file.is_damaged = true;  // so that it is written again without them
     world_.log(world::LogLevel::error,
                fmt::format("{} bytes of {} are damaged: the writes of EVENTUAL that they held are "
                            "lost, unless they have been applied. The others will be applied",

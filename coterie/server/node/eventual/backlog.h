@@ -46,7 +46,7 @@ class Backlog {
       : world_(world), node_(node), answers_(answers) {}
 
   // Reads the files; before the first turn. Nothing is changed if it fails.
-  Result<void> open(std::shared_ptr<const store::Keyring> keys);
+  Result<void> open(std::shared_ptr<const store::Keyring> keys, bool accepts_damage);
   void set_keys(std::shared_ptr<const store::Keyring> keys) { keys_ = std::move(keys); }
   void set_wide_batches(bool wide) { wide_ = wide; }  // as those of the log
   void list_checks(store::FileChecks& checks);
@@ -75,7 +75,7 @@ class Backlog {
   std::vector<store::KeyId> master_keys() const;  // of each file
 
  private:
-  Result<void> load(const std::string& name, uint64_t stream);
+  Result<void> load(const std::string& name, uint64_t stream, bool accepts_damage);
   bool keep(File& file, const Payload& batch);
   void write_batch();
   void batch_written(const Payload& body, const Answers& waiting, const Result<void>& written);

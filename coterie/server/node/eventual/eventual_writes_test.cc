@@ -121,11 +121,16 @@ TEST_F(EventualOnNodes, TheFilesCanBeGivenToANodeOfANewCluster) {
   EXPECT_EQ(final_text(), "ab");
 }
 
-TEST_F(EventualOnNodes, DamageCostsOnlyItsBatchAndIsLogged) {
+TEST_F(EventualOnNodes, DamageStopsTheStartUntilTheLossOfItsBatchIsAccepted) {
   cut_off();
   store_all("abc");
   cluster.simulation.crash(NodeId(3));
   cluster.disk(3).flip_bit(backlog_file(), cluster.disk(3).content(backlog_file()).size() / 2, 0);
+  cluster.simulation.start(NodeId(3));
+  outlast_its_doubt();
+  EXPECT_THAT(cluster.simulation.stop_reason(NodeId(3)).value_or(""),
+              HasSubstr("--eventual-accept-loss"));
+  cluster.options.accepts_damaged_backlog = true;
   EXPECT_EQ(final_text(), "ac");
   EXPECT_TRUE(logged("are damaged: the writes of EVENTUAL"));
 }

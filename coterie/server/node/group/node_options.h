@@ -38,6 +38,7 @@ struct NodeOptions {
   // claims nor heeds them.
   std::optional<Duration> claim_patience;
   NodeSafeguards safeguards;
+  bool accepts_damaged_backlog = false;  // of EVENTUAL; otherwise that stops the start
   // Is to call shut_down(). Empty: the node does that itself, and then stops its world.
   std::function<void()> on_removed;
   std::string resp_address;  // where this node serves clients, as others should know it
