@@ -207,6 +207,26 @@ TEST_F(WholeNodes, KeepTheBoundsOfStaleReadsWithoutALeader) {
   }
 }
 
+TEST_F(WholeNodes, ReadElsewhereWhileTheirReplicaDoubtsThatItIsAMember) {
+  shard();
+  simulation_.run_for(seconds(1));
+  // As when the map has moved the replica away, and its leader does not speak to it any more.
+  simulation_.partition({NodeId(follower_)});
+  simulation_.crash(NodeId(follower_));
+  simulation_.start(NodeId(follower_));
+  const auto replica = [&] { return at(follower_).node->groups().find(group); };
+  ASSERT_TRUE(simulation_.run_until(
+      [&] {
+        return simulation_.running(NodeId(follower_)) && replica() != nullptr &&
+               at(follower_).node->groups().summary(group).has_keys;
+      },
+      seconds(1)));
+  ASSERT_TRUE(replica()->doubts_membership());
+  const node::Ticket read = send(follower_, get("key", true));
+  simulation_.heal();
+  EXPECT_EQ(await(follower_, read), "$5\r\nvalue\r\n");
+}
+
 TEST_F(WholeNodes, HearOfTheFirstChangeAfterTheyHaveAwaitedReports) {
   shard();
   simulation_.run_for(milliseconds(2'300));

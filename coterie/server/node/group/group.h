@@ -44,6 +44,8 @@ class Group : public GroupPort {
   Ticket ticket_of(uint64_t number) const final { return replica_->session().ticket_of(number); }
   uint64_t pending_bytes() const final;
   size_t arguments_max() const final;
+  // It may have been removed without knowing it, and so refuses stale reads.
+  bool doubts_membership() const { return !refusal_in_doubt({}).empty(); }
 
   // As submit(), with the next ticket.
   Ticket write(const state::CommandDefinition& definition, uint8_t db,

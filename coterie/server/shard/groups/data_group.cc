@@ -126,8 +126,8 @@ void DataGroup::on_peer_busy(NodeId peer) {
 }
 
 bool DataGroup::can_read(uint64_t catalog) const {
-  return replica_ && !removed() && !has_diverged() && !replica_->state().keys_dropped() &&
-         has_catalog(replica_->state(), catalog);
+  return replica_ && !removed() && !doubts_membership() && !has_diverged() &&
+         !replica_->state().keys_dropped() && has_catalog(replica_->state(), catalog);
 }
 
 bool DataGroup::publishes_misses() const {
