@@ -29,6 +29,7 @@ _SEALS_MAX = 2 * _PIPELINE_BATCH
 _SEALS: list[Command] = [(b"ONERROR", b"ROLLBACK"), (b"FCALL", b"coterie_no_such_function", b"0")]
 _SEALED = ("ERR ONERROR ROLLBACK must be the first command after MULTI", "ERR Function not found")
 # ONCE does not store these errors, so another copy of the write could still succeed.
+_WATCH_IN_DOUBT = "not known whether a watched key has changed"
 _NOT_STORED = ("OOM", "ONCEFULL", "DISKFULL", "NOPERM", "NOAUTH", "EXECABORT")
 _SENT_AWAY = ("UNBLOCKED this node", "UNBLOCKED the session")
 # These would change a pooled connection for later calls.
@@ -211,6 +212,9 @@ class _Write:
             watch.finish()
         if replies[-1] is None:
             raise WatchError("a watched key has changed, so the transaction was not executed")
+        if isinstance(replies[-1], ReplyError) and _WATCH_IN_DOUBT in str(replies[-1]):
+            watch.finish()
+            raise WatchError("a watched key may have changed, so the transaction was not executed")
         return replies[len(seals):]
 
     def _send(self, commands: Sequence[Command], needs_multi: bool = False) -> Steps[list[Any]]:

@@ -174,6 +174,8 @@ TEST(ShardedReplies, KeepTheOrderOfTheirConnection) {
 TEST(ShardedReplies, RespectWatch) {
   EXPECT_TRUE(
       shows_as({"shard-watch-misses-move", ShardClientKind::creations, {}}, "changed after WATCH"));
+  EXPECT_TRUE(
+      shows_as({"shard-move-fails-watch", ShardClientKind::creations, {}}, "nobody has written"));
 }
 
 // Seed 2 fails without the bug too: a read across groups meets no lock, but each of its rounds takes 300 ms,

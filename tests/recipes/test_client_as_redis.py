@@ -91,6 +91,20 @@ class AsRedis(RecipeTest):
         in_threads(3, lambda _: [client.transaction(add_one, "sum", "count") for _ in range(10)])
         self.assertEqual(client.mget("sum", "count"), [b"30", b"30"])
 
+    def test_a_transaction_whose_watch_is_in_doubt_is_repeated(self):
+        client, rounds = self.client(self.cluster(1).nodes), []
+
+        def create(pipeline):
+            if not rounds:
+                client.set("other", 1)
+                for _ in range(2):
+                    client.swapdb(0, 1)
+            rounds.append(pipeline.multi())
+            pipeline.set("new", 1)
+
+        self.assertEqual(client.transaction(create, "new"), [True])
+        self.assertEqual(len(rounds), 2)
+
     def test_a_watched_transaction_says_truly_whether_it_was_executed(self):
         tap, key, direct = Tap(self.node), self.name(), self.client()
         self.addCleanup(tap.close)

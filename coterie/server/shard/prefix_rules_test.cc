@@ -120,8 +120,8 @@ TEST_F(PrefixRule, WaitersWatchesAndOnceFollowTheirKeys) {
   send(3, 8, {"xreadgroup", "group", "g", "c", "block", "0", "streams", stream, ">"},
        [&](const std::string& reply) { read = reply; });
   EXPECT_EQ(cluster.run({"once", "me", "1", "incr", counter}), ":1\r\n");
-  const auto seen =
-      state::ReplyValue::parse(run_internal(state::number::revisions, {gone, counter}));
+  const auto seen = state::ReplyValue::parse(
+      run_internal(state::number::revisions, {gone, counter, distant_key("quiet")}));
   const auto watch = [&](const std::string& name, size_t position) {
     const auto number = static_cast<uint64_t>(std::stoll(seen.elements.at(position).text));
     return run_internal(state::number::exec, {state::encode_guards({{0, name, number}}), ""});
@@ -131,6 +131,7 @@ TEST_F(PrefixRule, WaitersWatchesAndOnceFollowTheirKeys) {
   change(add);
   EXPECT_EQ(watch(gone, 0), "*-1\r\n");
   EXPECT_EQ(watch(counter, 1), "*0\r\n");
+  EXPECT_EQ(watch(distant_key("quiet"), 2), "*0\r\n");
   EXPECT_EQ(cluster.run({"once", "me", "1", "incr", counter}), ":1\r\n");
   EXPECT_EQ(popped + read, "");
   cluster.run({"rpush", list, "job"});

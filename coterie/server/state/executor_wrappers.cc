@@ -182,13 +182,10 @@ bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const 
     reply.error("ERR malformed transaction");
     return false;
   }
-  for (const Guard& guard : *guards) {
-    if (state_.shard != nullptr ? unchanged_in_group(state_, guard) : unchanged(state_, guard))
-      continue;
-    reply.null_array();
-    return false;
-  }
-  return true;
+  const GuardVerdict verdict = judge_guards(state_, *guards);
+  if (verdict == GuardVerdict::fails) reply.null_array();
+  if (verdict == GuardVerdict::in_doubt) reply.error(guard_in_doubt_error);
+  return verdict == GuardVerdict::holds;
 }
 
 void read_transaction(const StateData& state, uint64_t chance, std::string_view commands,

@@ -174,7 +174,10 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
   locked.feeds_version = shard.feeds_version;
   if (!lock.slots.empty()) locked.feed_rules = encode_feed_rules(state_, shard.feeds_version);
   if (lock.collects) locked.offered = offer_entries(state_, lock);
-  locked.guards_hold = guards_hold_in_group(state_, lock.guards.view());
+  if (!lock.slots.empty() && lock.import == 0) locked.creations = encode_recent_creations(state_);
+  const GuardVerdict verdict = judge_guards(state_, lock.guards);
+  locked.guards_hold = verdict == GuardVerdict::holds;
+  locked.guards_in_doubt = verdict == GuardVerdict::in_doubt;
   if (lock.db < databases) {
     locked.may_expire = lock.rank != 0 && lock.wakes && has_key_with_deadline(state_, lock);
     if (lock.budget && state_.budget != nullptr) {

@@ -11,6 +11,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/requests/name_records.h"
+#include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/reservations.h"
@@ -115,7 +116,7 @@ Reply GroupExecutor::run_step(const Step& step) {
     install_feed_rules(state_, arriving->feed_rules);
     shard_for_write(state_).data_groups = arriving->data_groups;
     share_maxmemory(state_);
-    shard_for_write(state_).slots_arrived = state_.revision = state_.revision.next();
+    note_arrival(state_, arriving->creations);
   } else if (const auto* rehash = std::get_if<RehashStep>(&step)) {
     apply_rehash(state_, *rehash);
     slots_left_ = !rehash->from.empty();

@@ -60,6 +60,9 @@ struct PartAnswer {
     Fetched fetched = {};
     Fetched whole = {};
     bool guards_hold = true;
+    bool guards_in_doubt = false;  // as in Locked
+
+    static constexpr size_t wire_fields_min = 7;
 
     Reply reply(size_t command) const;  // an error if there is no such reply
   };

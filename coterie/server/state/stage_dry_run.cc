@@ -144,13 +144,12 @@ class StageDryRun final : public Rehearsal {
 
 TriedStage StageDryRun::run(Origin origin) {
   Vote& vote = tried_.vote;
-  for (const Guard& guard : commands_.guards) {
-    if (!unchanged_in_group(state_, guard)) {
-      vote.outcome = Vote::Outcome::guard_failed;
-      return std::move(tried_);
-    }
-    note_deadline(guard.db, guard.key);
+  if (const auto verdict = judge_guards(state_, commands_.guards); verdict != GuardVerdict::holds) {
+    vote.outcome = verdict == GuardVerdict::fails ? Vote::Outcome::guard_failed
+                                                  : Vote::Outcome::needs_rehearsal;
+    return std::move(tried_);
   }
+  for (const Guard& guard : commands_.guards) note_deadline(guard.db, guard.key);
   vote.replies.reserve(commands_.views.size());
   tried_.steps.reserve(commands_.views.size());
   DryRunScope scope(state_, executor_, *this, commands_.has_names);

@@ -70,6 +70,7 @@ class Trial {
         faults_->took_effect(NodeId(i), effect);
       });
     }
+    oracle_.watches_lag = plan.knobs.distant_us != 0;
     faults_.emplace(simulation_, plan_, simulation_.options().link);
     if (plan.changes_members()) faults_->follow(members_);
     groups_.set_members(serving());

@@ -218,6 +218,7 @@ void SlotBatch::on_locked(const Attempt::LockResult& result) {
     return end({});
   locked_.clear();
   for (const auto& [group, locked] : result.granted) locked_.push_back(group);
+  creations_ = result.granted.at(plan_.from).creations;
   progress_at_ = now();
   paused_since_ = paused_since_.value_or(now());
   stage_ = Stage::catching_up;
@@ -238,6 +239,11 @@ void SlotBatch::commit() {
   stage_ = Stage::committing;
   auto parts = plan_.rehash ? steps_of_rehash(plan_, locked_, import_, keys())
                             : steps_of_handover(plan_, *groups_.map(), import_);
+  for (state::Step& step : parts[plan_.to]) {
+    if (auto* adoption = std::get_if<state::AdoptStep>(&step)) adoption->creations = creations_;
+    if (auto* rehash = std::get_if<state::RehashStep>(&step); rehash != nullptr && import_ != 0)
+      rehash->creations = creations_;
+  }
   attempt_->commit(std::move(parts), [this](Attempt::Fate fate, const Reply& error) {
     moved_ = fate == Attempt::Fate::committed;
     end(moved_ || error.empty() ? "" : reason_in_reply(error));

@@ -110,6 +110,7 @@ class SlotBatch {
 
   std::optional<Attempt> attempt_;
   std::vector<GroupId> locked_;
+  Payload creations_;  // that the source has told with its lock
   std::optional<Instant> paused_since_;
   Duration longest_pause_;
   uint64_t sent_bytes_ = 0;

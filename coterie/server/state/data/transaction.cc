@@ -20,8 +20,11 @@ Revision last_change(const StateData& state, uint8_t db, const Record* record) {
 }  // namespace
 
 uint64_t seen(const StateData& state, uint8_t db, std::string_view key) {
-  const Revision revision =
-      last_change(state, db, state.keyspace.find(db, KeyPlace(key), state.now_ms));
+  const Record* record = state.keyspace.find(db, KeyPlace(key), state.now_ms);
+  const Revision revision = last_change(state, db, record);
+  if (record != nullptr && record->has_expired_fields(state.now_ms) &&
+      state.has(Feature::exact_watches))
+    return revision.value | seen_with_expired_fields;
   if (revision || !state.has(Feature::creations)) return revision.value;
   return state.revision.value | seen_absent;
 }
@@ -37,6 +40,19 @@ bool unchanged(const StateData& state, const Guard& guard) {
   if (now != 0) return false;
   // One seen at level 1 says no revision: it counts as seen before all.
   return !state.creations.since(guard.db, place, Revision(guard.seen & ~seen_absent));
+}
+
+bool changed(const StateData& state, const Guard& guard, Revision slots_arrived) {
+  const KeyPlace place(guard.key);
+  const Record* record = state.keyspace.find(guard.db, place, state.now_ms);
+  const Revision then(guard.seen & ~seen_absent);
+  if (!then || (guard.seen & seen_absent) != 0)
+    return record != nullptr || state.creations.certainly_since(guard.db, place, then);
+  if (record == nullptr) return true;
+  if ((guard.seen & seen_with_expired_fields) != 0) return false;
+  // An earlier SWAPDB has another revision in each group.
+  return record->revision > then || record->has_expired_fields(state.now_ms) ||
+         state.creations.last_swap(guard.db) > std::max(then, slots_arrived);
 }
 
 std::string encode_guards(const std::vector<Guard>& guards) {

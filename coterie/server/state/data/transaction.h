@@ -4,7 +4,9 @@
 //   args[1]  the commands, one encoding (batch.h) after the other
 //
 // A WATCH is about changes, not about the value at the end: a key that was absent must not have
-// been made since, also when it is gone again.
+// been made since, also when it is gone again. The history that tells this is bounded. From feature
+// level 19 on, a transaction for which it does not suffice gets an error instead of the null array,
+// because many programs take that for proof of another writer.
 #pragma once
 
 #include <string>
@@ -35,9 +37,19 @@ struct Guard {
 // What a WATCH sees of a key: the revision of its last change. Of an absent key the revision of the
 // state with seen_absent; at feature level 1 it is 0, and what came and went since goes unnoticed.
 inline constexpr uint64_t seen_absent = uint64_t{1} << 63;
+// From level 19 on: the hash has expired fields, whose removal will give it a revision as a write would.
+inline constexpr uint64_t seen_with_expired_fields = uint64_t{1} << 62;
 uint64_t seen(const StateData& state, uint8_t db, std::string_view key);
-// Whether the key has not been changed since.
+// Whether the key has certainly not been changed since.
 bool unchanged(const StateData& state, const Guard& guard);
+// Whether it certainly has. The key may have been in another group up to `slots_arrived`.
+bool changed(const StateData& state, const Guard& guard, Revision slots_arrived);
+
+// Of several guards, the highest counts.
+enum class GuardVerdict : uint8_t { holds, in_doubt, fails };
+inline constexpr std::string_view guard_in_doubt_error =
+    "EXECABORT Transaction discarded because it is not known whether a watched key has changed. "
+    "Try again, beginning with WATCH";
 
 std::string encode_guards(const std::vector<Guard>& guards);
 Result<std::vector<Guard>> decode_guards(std::string_view bytes);

@@ -73,6 +73,44 @@ TEST_F(ExecTest, AbsentKeysAreGuardedToo) {
       << "deleting what is not there is no change";
 }
 
+TEST_F(ExecTest, AGuardWhoseHistoryIsForgottenGivesAnErrorAndNeverNull) {
+  const auto bucket_of = [](const std::string& key) {
+    return hash_of(key) >> (64 - Creations::bucket_bits);
+  };
+  const std::string in_doubt = "-" + std::string(guard_in_doubt_error) + "\r\n";
+  for (const uint16_t level : {first_level_of(Feature::standbys), feature_level_known}) {
+    log = LogDriver();
+    log.feature_level = level;
+    session = log.open(1);
+    const Guard quiet = watch("quiet"), written = watch("written");
+    for (unsigned i = 0, created = 0; created <= CreationBucket::named_max; ++i) {
+      if (bucket_of(std::to_string(i)) != bucket_of("quiet")) continue;
+      log.run(session, {"set", std::to_string(i), "v"});
+      ++created;
+    }
+    EXPECT_EQ(exec({{"incr", "n"}}, {quiet}), level == feature_level_known ? in_doubt : aborted);
+    log.run(session, {"set", "written", "v"});
+    EXPECT_EQ(exec({{"incr", "n"}}, {quiet, written}), aborted);
+  }
+  const Guard absent = watch("quiet", 1), present = watch("written");
+  log.run(session, {"set", "written", "v"}, 1);
+  log.run(session, {"swapdb", "0", "1"});
+  EXPECT_EQ(exec({{"incr", "n"}}, {absent}), in_doubt);
+  EXPECT_EQ(exec({{"incr", "n"}}, {present}), aborted);
+  EXPECT_EQ(log.run(session, {"exists", "n"}), ":0\r\n");
+}
+
+TEST_F(ExecTest, TheRemovalOfFieldsThatHadExpiredBeforeIsNoWrite) {
+  Words set{"hsetex", "h", "px", "10", "fields", "1000"};
+  for (int i = 0; i < 1'000; ++i) set.insert(set.end(), {std::to_string(i), "v"});
+  exec({set, {"hset", "h", "stays", "v"}});
+  log.stamp(log.now_ms += 10);
+  const Guard guard = watch("h");
+  while (log.state.next_deadline_ms() <= log.now_ms) log.stamp(log.now_ms);
+  EXPECT_TRUE(exec({{"incr", "n"}}, {guard}).starts_with("-EXECABORT"));
+  EXPECT_EQ(exec({{"incr", "n"}}, {watch("h")}), "*1\r\n:1\r\n");
+}
+
 TEST_F(ExecTest, AKeyThatExpiresHasChangedWhetherRemovedOrNot) {
   log.run(session, {"set", "k", "1", "PX", "50"});
   const Guard guard = watch("k");

@@ -4,8 +4,8 @@
 //
 // The table is bounded like a cache of several ways: a key belongs to one of 8192 buckets by its
 // hash, and a bucket names the keys that it saw created last, and the newest revision among those
-// that it has forgotten. Of a forgotten key the answer may be "created" although it was not, never
-// the reverse. It takes nine other creations in the key's bucket between WATCH and EXEC: with 8,000
+// that it has forgotten. Of a forgotten key it is not known whether it was created, and its EXEC gets
+// an error. It takes nine other creations in the key's bucket between WATCH and EXEC: with 8,000
 // creations of any keys in between that befalls one EXEC in a million, with 20,000 one in a
 // thousand.
 //
@@ -14,6 +14,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "coterie/base/digest.h"
 #include "coterie/base/ids.h"
@@ -25,6 +26,13 @@ namespace coterie::state {
 struct Creation {
   uint64_t hash = 0;  // of database and key
   Revision revision;
+};
+
+// What a group passes on with its slots.
+struct RecentCreations {
+  static constexpr size_t count_max = 1'024;  // format
+  Revision complete_after;                    // it names every key that was created later
+  std::vector<Creation> newest = {};
 };
 
 struct CreationBucket {
@@ -50,11 +58,16 @@ class Creations {
  public:
   static constexpr unsigned bucket_bits = 13;
 
-  // Creations are noted from now on. REQUIRES: none was.
+  // Of the creations up to this revision, any may be missing. REQUIRES: now >= begun()
   void begin(Revision now) { begun_ = now; }
   void note(uint8_t db, const KeyPlace& place, Revision revision);
   // Whether the key was created after `revision`, or may have been.
   bool since(uint8_t db, const KeyPlace& place, Revision revision) const;
+  bool certainly_since(uint8_t db, const KeyPlace& place, Revision revision) const;
+
+  RecentCreations recent() const;
+  // REQUIRES: the revisions of each key have risen from one group to the next
+  void adopt(const RecentCreations& arrived);
 
   // SWAPDB has brought keys into the database.
   void note_swap(uint8_t db, Revision revision);
@@ -74,6 +87,8 @@ class Creations {
   bool restore(const CreationBucket& bucket);  // false: it cannot be, or is there already
 
  private:
+  void note(const Creation& creation);
+
   Revision begun_;
   Revision last_swap_;
   std::array<Revision, databases> swaps_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/codec.h"
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/sharding/group_probe.h"
@@ -85,17 +86,39 @@ bool script_may_call(const StateData& state, const CommandDefinition& command,
 }
 
 bool unchanged_in_group(const StateData& state, const Guard& guard) {
+  if (state.shard == nullptr || state.has(Feature::exact_watches)) return unchanged(state, guard);
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
   if (was_absent && Revision(guard.seen & ~seen_absent) < state.shard->slots_arrived) return false;
   return unchanged(state, guard);
 }
 
-bool guards_hold_in_group(const StateData& state, std::string_view guards) {
-  if (guards.empty()) return true;
-  const auto decoded = decode_guards(guards);
-  return decoded && std::ranges::all_of(*decoded, [&](const Guard& guard) {
-           return unchanged_in_group(state, guard);
-         });
+GuardVerdict judge_guards(const StateData& state, std::span<const Guard> guards) {
+  const Revision arrived = state.shard != nullptr ? state.shard->slots_arrived : Revision();
+  GuardVerdict verdict = GuardVerdict::holds;
+  for (const Guard& guard : guards) {
+    if (unchanged_in_group(state, guard)) continue;
+    if (!state.has(Feature::exact_watches) || changed(state, guard, arrived))
+      return GuardVerdict::fails;
+    verdict = GuardVerdict::in_doubt;
+  }
+  return verdict;
+}
+
+GuardVerdict judge_guards(const StateData& state, const Payload& guards) {
+  if (guards.empty()) return GuardVerdict::holds;
+  const auto decoded = decode_guards(guards.view());
+  return decoded ? judge_guards(state, *decoded) : GuardVerdict::fails;
+}
+
+Payload encode_recent_creations(const StateData& state) {
+  return state.has(Feature::exact_watches) ? to_wire(state.creations.recent()) : Payload();
+}
+
+void note_arrival(StateData& state, const Payload& creations) {
+  shard_for_write(state).slots_arrived = state.revision = state.revision.next();
+  if (!state.has(Feature::exact_watches)) return;
+  const Result<RecentCreations> told = from_wire<RecentCreations>(creations);
+  state.creations.adopt(told ? *told : RecentCreations{state.revision});
 }
 
 void note_uses(const StateData& state, std::span<const std::string> keys) {

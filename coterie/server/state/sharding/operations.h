@@ -61,11 +61,9 @@ struct PopTerms {
 // is refused. The answer is a RoutedOutcome, or the plain reply if the only command was executed and
 // has not asked for the time.
 struct RoutedHeader {
-  uint64_t catalog = 0;  // the version that the group must have at least
-  // Sources for EVALSHA, which the group loads first. With `scripts_complete` it answers NOSCRIPT for
-  // any other script that it lacks.
-  std::vector<std::string> scripts = {};
-  bool scripts_complete = false;
+  uint64_t catalog = 0;                   // the version that the group must have at least
+  std::vector<std::string> scripts = {};  // sources for EVALSHA, which the group loads first
+  bool scripts_complete = false;          // it answers NOSCRIPT for any other script that it lacks
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
   bool surveyed = false;  // the groups have been surveyed since its first command arrived
   ToldTime told = {};     // the latest that a client of the sending node has got
@@ -74,8 +72,7 @@ struct RoutedHeader {
   static constexpr size_t wire_fields_min = 5;
 };
 
-// For observers and tracking, each command of a routed request has the request's number with its own
-// position in the bits from here on.
+// For observers and tracking, a routed command has its request's number with its position from this bit on.
 inline constexpr unsigned routed_position_shift = 48;
 
 // Why a command was not executed.
@@ -146,6 +143,7 @@ struct OfferedEntries {
 struct WaitingEntries {
   FeedName feed;
   uint64_t clock = 0;  // of the newest
+  uint64_t bytes = 0;
 };
 
 // From level 13 on a transaction asks for room with its locks (reservations.h).
@@ -235,7 +233,9 @@ struct Locked {
   // Only for a Lock with a rank. If it is `busy`, these two are of its LockTable::Barrier.
   uint64_t rank = 0, holder = 0;
   bool has_waited = false;
-  bool may_expire = false;  // if it `wakes`: one of the keys has a deadline
+  bool may_expire = false;       // if it `wakes`: one of the keys has a deadline
+  bool guards_in_doubt = false;  // they do not hold, but no key is known to have changed
+  Payload creations = {};        // RecentCreations, if `slots` were asked for without an import
 
   static constexpr size_t wire_fields_min = 14;
 };
@@ -273,8 +273,7 @@ struct ResultStep {
   static constexpr size_t wire_fields_min = 7;
 };
 
-// Both for the group that keeps the record.
-struct OnceStep {
+struct OnceStep {  // this and the next are for the group that keeps the record
   std::string client = {};
   uint64_t number = 0;
   Payload reply = {};
@@ -297,6 +296,7 @@ struct AdoptStep {
   Payload feed_rules = {};  // of the source
   uint64_t data_groups = 0;
   SlotRanges claimed = {};  // after a loss: slots that no group owns (after_loss.h)
+  Payload creations = {};   // of the source, as in Locked
 
   static constexpr size_t wire_fields_min = 3;
 };
@@ -323,10 +323,9 @@ struct DrainStep {
   uint64_t until = 0;
 };
 
-// The slots that a group had when a view was opened.
 struct ViewShare {
   GroupId group;
-  SlotRanges slots = {};
+  SlotRanges slots = {};      // that it had when the view was opened
   Payload prefix_rules = {};  // of that moment; the control group keeps them with the first share
 
   static constexpr size_t wire_fields_min = 2;
@@ -356,7 +355,10 @@ struct RehashStep {
   SlotRanges from = {};
   uint64_t low = 0;
   uint64_t high = 0;
-  uint64_t import = 0;  // only at the target, unless that is the source too
+  uint64_t import = 0;     // only at the target, unless that is the source too
+  Payload creations = {};  // with an import, as in AdoptStep
+
+  static constexpr size_t wire_fields_min = 6;
 };
 
 using Step =
@@ -437,8 +439,7 @@ struct Rehearse {
   uint64_t fetch_bytes = 0;
   std::vector<Step> steps = {};  // to be tried on a copy of the state
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
-  // The steps are of separate commands, so large replies may be refused with an error.
-  bool divisible = false;
+  bool divisible = false;  // the steps are of separate commands, so large replies may be refused
   // From level 13 on (dry_run_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
   // that copy is not there, no step is answered.
   uint64_t continues = 0;
@@ -476,8 +477,7 @@ struct SetCatalog {
   Payload contents = {};
 };
 
-// For the control group. The answer is 1, or 0 unless may_follow(), or an error that says why this
-// cluster cannot be sharded now.
+// For the control group. The answer is 1, or 0 unless may_follow(), or why it cannot be sharded now.
 struct SetMap {
   ShardMap map;
 };

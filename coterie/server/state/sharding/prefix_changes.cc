@@ -11,6 +11,7 @@
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/keyspace/rehash.h"
+#include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/text/errors.h"
 
@@ -138,7 +139,7 @@ void apply_rehash(StateData& state, const RehashStep& step) {
     state.activity->list(KeyAccess::Kind::all_changed);
   if (step.import == 0) return;
   adopt_keys(state, step.import);
-  shard_for_write(state).slots_arrived = state.revision = state.revision.next();
+  note_arrival(state, step.creations);
 }
 
 void write_prefixes(const StateData& state, snapshot::FrameWriter& frame) {

@@ -157,7 +157,17 @@ Oracle::Oracle(Shared& shared)
     if (!shared.followers_.empty()) tell_staged_requests(part, shared.followers_);
   };
   follow([this](const JudgedState::Command& command, const resp::Value& reply, int64_t now_ms) {
+    note_write(command.name, command.keys);
     for (const auto& follower : shared_.command_followers_) follower(command, reply, now_ms);
+  });
+  if (shared.oracles_.size() > 1) return;
+  follow_steps([this](const state::Step& step, const state::State&, int64_t) {
+    if (const auto* result = std::get_if<state::ResultStep>(&step))
+      note_write("set", {result->key});
+    if (const auto* one = std::get_if<state::CommandStep>(&step)) {
+      const uint16_t number = state::CommandView::trusted(one->command.view()).command();
+      note_write(state::command_by_number(number)->name, keys_in(one->command.view()));
+    }
   });
 }
 
@@ -315,8 +325,16 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
     shared_.outcomes_[names[i]].push_back({from, now, replies[i].text()});
 }
 
+void Oracle::note_write(std::string_view command, const std::vector<std::string>& keys) {
+  const state::CommandDefinition* known = state::find_command(command);
+  if (known != nullptr && known->kind == state::CommandClass::read) return;
+  if (command == "swapdb") shared_.swapped_ = shared_.position_;
+  for (const std::string& key : keys) shared_.written_[key] = shared_.position_;
+}
+
 void Oracle::note_change(const workload::model::Change& change) {
   using Cause = workload::model::Change::Cause;
+  shared_.written_[change.key.second] = shared_.position_;
   // As in Redis, SWAPDB invalidates no cache. A locked key does not expire for its transaction.
   if (change.cause == Cause::swap || (change.cause == Cause::expiry && is_sharded())) return;
   shared_.changes_[change.key].push_back(shared_.position_ - 1);
@@ -533,6 +551,19 @@ bool Oracle::changed(const workload::model::Key& key, Position after, Position u
   if (found == shared_.changes_.end()) return false;
   const auto next = std::ranges::upper_bound(found->second, after);
   return next != found->second.end() && *next <= up_to;
+}
+
+// The models do not report every removal of a key that is locked or on the move.
+bool Oracle::may_have_changed(const workload::model::Key& key, Position since) const {
+  const auto written = shared_.written_.find(key.second);
+  if (written == shared_.written_.end()) return false;
+  if (watches_lag || std::max(written->second, shared_.swapped_) >= since) return true;
+  return std::ranges::none_of(shared_.oracles_, [&](const Oracle* oracle) {
+    const state::StateData& data = oracle->state().data();
+    const state::Record* record = data.keyspace.find(static_cast<uint8_t>(key.first),
+                                                     state::KeyPlace(key.second), data.now_ms);
+    return record != nullptr && !record->has_field_deadlines();
+  });
 }
 
 std::span<const Oracle::Published> Oracle::published_after(Index index) const {

@@ -69,6 +69,8 @@ class Oracle {
     Position position_ = 0;
     std::map<std::string, std::vector<Outcome>> outcomes_;
     std::map<workload::model::Key, std::vector<Position>> changes_;
+    std::map<std::string, Position> written_;  // in any database, also with the value that it had
+    Position swapped_ = 0;
     std::string last_changed_;
     std::vector<std::weak_ptr<Read>> reads_;
     std::vector<std::weak_ptr<Moments>> moments_;
@@ -128,6 +130,8 @@ class Oracle {
   std::span<const Outcome> outcomes(const std::string& request) const;
   // Whether the key has changed after the one position, and at the other at the latest.
   bool changed(const workload::model::Key& key, Position after, Position up_to) const;
+  // Whether a write, an expiry or a deletion since that position could explain that EXEC is null.
+  bool may_have_changed(const workload::model::Key& key, Position since) const;
   const std::string& last_changed_key() const { return shared_.last_changed_; }  // in database 0
   std::span<const Published> published_after(Index index) const;
   // Whether the node has passed over the entry, by installing a snapshot.
@@ -135,6 +139,7 @@ class Oracle {
   const std::vector<Oracle*>& of_all_groups() const { return shared_.oracles_; }
 
   uint64_t answers_checked = 0;
+  bool watches_lag = false;  // the nodes may have `local-watch`
 
  private:
   struct Progress {
@@ -160,6 +165,7 @@ class Oracle {
   void name_requests(const Entry& entry);
   void note_reply(const JudgedState::Request& request, std::string_view reply);
   void check_precedence(const state::CommandView& pop, std::string_view reply);
+  void note_write(std::string_view command, const std::vector<std::string>& keys);
   void note_change(const workload::model::Change& change);
   void note_operation(const state::Operation& operation, const Reply& reply);
   void note_vote(const Unanswered& request, const state::Vote& vote, Position now);

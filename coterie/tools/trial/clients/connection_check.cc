@@ -247,6 +247,7 @@ void ConnectionCheck::answered(const resp::Value& value) {
     }
     if (!order_per_group_) last_ = span->earliest;
     if (request.words[0] == "EXEC" && !value.is_null()) look_at_watched(request, span->earliest);
+    if (request.words[0] == "EXEC" && value.is_null()) look_at_null_exec();
     // A command need not look at its later keys.
     const bool all_keys = request.words[0] == "MGET" || request.words[0] == "EXISTS";
     for (const std::string& key : request.command.keys) {
@@ -334,6 +335,12 @@ void ConnectionCheck::follow_reply(const Request& request, const resp::Value& va
     for (Request& later : requests_) later.cached = false;
   }
   if (words[0] == "EXEC" || words[0] == "DISCARD" || words[0] == "UNWATCH") watched_.clear();
+  if (words[0] == "WATCH" && watched_.empty()) {
+    first_watch_ = request.sent_at;
+    watches_exactly_ = std::ranges::all_of(oracle_.of_all_groups(), [](const Oracle* one) {
+      return !one->state().applied() || one->state().data().has(Feature::exact_watches);
+    });
+  }
   for (size_t i = 1; words[0] == "WATCH" && !value.is_error() && i < words.size(); ++i)
     watched_.try_emplace({request.command.db, words[i]}, latest());
   if (!changes_subscriptions(words)) return;
@@ -357,6 +364,15 @@ void ConnectionCheck::look_at_watched(const Request& request, Position executed)
       fail(fmt::format("{} is executed although {} changed after WATCH", request.words[0],
                        key.second));
   }
+}
+
+void ConnectionCheck::look_at_null_exec() {
+  const auto explains = [&](const auto& one) {
+    return oracle_.may_have_changed(one.first, first_watch_);
+  };
+  if (watches_exactly_ && !watched_.empty() && std::ranges::none_of(watched_, explains))
+    fail(
+        fmt::format("EXEC is null although nobody has written {}", watched_.begin()->first.second));
 }
 
 void ConnectionCheck::look_at_backlog() {

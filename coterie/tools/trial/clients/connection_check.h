@@ -3,7 +3,7 @@
 //
 // - a reply is the one that the command got in the log, or that a read gets at some moment between
 //   request and reply; the commands of a pipeline take effect in their order;
-// - a transaction is not executed after a watched key has changed;
+// - a transaction is not executed after a watched key has changed, and is not null unless one has;
 // - while it is connected, a subscriber receives all messages, once, and in the order of the log;
 // - a tracking client is told when a key that it has read changes.
 //
@@ -73,6 +73,7 @@ class ConnectionCheck final : public Wiretap {
   std::optional<Span> explain_by_logs(const Request& request, const resp::Value& value);
   Position latest() const;  // at which what has arrived can have taken effect
   void look_at_watched(const Request& request, Position executed);
+  void look_at_null_exec();
   void look_at_backlog();
   void find_in_groups(const Words& message);
   void fail(const std::string& what);
@@ -98,6 +99,8 @@ class ConnectionCheck final : public Wiretap {
   Index settled_;      // likewise when it sent an earlier reply: all that it had to tell has come
   Index settling_;
   std::map<workload::model::Key, Position> watched_, cache_;
+  Position first_watch_ = 0;      // when that was sent
+  bool watches_exactly_ = false;  // all groups had Feature::exact_watches by then
   size_t owed_at_snapshot_ = 0;  // replies that come before the invalidation that a snapshot causes
   std::map<std::string, std::set<std::string>> subscriptions_;  // by the kind of message
   bool awaits_ = false;                                         // `awaited_` is complete

@@ -1,5 +1,5 @@
 // Keys come and go, by single commands and by transactions across groups. WATCH must notice a key that has
-// come and gone, in whichever groups that has happened.
+// come and gone, in whichever groups that has happened. Of one that nobody writes, it must not say so.
 //
 // All keys share one bucket of the table of creations (creations.h). So a few of them meet there as
 // millions do in a real cluster.
@@ -30,6 +30,7 @@ class CreationsWorkload final : public Workload {
     if (talk.random().chance(0.5))
       visit = in_multi({{"MSET", key, "x", other, "x"}, {"DEL", key, other}});
     if (talk.random().chance(0.8)) return talk.ask(visit);
+    if (talk.random().chance(0.3)) return watch_quiet_key(talk);
     talk.ask({{"WATCH", key}}, [=, &talk](const Told& watched) {
       if (!watched.ok()) return;
       talk.ask_all(visit, {.elsewhere = true}, [=, &talk](const std::vector<Told>& visited) {
@@ -45,6 +46,17 @@ class CreationsWorkload final : public Workload {
   static std::string any_key(Talk& talk) {
     static const std::vector<std::string> keys = keys_of_one_bucket();
     return keys[talk.random().below(keys.size())];
+  }
+
+  // The connection's check judges the reply.
+  static void watch_quiet_key(Talk& talk) {
+    const std::string key = any_key(talk);
+    talk.ask({{"WATCH", tagged(talk.random().below(shared_tags), "quiet")}},
+             [=, &talk](const Told& watched) {
+               if (!watched.ok()) return;
+               talk.after(milliseconds(talk.random().between(0, 100)),
+                          [=, &talk] { execute(talk, key, false); });
+             });
   }
 
   static void execute(Talk& talk, const std::string& key, bool has_changed) {

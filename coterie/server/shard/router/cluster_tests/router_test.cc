@@ -418,14 +418,15 @@ TEST_F(Routed, APopWhoseReplyIsTooLargeTakesNothing) {
   EXPECT_EQ(cluster_.run({"llen", "a"}), ":5000\r\n");
 }
 
-TEST_F(Routed, WatchNoticesAKeyThatCameAndWentAtItsFormerOwner) {
+TEST_F(Routed, WatchIsInDoubtIfTheFormerOwnerHasToldNothing) {
   const state::ReplyValue seen = state::ReplyValue::parse(cluster_.run({"#4", "a"}));
   const state::Guard guard{0, "a", static_cast<uint64_t>(std::stoll(seen.elements[0].text))};
   cluster_.run({"set", "a", "came"});
   cluster_.run({"del", "a"});
   cluster_.hand_over({{state::key_slot("a"), state::key_slot("a")}}, GroupId(2));
-  EXPECT_EQ(cluster_.await(cluster_.submit_encoded(encoded_transaction({{"incr", "a"}}, {guard}))),
-            "*-1\r\n");
+  EXPECT_THAT(
+      cluster_.await(cluster_.submit_encoded(encoded_transaction({{"incr", "a"}}, {guard}))),
+      StartsWith("-EXECABORT"));
 }
 
 TEST(BlockingPop, GetsAnElementThatIsPushedAtAnyStep) {
