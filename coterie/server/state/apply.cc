@@ -369,6 +369,9 @@ class Application {
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
   if (!state.has(Feature::creations)) state.creations.begin(state.revision);
+  if (state.shard != nullptr && !state.has(Feature::exact_watches) &&
+      level_has(level, Feature::exact_watches))
+    state.creations.adopt({state.shard->slots_arrived});
   if (!state.has(Feature::true_estimate) && level_has(level, Feature::true_estimate)) {
     grant_memory_credit(state);
     state.settings.ceiling_is_nominal = state.settings.memory_ceiling > 0;
@@ -383,6 +386,7 @@ void raise_level(StateData& state, uint16_t level) {
   state.feature_level = level;
   if (!had_charged_indexing && state.has(Feature::charged_indexing)) defer_outgrown_indexes(state);
   if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);
+  if (state.shard != nullptr) trim_outboxes(state);
 }
 
 void advance_to(StateData& state, const Entry& entry) {

@@ -58,6 +58,7 @@ class SharePlanner {
   uint64_t limit_of(const Survey::Node& node) const;
   void share_node(const Survey::Node& node);
   void limit_claim(const Survey::Node& node, GroupId group, const BudgetShare& share);
+  void count_groups();
   void share_maxmemory();
   void share_quotas();
   void evict_among(const std::vector<GroupId>& members, uint64_t excess);
@@ -286,7 +287,8 @@ bool is_about_the_same(const state::GroupBudget& budget, const BudgetShares& nex
   const BudgetShares& old = budget.shares;
   const auto rest = [&](const BudgetShares& one) {
     return std::tuple(one.ceiling, one.slack, one.claimed_elsewhere, one.evictable_elsewhere,
-                      one.partial, bytes_above(one.evict_until, budget.evicted));
+                      one.partial, one.groups_on_node,
+                      bytes_above(one.evict_until, budget.evicted));
   };
   return budget.claim == 0 && rest(old) == rest(next) &&
          is_about_the_same(old.memory, next.memory) && is_about_the_same(old.node, next.node) &&
@@ -295,11 +297,22 @@ bool is_about_the_same(const state::GroupBudget& budget, const BudgetShares& nex
          });
 }
 
+void SharePlanner::count_groups() {
+  for (const Survey::Node& node : survey_.nodes) {
+    for (const GroupId group : node.groups) {
+      if (!shares_.contains(group)) continue;
+      uint64_t& most = shares_[group].groups_on_node;
+      most = std::max<uint64_t>(most, node.groups.size());
+    }
+  }
+}
+
 std::map<GroupId, BudgetShares> SharePlanner::plan() {
   const auto evicting = std::ranges::count_if(all_, [&](GroupId one) { return can_evict(one); });
   for (auto& [group, shares] : shares_)
     shares.evictable_elsewhere = evicting > (can_evict(group) ? 1 : 0);
   for (const Survey::Node& node : survey_.nodes) share_node(node);
+  if (survey_.counts_groups) count_groups();
   share_maxmemory();
   share_quotas();
   for (auto& [group, shares] : shares_)

@@ -25,6 +25,7 @@ struct Survey {
   std::map<GroupId, SurveyedGroup> groups = {};
   std::vector<Node> nodes = {};
   bool lacks_groups = false;  // of some that own slots nothing has ever been heard
+  bool counts_groups = true;  // the level has BudgetShares::groups_on_node
 };
 
 // For the groups that have answered, unless their shares would stay about the same.

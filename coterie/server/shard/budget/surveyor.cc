@@ -159,7 +159,8 @@ Survey Surveyor::collect() {
   const state::ShardMap& map = *groups_.map();
   map_version_ = map.version;
   std::erase_if(reports_, [&](const auto& one) { return map.find(one.first) == nullptr; });
-  Survey survey;
+  const node::Catalog* control = groups_.catalog();
+  Survey survey{.counts_groups = control != nullptr && control->has(Feature::bounded_outboxes)};
   std::map<NodeId, std::set<GroupId>> hosted;
   for (const state::GroupRecord& record : map.groups) {
     if (!may_hold_keys(record)) continue;

@@ -48,6 +48,12 @@ uint64_t bytes_of_event(const LinkEvent& event) {
   if (const auto* kept = std::get_if<KeptReply>(&event)) bytes += kept->reply.size();
   return bytes;
 }
+
+// On a small node with many groups, their buffers would add up to more than it has.
+uint64_t within_share(uint64_t bytes_max, const state::State& state) {
+  return std::clamp(state::working_bytes_of_group(state.data()), bytes_max / 16, bytes_max);
+}
+
 }  // namespace
 
 bool has_catalog(const state::State& state, uint64_t catalog) {
@@ -195,7 +201,8 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
     // A dry run checks its locks itself.
     const bool is_dry_run =
         state::CommandView::trusted(read.command.view()).command() == state::number::dry_run;
-    const bool stale = is_dry_run || (read.stale && keeps(*read.stale));
+    const bool stale =
+        (is_dry_run || (read.stale && keeps(*read.stale))) && !group_.doubts_membership();
     const node::Ticket ticket = give_to_replica(read, stale);
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
   }
@@ -270,11 +277,12 @@ void GroupService::on_read_reply(node::Ticket ticket, Response reply) {
 // Replies are made faster than a network carries them. Returns true if reads go on again.
 bool GroupService::regulate_reads(NodeId node, Stream& stream) {
   const uint64_t backlog = stream.event_bytes + stream.end.unacknowledged_bytes();
-  if (!stream.reads_pause && backlog > backlog_bytes_max) {
+  const uint64_t most = within_share(backlog_bytes_max, state());
+  if (!stream.reads_pause && backlog > most) {
     stream.reads_pause = true;
     stream.paused_reads = withdraw_reads(node, nullptr);
   }
-  if (!stream.reads_pause || backlog > backlog_bytes_max / 2) return false;
+  if (!stream.reads_pause || backlog > most / 2) return false;
   stream.reads_pause = false;
   for (RemoteRead& read : std::exchange(stream.paused_reads, {}))
     start_read(node, stream, std::move(read));
@@ -297,7 +305,7 @@ void GroupService::publish(Notices notices) {
   if (!notices.index) return;
   history_bytes_ += bytes_of_notices(notices);
   history_.push_back(std::move(notices));
-  while (history_bytes_ > history_bytes_max) {
+  while (history_bytes_ > within_share(history_bytes_max, state())) {
     history_bytes_ -= bytes_of_notices(history_.front());
     history_after_ = std::max(history_after_, history_.front().index);
     history_.pop_front();

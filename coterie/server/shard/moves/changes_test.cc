@@ -1,12 +1,14 @@
-// Feeds and views of a sharded cluster whose slots move, on a MemoryCluster.
+// Feeds, views and watches of a sharded cluster whose slots move, on a MemoryCluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/server/shard/moves/testing/mirror_trial.h"
+#include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::shard {
 namespace {
 
+using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
@@ -49,6 +51,24 @@ class ShardedChanges : public ::testing::Test {
   std::string open_view(Words options = {}) {
     options.insert(options.begin(), {"view", "open"});
     return MirrorTrial::field(ask(options), "id");
+  }
+
+  state::Guard watch(const std::string& key) {
+    return {0, key, state::seen(cluster_.state(cluster_.owner_of(key)).data(), 0, key)};
+  }
+  // Within one group, in one commit, with locks, and as a read. "b" is where the guard's key is.
+  Words exec_in_each_way(const state::Guard& guard) {
+    Words replies;
+    for (const Words& words :
+         {Words{"del", "{b}x"}, {"del", "{b}x", "d"}, {"renamenx", "d", "{b}x"}, {"exists", "d"}}) {
+      const std::string reply =
+          cluster_.await(cluster_.submit_encoded(encoded_transaction({words}, {guard})));
+      replies.push_back(reply.substr(0, 2));
+    }
+    return replies;
+  }
+  void move_b(uint64_t to) {
+    trial_.move(state::SlotSet().set(state::key_slot("b")), cluster_.owner_of("b"), GroupId(to));
   }
 
   MirrorTrial trial_{1};
@@ -104,6 +124,61 @@ TEST_F(ShardedChanges, AFullOutboxOvertakesTheReaders) {
   position_ = MirrorTrial::field(ask({"view", "open", "feed", "f"}), "position");
   ask({"set", "c", "1"});
   EXPECT_THAT(changes(), ElementsAre("put c 1"));
+}
+
+TEST_F(ShardedChanges, AllOutboxesOfANodeShareTheWorkingMemory) {
+  for (uint64_t group = 1; group <= 5; ++group)
+    cluster_.log(GroupId(group)).apply(state::block_of({}, {state::encoded({"#12", "16000000"})}));
+  cluster_.pass(seconds(1));
+  const std::string quiet = ask({"feed", "create", "quiet", "prefix", "{b}rare"}).text;
+  for (const char* name : {"g", "h"}) ask({"feed", "create", name, "prefix", ""});
+  create();
+  cluster_.down = GroupId(4);  // so nothing is collected
+  cluster_.run({"set", "{b}rare", "1"});
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(cluster_.run({"set", i % 2 == 0 ? "b" : "c", std::string(10'000, 'x')}), "+OK\r\n");
+    uint64_t bytes = 0;
+    for (const uint64_t group : {2, 3}) {
+      for (const auto& [feed, outbox] : cluster_.state(GroupId(group)).data().shard->outboxes)
+        bytes += outbox.bytes;
+    }
+    ASSERT_LE(bytes, state::working_bytes(cluster_.state(GroupId(2)).data()) / 3 * 2) << i;
+  }
+  cluster_.down = {};
+  cluster_.pass(seconds(11));
+  EXPECT_THAT(changes()[0], StartsWith("-OVERTAKEN"));
+  EXPECT_THAT(ask({"feed", "read", "quiet", quiet}).shown(), HasSubstr("{b}rare"));
+}
+
+TEST_F(ShardedChanges, AWatchIsNullAfterMovesOnlyIfItsKeyWasWritten) {
+  ask({"set", "{b}present", "1"});
+  const state::Guard quiet = watch("{b}quiet"), present = watch("{b}present"),
+                     visited = watch("{b}visited"), brought = watch("{b}brought");
+  ask({"mset", "{b}visited", "1", "{b}brought", "1"});
+  ask({"del", "{b}visited"});
+  for (const uint64_t to : {3, 2, 3}) {
+    move_b(to);
+    ask({"del", "{b}brought"});
+    EXPECT_THAT(exec_in_each_way(quiet), Each("*1"));
+    EXPECT_THAT(exec_in_each_way(present), Each("*1"));
+    EXPECT_THAT(exec_in_each_way(visited), Each("*-"));
+    EXPECT_THAT(exec_in_each_way(brought), Each("*-"));
+  }
+}
+
+TEST_F(ShardedChanges, AWatchThatAMoveLeavesInDoubtGetsAnError) {
+  ask({"set", "{b}swapped", "1"});
+  for (int i = 0; i < 2; ++i) ask({"swapdb", "0", "1"});
+  const state::Guard visited = watch("{b}visited"), swapped = watch("{b}swapped");
+  ask({"set", "{b}visited", "1"});
+  ask({"del", "{b}visited"});
+  for (size_t i = 0; i < state::RecentCreations::count_max; ++i)
+    cluster_.run({"set", "{f}" + std::to_string(i), "1"});
+  const state::Guard later = watch("{b}later");
+  move_b(3);
+  EXPECT_THAT(exec_in_each_way(visited), Each("-E"));
+  EXPECT_THAT(exec_in_each_way(swapped), Each("-E"));
+  EXPECT_THAT(exec_in_each_way(later), Each("*1"));
 }
 
 TEST_F(ShardedChanges, AnErrorNamesTheGroupWithoutAMajority) {

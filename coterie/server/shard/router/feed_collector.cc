@@ -6,6 +6,7 @@
 
 #include "coterie/server/shard/router/write_driver.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -63,35 +64,45 @@ void FeedCollector::on_answer(const Response& reply) {
   const GroupReply<state::Rehearsed> got(reply);
   if (got.failure != Failure::none) error_ = not_executed_because_of(got.failure, reply);
   if (const auto& answer = got.answer) {
-    for (const state::WaitingEntries& one : answer->outboxes)
-      waiting_[one.feed] = std::max(waiting_[one.feed], one.clock);
+    for (const state::WaitingEntries& one : answer->outboxes) {
+      state::WaitingEntries& all = waiting_[one.feed];
+      all = {one.feed, std::max(all.clock, one.clock), all.bytes + one.bytes};
+    }
   }
   if (--missing_ > 0) return;
   // The control group was among them, so the map is up to date now.
   if (asked_ != routing_.founded_groups()) return ask_groups();
-  error_.empty() && !waiting_.empty() ? begin_collections() : end_round();
+  has_found_entries_ = !waiting_.empty();
+  begin_collections();
 }
 
 void FeedCollector::begin_collections() {
   const Instant deadline = routing_.groups.now().monotonic + routing_.options.request_timeout;
-  for (const auto& [feed, clock] : waiting_) {
+  for (; !waiting_.empty() && error_.empty(); waiting_.erase(waiting_.begin())) {
+    const state::WaitingEntries& entries = waiting_.begin()->second;
+    if (!collections_.empty() &&
+        collected_bytes_ + entries.bytes > state::working_bytes(routing_.control()) / 2)
+      break;
+    collected_bytes_ += entries.bytes;
     Run::Plan plan{};
     plan.deadline = deadline;
-    plan.collects = {feed, clock};
-    const auto done = [this, name = feed](const Run::Outcome& outcome) {
+    plan.collects = entries;
+    const auto done = [this, entries](const Run::Outcome& outcome) {
       if (!outcome.error.empty()) error_ = not_executed_because_of(outcome.failure, outcome.error);
-      collections_.erase(name);
-      if (collections_.empty()) end_round();
+      collected_bytes_ -= entries.bytes;
+      collections_.erase(entries.feed);
+      begin_collections();
     };
-    collections_[feed] =
+    collections_[entries.feed] =
         std::make_unique<WriteDriver>(routing_, std::move(plan), Run::Listener{done, [] {}});
   }
+  if (collections_.empty()) end_round();
 }
 
 void FeedCollector::end_round() {
   asked_.clear();
   look_at_ = routing_.groups.now().monotonic +
-             (waiting_.empty() || !error_.empty() ? idle_feed_interval : busy_feed_interval);
+             (has_found_entries_ && error_.empty() ? busy_feed_interval : idle_feed_interval);
   const Reply reply = error_.empty() ? reply_ok() : error_;
   const std::vector<Done> served = std::exchange(served_, {});
   if (!next_.empty()) ask_groups();

@@ -1,6 +1,7 @@
 // The FeedCollector brings the streams of the feeds up to date. It asks all groups which entries wait in their
 // outboxes, and runs a collection (feed_collection.h) for each feed that has any. That is done before a
 // command reads a feed, and all the time at the leader of the control group, for readers that block.
+// Collections run side by side as far as their entries fit into a part of the working memory.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,9 @@ class FeedCollector {
   std::vector<Done> served_, next_;  // by this round, and by the next
   std::vector<GroupId> asked_;       // empty: no round is under way
   size_t missing_ = 0;
-  std::map<state::FeedName, uint64_t> waiting_;  // the newest clock of each feed's entries
+  std::map<state::FeedName, state::WaitingEntries> waiting_;  // in all groups, and not begun yet
+  bool has_found_entries_ = false;
+  uint64_t collected_bytes_ = 0;  // by the collections under way
   std::map<state::FeedName, std::unique_ptr<Run>> collections_;
   Reply error_;
   Instant look_at_{0};

@@ -85,6 +85,7 @@ void FeedWriter::write_journal() {
                               : write_to_outbox(feed, nullptr, tick_feed_clock(state_));
     }
   }
+  last_chunk_ = {};
   journal_.clear();
 }
 
@@ -95,6 +96,7 @@ void FeedWriter::end_part(const TransactionId& id, uint64_t clock) {
       write_to_outbox(feed, &id, clock);
     }
   }
+  last_chunk_ = {};
   journal_.clear();
 }
 
@@ -132,21 +134,24 @@ void FeedWriter::write_to(const Feed& feed) {
 
 void FeedWriter::write_to_outbox(const Feed& feed, const TransactionId* origin, uint64_t clock) {
   const uint64_t limit_bytes = feed_memory_bytes(state_, feed);
+  const uint64_t room_bytes = std::min(outbox_room_bytes(state_), FeedOutbox::chunk_bytes_max);
   std::map<uint64_t, PayloadBuilder> by_clock;
   for (const Change& change : changes_) {
     const uint64_t earlier =
         origin != nullptr ? 0 : clock_of_locked_key(state_, change.note->key.view());
     PayloadBuilder& entries = by_clock[earlier != 0 ? earlier : clock];
-    if (entries.size() > FeedOutbox::chunk_bytes_max) continue;  // they are lost anyway
+    if (entries.size() > room_bytes) continue;  // they are lost anyway
     // No entry carries much more than recorded_bytes_least, so that it fits into a chunk.
-    describe(feed, change, std::min(limit_bytes, 4 * recorded_bytes_least), false);
+    describe(feed, change, std::min({limit_bytes, room_bytes, 4 * recorded_bytes_least}), false);
     encode_command(entries, 0, 0, fields_.views());
   }
   for (auto& [own_clock, entries] : by_clock) {
+    // Feeds with the same prefixes share their entries. The copy has none of the builder's spare room.
+    if (entries.view() != last_chunk_.view()) last_chunk_ = Payload::copy_of(entries.view());
     const ShardState& shard = *state_.shard;
     add_to_outbox(state_, {feed.db, feed.name},
                   {own_clock, origin != nullptr ? *origin : TransactionId{{}, shard.group.value},
-                   static_cast<uint16_t>(shard.owned.count()), entries.take()},
+                   static_cast<uint16_t>(shard.owned.count()), last_chunk_},
                   limit_bytes);
   }
 }

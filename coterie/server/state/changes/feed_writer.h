@@ -60,6 +60,7 @@ class FeedWriter {
   Pushed& pushed_;
   ChangeJournal journal_;
   std::vector<Change> changes_;  // for one feed
+  Payload last_chunk_;           // of this transaction
   RecordFields fields_;
   std::string stream_name_;  // of the feed that was written last
   KeyPlace stream_place_{""};

@@ -44,7 +44,10 @@ struct BudgetShares {
   uint64_t evict_until = 0;                    // for GroupBudget::evicted
   uint64_t claims_ended = 0;                   // tells which claim those are about
   bool evictable_elsewhere = false;
-  bool partial = false;  // a group did not answer, or slots were changing hands
+  bool partial = false;         // a group did not answer, or slots were changing hands
+  uint64_t groups_on_node = 0;  // the most on any of its nodes, from level 19 on; 0: not known
+
+  static constexpr size_t wire_fields_min = 13;
 };
 
 struct QuotaBytes {

@@ -86,6 +86,7 @@ Reply set_shares(StateData& state, const BudgetShares& shares) {
     return reply_integer(0);
   GroupBudget& budget = budget_for_write(state);
   budget.shares = shares;
+  if (!state.has(Feature::bounded_outboxes)) budget.shares.groups_on_node = 0;
   if (state.steady_ms() - claim_lifetime_ms > budget.claimed_at_ms) budget.end_claim();
   // Other groups have been free to take the room of a claim that has ended since the survey.
   if (shares.claims_ended != budget.claims_ended)

@@ -5,6 +5,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stream.h"
 
@@ -28,6 +29,19 @@ uint64_t feed_horizon(const ShardState& shard, const Lock& lock) {
       horizon = std::min(horizon, transaction.clock - 1);
   }
   return horizon;
+}
+
+// The offers of all groups meet at one node.
+uint64_t offered_bytes(const StateData& state) {
+  if (!state.has(Feature::bounded_outboxes)) return FeedOutbox::offered_bytes_max;
+  return std::clamp(working_bytes(state) / 2 / std::max<uint64_t>(state.shard->data_groups, 1),
+                    FeedOutbox::room_bytes_least, FeedOutbox::offered_bytes_max);
+}
+
+void lose_entries(ShardState& shard, const FeedName& feed) {
+  FeedOutbox& outbox = shard.outboxes[feed];
+  outbox = {};
+  outbox.lost_until = shard.feed_clock;
 }
 
 }  // namespace
@@ -55,15 +69,35 @@ uint64_t clock_of_locked_key(const StateData& state, std::string_view key) {
   return holder == nullptr ? 0 : holder->clock;
 }
 
+uint64_t outbox_room_bytes(const StateData& state) {
+  if (!state.has(Feature::bounded_outboxes)) return UINT64_MAX;
+  return std::max(working_bytes_of_group(state), FeedOutbox::room_bytes_least);
+}
+
+void trim_outboxes(StateData& state) {
+  for (const uint64_t room = outbox_room_bytes(state);;) {
+    uint64_t bytes = 0, most = 0;
+    const FeedName* largest = nullptr;
+    for (const auto& [feed, outbox] : state.shard->outboxes) {
+      bytes += outbox.bytes;
+      if (outbox.bytes > most) largest = &feed;
+      most = std::max(most, outbox.bytes);
+    }
+    if (bytes <= room || largest == nullptr) return;
+    const FeedName feed = *largest;
+    lose_entries(shard_for_write(state), feed);
+  }
+}
+
 void add_to_outbox(StateData& state, const FeedName& feed, FeedChunk chunk, uint64_t limit_bytes) {
   ShardState& shard = shard_for_write(state);
   FeedOutbox& outbox = shard.outboxes[feed];
   const uint64_t bytes = chunk_bytes(chunk);
-  if (bytes <= FeedOutbox::chunk_bytes_max &&
-      outbox.bytes + bytes <= std::max(limit_bytes, FeedOutbox::chunk_bytes_max))
-    return outbox.insert(std::move(chunk));
-  outbox = {};
-  outbox.lost_until = shard.feed_clock;
+  if (bytes > FeedOutbox::chunk_bytes_max ||
+      outbox.bytes + bytes > std::max(limit_bytes, FeedOutbox::chunk_bytes_max))
+    return lose_entries(shard, feed);
+  outbox.insert(std::move(chunk));
+  trim_outboxes(state);
 }
 
 std::vector<WaitingEntries> waiting_entries(const StateData& state) {
@@ -71,7 +105,7 @@ std::vector<WaitingEntries> waiting_entries(const StateData& state) {
   all.reserve(state.shard->outboxes.size());
   for (const auto& [feed, outbox] : state.shard->outboxes) {
     const uint64_t newest = outbox.chunks.empty() ? 0 : outbox.chunks.back().clock;
-    all.push_back({feed, std::max(newest, outbox.lost_until)});
+    all.push_back({feed, std::max(newest, outbox.lost_until), outbox.bytes});
   }
   return all;
 }
@@ -86,10 +120,11 @@ OfferedEntries offer_entries(const StateData& state, const Lock& lock) {
   const auto found = state.shard->outboxes.find(*lock.collects);
   if (found == state.shard->outboxes.end()) return offered;
   offered.lost_until = found->second.lost_until;
+  const uint64_t enough = offered_bytes(state);
   uint64_t bytes = 0;
   for (const FeedChunk& chunk : found->second.chunks) {
     if (chunk.clock > offered.complete_until ||
-        (bytes >= FeedOutbox::offered_bytes && chunk.clock > offered.chunks.back().clock)) {
+        (bytes >= enough && chunk.clock > offered.chunks.back().clock)) {
       offered.complete_until = std::min(offered.complete_until, chunk.clock - 1);
       offered.has_more = true;
       break;

@@ -19,8 +19,10 @@ struct StateData;
 
 struct FeedOutbox {
   // These numbers are format.
-  static constexpr uint64_t chunk_bytes_max = 16u << 20;  // an outbox has room for so much at least
-  static constexpr uint64_t offered_bytes = 4u << 20;     // to one collection, but whole chunks
+  static constexpr uint64_t chunk_bytes_max = 16u << 20;
+  static constexpr uint64_t offered_bytes_max = 4u << 20;  // to one collection, but whole chunks
+  static constexpr uint64_t room_bytes_least = 64u
+                                               << 10;  // for a group's outboxes, and for an offer
 
   std::deque<FeedChunk> chunks;  // by their clocks
   uint64_t bytes = 0;
@@ -38,7 +40,12 @@ uint64_t tick_feed_clock(StateData& state, uint64_t least = 0);
 // clock for it. 0: the key is not locked.
 uint64_t clock_of_locked_key(const StateData& state, std::string_view key);
 
-// An outbox that would exceed the limit is emptied, and the feed's readers are overtaken.
+// What all outboxes of the group may take. From level 19 on, the groups of a node share the working memory
+// of one request for that. Below it there is no such limit.
+uint64_t outbox_room_bytes(const StateData& state);
+// Empties the largest outboxes until the rest fit. The readers of their feeds are overtaken.
+void trim_outboxes(StateData& state);
+// So is the feed's own outbox if it would exceed both `limit_bytes` and chunk_bytes_max.
 void add_to_outbox(StateData& state, const FeedName& feed, FeedChunk chunk, uint64_t limit_bytes);
 std::vector<WaitingEntries> waiting_entries(const StateData& state);
 // For a lock that has just been granted. REQUIRES: lock.collects

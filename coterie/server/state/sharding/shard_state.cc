@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -140,6 +141,12 @@ const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string
 int64_t removal_time_ms(const StateData& state) {
   if (state.shard == nullptr || !state.shard->locks.holds_any()) return state.now_ms;
   return std::min(state.now_ms, state.shard->locks.expiry_horizon_ms());
+}
+
+uint64_t working_bytes_of_group(const StateData& state) {
+  uint64_t groups = state.budget != nullptr ? state.budget->shares.groups_on_node : 0;
+  if (groups == 0 && state.shard != nullptr) groups = state.shard->data_groups;
+  return working_bytes(state) / std::max<uint64_t>(groups, 1);
 }
 
 void share_maxmemory(StateData& state) {

@@ -45,7 +45,7 @@ struct ShardState {
   uint64_t maxmemory_of_cluster = 0;  // see share_maxmemory()
   uint64_t data_groups = 0;           // of the cluster, when slots last came or went
   uint64_t epoch = 0;                 // see Abort
-  // When slots last arrived. Of their keys it is not known which came and went before.
+  // When slots last arrived. Below level 19 it is not known which of their keys came and went before.
   Revision slots_arrived;
   // Steps whose reply differed from the rehearsal's. Anything but 0 is a bug.
   uint64_t mismatches = 0;
@@ -86,6 +86,8 @@ const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string
 inline constexpr char cursor_of_share = '@';
 // Up to this time expired keys may be removed. Later ones must stay for the holders of locks.
 int64_t removal_time_ms(const StateData& state);
+// Its equal part of the working memory, for a buffer that each group of a node has. It is format.
+uint64_t working_bytes_of_group(const StateData& state);
 // From level 13 on, gives the group the whole maxmemory and a GroupBudget. Below that it gets a fixed share:
 // by its slots, but no less than an equal one. Due after its slots, the setting or the level have changed.
 void share_maxmemory(StateData& state);
