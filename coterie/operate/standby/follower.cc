@@ -22,6 +22,7 @@ constexpr Duration keep_up_interval = seconds(1);
 constexpr Duration resync_pause =
     seconds(30);  // the standby has refused a step, and is read again afterwards
 constexpr Duration promotion_patience = seconds(5);
+constexpr size_t step_bytes_least = 256u << 10;
 
 }  // namespace
 
@@ -158,6 +159,12 @@ Result<void> Follower::round() {
     goal.revision = std::max(goal.revision, state.revision());
   Result<void> sent = send_differences(goal);
   if (!sent) differences_.reset();
+  // A sharded standby also limits the keys of a step, by the memory of its nodes.
+  if (!sent && options_.step_bytes_max > step_bytes_least &&
+      sent.error().message.find("keys or writes in such a request") != std::string::npos) {
+    options_.step_bytes_max /= 4;
+    sent = fail(Fault::timed_out, "the standby needs smaller steps");
+  }
   state::reclaim_all();  // there is no event loop that would free the old versions
   return sent;
 }

@@ -26,6 +26,14 @@ void Knowledge::learn(GroupId group, Revision group_revision, std::span<const st
   fetched_bytes += fetched.records.size();
 }
 
+uint64_t Knowledge::bytes_of(const std::set<std::string>& large) const {
+  uint64_t bytes = 0;
+  for (const std::string& name : large) {
+    if (const auto found = keys.find(name); found != keys.end()) bytes += found->second.bytes;
+  }
+  return bytes;
+}
+
 void Knowledge::forget_dry_runs() {
   tried.clear();
   tried_growth.clear();

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,6 +35,7 @@ struct Knowledge {
   void learn(GroupId group, Revision group_revision, std::span<const std::string> asked,
              const state::Fetched& fetched);
   void forget_dry_runs();
+  uint64_t bytes_of(const std::set<std::string>& large) const;  // as in Key
 
   std::map<std::string, Key, std::less<>> keys;
   state::Keyspace values;

@@ -30,7 +30,7 @@ uint64_t salt_of(const state::CommandStep& step) {
 
 Pass::Pass(const state::StateData& control, const Knowledge& knowledge, state::Activity& activity,
            Wait wait)
-    : known_(knowledge), wait_(std::move(wait)) {
+    : known_(knowledge), wait_(std::move(wait)), keys_max_(locked_keys_max(control)) {
   scratch_.activity = &activity;
   scratch_.applied = Index(knowledge.seed);
   scratch_.revision = knowledge.revision;
@@ -106,6 +106,11 @@ bool Pass::know(const KeyNames& keys) {
       } else {
         any_new |= missing_.unknown_keys.emplace(key).second;
         all_known = false;
+        if (known_.keys.size() + missing_.unknown_keys.size() <= keys_max_) continue;
+        stop_as_outgrown();
+        missing_.has_too_many = missing_.outgrown;
+        begin_guessing();
+        return false;
       }
     }
     if (!any_new || !await()) return all_known;
@@ -251,6 +256,7 @@ void Pass::stop_as_outgrown() {
 
 std::optional<Rehearsed> Pass::shortfall() const {
   if (meter_.is_guessing() && !(ledger_ && ledger_->has_stopped_pass())) return missing();
+  if (has_too_many_steps()) return Rehearsed{.outgrown = true, .has_too_many = true};
   if (missing_.outgrown || log_.bytes() > step_bytes_max) return Rehearsed{.outgrown = true};
   if (auto need = ledger_ ? ledger_->need() : std::nullopt)
     return Rehearsed{.budget = std::move(need)};

@@ -85,6 +85,7 @@ class Pass {
 
   void stop() { stopped_ = true; }  // the rest of the pass executes nothing
   void stop_as_outgrown();
+  bool has_too_many_steps() const { return log_.size() > keys_max_; }
   bool is_stopped() const { return stopped_; }
   std::optional<uint64_t> steps_to_guess() const { return stopped_ ? 0 : meter_.work_left(); }
   // At its end: why it cannot be committed. None: it can.
@@ -100,6 +101,7 @@ class Pass {
 
   const Knowledge& known_;
   const Wait wait_;
+  const uint64_t keys_max_;
   state::StateData scratch_;
   std::unique_ptr<BudgetLedger> ledger_;
   Rehearsed missing_;

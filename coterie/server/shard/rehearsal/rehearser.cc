@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "coterie/server/shard/rehearsal/budget_checks.h"
 #include "coterie/server/shard/rehearsal/cluster_commands.h"
 #include "coterie/server/shard/rehearsal/key_commands.h"
@@ -24,6 +26,26 @@ Rehearsed rehearse(const state::StateData& control, const Knowledge& knowledge,
 
 uint64_t fetched_bytes_max(const state::StateData& control) {
   return std::clamp<uint64_t>(state::working_bytes(control), 32u << 20, reply_bytes_max / 2);
+}
+
+uint32_t small_key_bytes(const state::StateData& control, size_t keys) {
+  return static_cast<uint32_t>(
+      std::min<uint64_t>(4'096, fetched_bytes_max(control) / 4 / std::max<size_t>(keys, 1)));
+}
+
+uint64_t routed_keys_max(const state::StateData& control) {
+  return locked_keys_max(control) * (bytes_of_locked_key / bytes_of_routed_key);
+}
+
+uint64_t locked_keys_max(const state::StateData& control) {
+  return std::max(2 * state::working_bytes(control) / bytes_of_locked_key, locked_keys_least);
+}
+
+Reply too_many_keys_error(uint64_t keys_max) {
+  return reply_error(fmt::format(
+      "{}, and the memory of the nodes allows {} keys or writes in such a request. Give "
+      "the keys the same hash tag, or do less at a time",
+      state::too_large_across_groups, keys_max));
 }
 
 Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge,
@@ -48,6 +70,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   scratch.told_us = pass_.known().told_us;
   pass_.known().names.assume_in(scratch);
   std::vector<Reply> replies;
+  std::map<size_t, std::vector<std::string>> wait_args;
   for (const Payload& bytes : requests) {
     const auto request = state::CommandView::trusted(bytes.view());
     may_wait_ = state::command_by_number(request.command())->kind == state::CommandClass::blocking;
@@ -55,13 +78,14 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
     tracer_.set_origin({{}, replies.size() + 1, true, request.caller().user});
     if (!admits(pass_, request)) break;
     replies.push_back(of_group.execute(SessionId(), 0, request));
+    if (!wait_args_.empty()) wait_args[replies.size() - 1] = std::exchange(wait_args_, {});
     if (requests.size() > 1 && (scratch.keyspace.memory_bytes() >
                                     pass_.known().values.memory_bytes() + shared_growth_bytes_max ||
                                 state::is_out_of_memory_error(replies.back().view())))
       return {.outgrown = true};
   }
   if (auto shortfall = pass_.shortfall()) return *std::move(shortfall);
-  Rehearsed result{.wait_args = std::move(wait_args_)};
+  Rehearsed result{.wait_args = std::move(wait_args)};
   result.replies = std::move(replies);
   result.told_us = scratch.told_us;
   result.traces = tracer_.take();
@@ -75,7 +99,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
 
 void Rehearser::execute(state::Execution& x) {
   using state::Reach;
-  if (pass_.log().bytes() > step_bytes_max) pass_.stop();
+  if (pass_.log().bytes() > step_bytes_max || pass_.has_too_many_steps()) pass_.stop();
   if (pass_.is_stopped()) return x.reply().error("ERR the rehearsal was stopped");
   const state::Reach reach = x.command().reach;
   if (reach == Reach::script) {

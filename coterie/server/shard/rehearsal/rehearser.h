@@ -42,7 +42,7 @@ class Rehearser final : public state::Rehearsal {
   rehearsal::Pass pass_;
   const uint64_t feeds_version_;
   bool may_wait_ = false;               // the request is a blocking command
-  std::vector<std::string> wait_args_;  // as in Rehearsed
+  std::vector<std::string> wait_args_;  // of that request, as in Rehearsed
 };
 
 }  // namespace coterie::shard

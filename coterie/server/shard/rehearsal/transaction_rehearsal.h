@@ -26,6 +26,16 @@ namespace coterie::shard {
 inline constexpr uint64_t step_bytes_max = 44u << 20;
 // Of the values that a transaction brings together: the working memory of a request, but 32 MiB at least.
 uint64_t fetched_bytes_max(const state::StateData& control);
+// Keys up to this size are fetched when they are first used. It is lower if so many are asked for at once.
+uint32_t small_key_bytes(const state::StateData& control, size_t keys);
+
+// On its way across groups, a key is in many records: about so many bytes, and so many if it is locked and
+// has a step. The records of one request may take twice the working memory.
+inline constexpr uint64_t bytes_of_routed_key = 256, bytes_of_locked_key = 1'024;
+inline constexpr uint64_t locked_keys_least = 8'192;
+uint64_t routed_keys_max(const state::StateData& control);
+uint64_t locked_keys_max(const state::StateData& control);  // also bounds the steps
+Reply too_many_keys_error(uint64_t keys_max);
 
 // What one group is to try. The fields that state::Rehearse has too mean the same.
 struct DryRun {
@@ -41,6 +51,7 @@ struct DryRun {
 struct Rehearsed {
   // The steps take too much, or several requests add so much that they should go one by one.
   bool outgrown = false;
+  bool has_too_many = false;              // it is outgrown by the number of its keys or steps
   std::optional<BudgetNeed> budget = {};  // the attempt has too little; nothing else is filled in
 
   // What is missing, in the order in which it is to be asked for.
@@ -61,8 +72,8 @@ struct Rehearsed {
   std::vector<CallTrace> traces = {};
   std::vector<state::KeyAccess> reads = {};
   std::set<GroupId> growing = {};  // these groups get a command that is refused without memory
-  std::vector<std::string> wait_args =
-      {};               // with which a blocking command is to be tried again; may be empty
+  // With which a blocking command is to be tried again, if they differ. By its position, from 0.
+  std::map<size_t, std::vector<std::string>> wait_args = {};
   int64_t told_us = 0;  // as in StateData, after the last request
 };
 

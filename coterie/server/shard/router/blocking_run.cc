@@ -76,7 +76,7 @@ bool BlockingRun::seems_empty() const {
 // A worker that was woken takes a transaction, because that wakes the next one if it leaves the element.
 std::unique_ptr<Run> BlockingRun::pop_from_backlog() {
   constexpr unsigned backlog_tries_max = 6;
-  if (next_ != Next::look || wait_until_ || !request_.may_be_joined ||
+  if (next_ != Next::look || wait_until_ || !request_.pops ||
       request_.command->split != state::Split::first_pop || ++backlog_tries_ > backlog_tries_max)
     return nullptr;
   const auto done = [this](Outcome outcome) {
@@ -91,7 +91,7 @@ void BlockingRun::begin_try() {
   if (try_ != nullptr) return;
   Listener listener{[this](Outcome outcome) { on_try(std::move(outcome)); }, listener_.changed};
   // A read would have its keys tracked, which a pop does not.
-  if (next_ == Next::look && request_.may_be_joined && routing_.has(Feature::reads_without_locks) &&
+  if (next_ == Next::look && request_.pops && routing_.has(Feature::reads_without_locks) &&
       routing_.tracking() == nullptr && seems_empty()) {
     try_ = std::make_unique<ReadDriver>(routing_, plan_, std::move(listener),
                                         std::in_place_type<RehearsedRead>);
@@ -128,9 +128,10 @@ void BlockingRun::await_push(const SeenKeys& seen) {
   schedule(Next::time_out, *wait_until_);
   if (due_at_ <= routing_.groups.now().monotonic) return;
   plan_.counted = plan_.tickets;
-  if (const std::vector<std::string>& fixed = seen.wait_args; !fixed.empty())
-    plan_.requests[0] =
-        with_arguments(request_.view(), std::vector<std::string_view>(fixed.begin(), fixed.end()));
+  if (const auto fixed = seen.wait_args.find(request_.ticket); fixed != seen.wait_args.end()) {
+    const std::vector<std::string_view> args(fixed->second.begin(), fixed->second.end());
+    plan_.requests[0] = with_arguments(request_.view(), args);
+  }
   std::map<GroupId, std::vector<state::Guard>> guards;
   for (const std::string_view name : awaited_keys()) {
     const SeenKeys::Key& key = seen.keys.at(std::string(name));

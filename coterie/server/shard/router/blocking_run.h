@@ -3,7 +3,7 @@
 //
 // A pop whose keys seem empty is first tried as a read, so idle workers lock nothing. One from a queue
 // with a backlog is tried at that queue's group (backlog_pop.h). Other tries are transactions, which the
-// workers of a node share (write_combiner.h).
+// workers and stream consumers of a node share (write_combiner.h).
 #pragma once
 
 #include <memory>

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/choose_run.h"
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/shard/router/view_route.h"
@@ -297,7 +298,13 @@ void Lane::await_leader(GroupId group) {
 }
 
 void Lane::begin_run(size_t count) {
-  const Request& first = queue_.front();
+  Request& first = queue_.front();
+  if (first.keys > locked_keys_least) {
+    if (catalog_ == 0)
+      return await_leader(state::control_group);  // it tells the memory of the nodes
+    if (const uint64_t most = routed_keys_max(routing_.control()); first.keys > most)
+      return answer(first, too_many_keys_error(most));
+  }
   if (!first.reads_without_locks(routing_)) {
     if (const GroupId lost = first.group_without_leader(routing_)) return await_leader(lost);
   }

@@ -173,7 +173,13 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
     case Refusal::locked:
       return on_lock(request, outcome.holder);
     case Refusal::spans:
-      request.needs_transaction = true;
+      // One that has only met locks tries again if it has too many keys to take its own.
+      if (request.may_be_staged && !request.has_scripts &&
+          request.keys > routing_.locked_keys_max()) {
+        ++refusals_;
+      } else {
+        request.needs_transaction = true;
+      }
       return;
     case Refusal::behind:
       ++refusals_;

@@ -69,7 +69,8 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   }
   if (!turn_began_) turn_began_ = routing_.groups.now().monotonic;
   request.arrived = *turn_began_;
-  request.counted_bytes = request.blocking ? 0 : sizeof(Request) + request.bytes.size();
+  request.counted_bytes =
+      request.blocking ? 0 : sizeof(Request) + request.bytes.size() + request.bytes_across_groups();
   pending_bytes_ += request.counted_bytes;
   return true;
 }

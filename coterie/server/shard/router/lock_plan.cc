@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/server/shard/router/owner_queries.h"
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -32,11 +32,14 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
     : routing_(routing), plan_(plan), known_(knowledge) {
   state::Scope scope;
   std::vector<std::string_view> args;
+  uint64_t named = 0;
   for (Payload& bytes : plan.requests) {
     const auto request = state::CommandView::trusted(bytes.view());
     request.args(args);
     db_ = request.db();
     scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
+    has_too_many_keys_ = (named += scope.keys.size()) > routing.locked_keys_max();
+    if (has_too_many_keys_) return;
     keys_.insert(scope.keys.begin(), scope.keys.end());
     names_.insert(names_.end(), scope.names.begin(), scope.names.end());
     records_.add(scope, request.caller().user);
@@ -91,7 +94,7 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
     lock.db = db_;
     if (routing_.has(Feature::limits_in_transactions))
       lock.budget = known_.budget.request_to(group);
-    lock.fetch_bytes = fetches ? OwnerQueries::small_key_bytes : 0;
+    lock.fetch_bytes = fetches ? small_key_bytes(routing_.control(), keys.size()) : 0;
     lock.wakes = plan_.blocking;
     std::vector<state::Guard> guards;
     for (const state::Guard& guard : guards_) {

@@ -36,7 +36,8 @@ class LockPlan {
   bool lacks_locks_for(const Rehearsed& missing) const;
   WriteStep widen(const Rehearsed& missing);  // REQUIRES: lacks_locks_for(missing)
 
-  unsigned round() const { return round_; }  // of the attempt, from 1
+  bool has_too_many_keys() const { return has_too_many_keys_; }  // then it is of no use
+  unsigned round() const { return round_; }                      // of the attempt, from 1
   const std::vector<std::string>& asked(GroupId group) const { return asked_.at(group); }
   Waiting waiting() const;  // in this round
   bool has_to_queue() const { return queues_; }
@@ -65,6 +66,7 @@ class LockPlan {
   uint8_t db_ = 0;
   bool seals_ = false, watches_ = false, queues_ = false, with_control_ = false, with_all_ = false;
   bool with_all_groups_ = false;  // also those without slots, unless they have retired
+  bool has_too_many_keys_ = false;
   std::set<GroupId> retired_;
   unsigned widenings_ = 0, round_ = 0, outranked_ = 0;
   LockWait unranked_;

@@ -30,6 +30,11 @@ Run::Outcome too_large_outcome(std::string_view verb, uint64_t bytes_max) {
 
 }  // namespace
 
+Run::Outcome too_many_keys(const Routing& routing) {
+  return Run::Outcome::one_by_one(Failure::rejected,
+                                  too_many_keys_error(routing.locked_keys_max()));
+}
+
 LockPlan::Locks LockedWork::begin_attempt() {
   COTERIE_ASSERT(!rehearsal_);
   KnownBudget budget = known_.budget.for_next_attempt();
@@ -40,7 +45,7 @@ LockPlan::Locks LockedWork::begin_attempt() {
   known_.owners_keep_dry_runs = routing_.has(Feature::kept_trials);
   collection_ = {};
   memory_errors_.clear();
-  guards_hold_ = true;
+  guards_ = state::GuardVerdict::holds;
   result_ = {};
   return locks_.first_locks();
 }
@@ -52,8 +57,10 @@ WriteStep LockedWork::take_locks(const Attempt::LockResult& result, Attempt& att
   learn(result, attempt);
   if (plan_.collects || must_collect_more()) return {write_step::Commit{}};
   const auto request = state::CommandView::trusted(plan_.requests[0].view());
-  if (!guards_hold_) {
+  if (guards_ == state::GuardVerdict::fails) {
     result_.replies = {null_array()};
+  } else if (guards_ == state::GuardVerdict::in_doubt) {
+    result_.replies = {reply_error(state::guard_in_doubt_error)};
   } else if (request.command() == state::number::revisions) {
     std::vector<std::string_view> watched;
     request.args(watched);
@@ -95,7 +102,11 @@ void LockedWork::learn(const Attempt::LockResult& result, Attempt& attempt) {
   if (std::exchange(rules_, rules) != rules) rehearsal_->abandon();
   for (const auto& [group, locked] : result.granted) {
     known_.names.learn(group, locked);
-    guards_hold_ &= locked.guards_hold;
+    if (locked.guards_in_doubt) {
+      guards_ = std::max(guards_, state::GuardVerdict::in_doubt);
+    } else if (!locked.guards_hold) {
+      guards_ = state::GuardVerdict::fails;
+    }
     if (!locked.no_room.empty()) memory_errors_[group] = locked.no_room;
     const std::vector<std::string>& asked = locks_.asked(group);
     for (size_t i = 0; i < std::min(asked.size(), locked.seen.size()); ++i)
@@ -167,6 +178,7 @@ WriteStep LockedWork::rehearse(OwnerQueries& queries) {
       if (!rehearsal_->decide_to_wait(routing_.control(), locks_.lacks_locks_for(rehearsed)))
         rehearsed = rehearsal_->guess();
     }
+    if (rehearsed.has_too_many) return {too_many_keys(routing_)};
     if (rehearsed.outgrown) return {too_large_outcome("sent", step_bytes_max)};
     if (rehearsed.budget) return {write_step::RaiseBudget{*rehearsed.budget}};
     if (locks_.lacks_locks_for(rehearsed)) return locks_.widen(rehearsed);
@@ -240,7 +252,9 @@ void LockedWork::report() const {
 }
 
 std::shared_ptr<const SeenKeys> LockedWork::seen_keys(int64_t time_ms) const {
-  SeenKeys all{{}, time_ms, result_.wait_args};
+  SeenKeys all{{}, time_ms};
+  for (const auto& [request, args] : result_.wait_args)
+    all.wait_args[plan_.tickets[request]] = args;
   for (const auto& [name, key] : known_.keys)
     all.keys[name] = {key.group, seen(name), has_backlog(name, key)};
   return std::make_shared<const SeenKeys>(std::move(all));

@@ -18,6 +18,8 @@
 
 namespace coterie::shard {
 
+Run::Outcome too_many_keys(const Routing& routing);  // for Routing::locked_keys_max()
+
 class LockedWork {
  public:
   // As for a LockPlan.
@@ -60,7 +62,7 @@ class LockedWork {
   FeedCollection collection_;
   std::map<std::string, uint64_t> seen_;
   std::map<GroupId, std::string> memory_errors_;  // of groups below level 13
-  bool guards_hold_ = true;
+  state::GuardVerdict guards_ = state::GuardVerdict::holds;
   Instant locked_since_{0};
   // The versions of the catalog and the feeds at the last lock.
   std::pair<uint64_t, uint64_t> rules_;

@@ -23,11 +23,12 @@ template <class MayJoin>
 Stretch longest_stretch(std::deque<Request>& queue, Routing& routing, MayJoin may_join) {
   Stretch stretch;
   GroupId previous;
-  size_t bytes = 0;
+  size_t bytes = 0, keys = 0;
+  const uint64_t keys_max = routing.locked_keys_max();
   for (Request& request : queue) {
     if (stretch.requests == shared_requests_max ||
-        (bytes += request.bytes.size()) > round_bytes_max || request.stays_apart ||
-        !may_join(request) || request.group_without_leader(routing))
+        (bytes += request.bytes.size()) > round_bytes_max || (keys += request.keys) > keys_max ||
+        request.stays_apart || !may_join(request) || request.group_without_leader(routing))
       break;
     const GroupId group = request.group(routing);
     ++stretch.requests;

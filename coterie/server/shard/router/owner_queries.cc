@@ -35,11 +35,16 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
   std::map<GroupId, Query> queries;
   const bool whole = missing.unknown_keys.empty();
   // When half of the budget is used, further small values stay with their owners too.
-  const uint64_t small_bytes = bytes_left() > known_.fetched_bytes ? small_key_bytes : 0;
+  const uint64_t small_bytes =
+      bytes_left() > known_.fetched_bytes
+          ? small_key_bytes(routing_.control(), missing.unknown_keys.size())
+          : 0;
+  // Each group keeps to the limit by itself, so all must refuse values that are far too large together.
+  const bool may_fit = known_.bytes_of(missing.whole_values) <= 2 * bytes_left();
   for (const std::string& key : whole ? missing.whole_values : missing.unknown_keys) {
     Query& query = queries[owner_of(key)];
     query.request.keys.push_back(key);
-    query.request.fetch_bytes = whole ? bytes_left() : small_bytes;
+    query.request.fetch_bytes = !whole ? small_bytes : may_fit ? bytes_left() : 0;
     query.must_fit = whole;
   }
   for (const auto& [group, dry_run] : missing.dry_runs) {

@@ -18,9 +18,6 @@ namespace coterie::shard {
 
 class OwnerQueries {
  public:
-  static constexpr uint32_t small_key_bytes =
-      4'096;  // such keys are fetched when they are first used
-
   // The references outlive it. `divisible`: as in state::Rehearse.
   OwnerQueries(Routing& routing, const Attempt& attempt, Knowledge& knowledge, bool divisible)
       : routing_(routing), attempt_(attempt), known_(knowledge), divisible_(divisible) {}

@@ -92,7 +92,7 @@ void ReadDriver::perform(read_step::AskGroups step) {
   const bool spans_groups = step.moment == Moment::common_with_time && step.parts.size() > 1;
   if (step.parts.empty()) step.parts[routing_.owner_of(0)];
   for (auto& [group, part] : step.parts) part.request.since = routing_.mark_of(group);
-  rounds_ = ReadRounds(std::move(step.parts), step.moment);
+  rounds_ = ReadRounds(std::move(step.parts), step.moment, step.reply_bytes_max);
   stale_ = plan_.stale && (!spans_groups || routing_.outages.is_down(group_without_leader()));
   ignores_locks_ = false;
   overdue_rounds_ = 0;
@@ -187,8 +187,10 @@ void ReadDriver::ask(GroupId group, const state::ReadPart& request) {
   // takes a second round trip.
   const bool has_met_writers = rounds_.has_met_writers() || moves_ > 0 || lockings_ > 0;
   const bool is_distant = routing_.groups.is_distant(routing_.groups.leader(group));
+  // The control group has no link to fall back on when its replica refuses stale reads.
+  const bool may_lag = is_distant && rounds_.may_be_stale() && group != state::control_group;
   GroupRead call{.command = state::command_by_number(state::number::read_part),
-                 .stale = stale_ || (is_distant && rounds_.may_be_stale()),
+                 .stale = stale_ || may_lag,
                  .catalog = routing_.coordinator.catalog(),
                  .ticket = plan_.tickets[0],
                  .at_any_replica = !has_met_writers || is_distant,
@@ -211,7 +213,8 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
     if (!stale_ && !answer->has_locks)
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
     rounds_.take(group, *std::move(answer));
-  } else {
+  } else if (!reply.bytes.view().starts_with("-ERR the reply is too large") ||
+             !rounds_.take_overflow(group)) {
     obstacle_ = group;
     const auto refused = state::decode_answer<state::RoutedOutcome>(reply.bytes);
     if (!refused) return perform(method_->outcome_of(reply.failure, reply.bytes));
@@ -220,7 +223,9 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
       routing_.coordinator.send_catalog(group, [](const Reply& /*reply*/) {});
     rounds_.take(group, *refused);
   }
-  if (calls_.empty()) end_round();
+  if (!calls_.empty()) return;
+  const GroupId next = rounds_.give_room();
+  next ? ask(next, rounds_.parts().at(next).request) : end_round();
 }
 
 void ReadDriver::end_round() {

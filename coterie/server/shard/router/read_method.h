@@ -19,6 +19,8 @@ namespace read_step {
 struct AskGroups {  // join() follows
   ReadRounds::Parts parts;
   Moment moment = Moment::common;
+  uint64_t reply_bytes_max =
+      0;  // of all parts together, as in ReadRounds; 0: each has its own limit
 };
 // Asks the replicas that have given the last answers, without validation. resume() gets the replies.
 struct AskSnapshots {

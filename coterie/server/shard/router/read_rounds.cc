@@ -13,8 +13,14 @@ constexpr unsigned read_conflicts_max = 5;
 constexpr unsigned stale_refusals_max = 5;  // a replica that lags could keep a lock for long
 }  // namespace
 
-ReadRounds::ReadRounds(Parts parts, Moment moment) : parts_(std::move(parts)), moment_(moment) {
+ReadRounds::ReadRounds(Parts parts, Moment moment, uint64_t reply_bytes_max)
+    : parts_(std::move(parts)), moment_(moment), reply_bytes_max_(reply_bytes_max) {
   COTERIE_ASSERT(!parts_.empty());
+  if (reply_bytes_max == 0 || parts_.size() <= 2) return;
+  for (auto& [group, part] : parts_) {
+    part.request.reply_bytes_max = 2 * reply_bytes_max / parts_.size();
+    part.has_only_a_share = true;
+  }
 }
 
 bool ReadRounds::may_be_stale() const {
@@ -50,6 +56,25 @@ void ReadRounds::take(GroupId group, const state::RoutedOutcome& refusal) {
   part.stage = Part::Stage::due;
   if (refusal.refusal == state::Refusal::locked && !part.lock_wait.meets(refusal.holder))
     conflicts_ = read_conflicts_max;
+}
+
+bool ReadRounds::take_overflow(GroupId group) {
+  Part& part = parts_.at(group);
+  part.stage = Part::Stage::needs_room;
+  return std::exchange(part.has_only_a_share, false);
+}
+
+GroupId ReadRounds::give_room() {
+  for (auto& [group, part] : parts_) {
+    if (part.stage != Part::Stage::needs_room) continue;
+    uint64_t taken = 0;
+    for (const auto& [other, own] : parts_)
+      taken += other == group ? 0 : own.answer.contents.replies.size();
+    part.request.reply_bytes_max = reply_bytes_max_ - std::min(taken, reply_bytes_max_ - 1);
+    part.stage = Part::Stage::due;
+    return group;
+  }
+  return {};
 }
 
 ReadRounds::Verdict ReadRounds::end_round(bool stale) {

@@ -5,6 +5,9 @@
 // mark that this node had before the round. If all say so, all values were current when the round
 // began. Marks of earlier reads serve for the first round, so most reads need no second one. If only one
 // group has changed, the next round asks the others, and the read takes effect when that one answered.
+//
+// The parts may share a limit on their replies. Each then gets a part of it. Those that need more are asked
+// again at the end of the round, one at a time, and get what the others have left.
 #pragma once
 
 #include <cstdint>
@@ -27,10 +30,11 @@ class ReadRounds {
   struct Part {
     state::ReadPart request;
     state::PartAnswer answer;
-    enum class Stage : uint8_t { due, asked, changed, answered } stage = Stage::due;
+    enum class Stage : uint8_t { due, asked, needs_room, changed, answered } stage = Stage::due;
     // Of the last call, and of the one that has brought the contents. Both lack the arguments.
     GroupRead last_way = {}, way = {};
     LockWait lock_wait;
+    bool has_only_a_share = false;
   };
   using Parts = std::map<GroupId, Part>;
   enum class Verdict : uint8_t {
@@ -41,7 +45,7 @@ class ReadRounds {
   };
 
   ReadRounds() = default;
-  ReadRounds(Parts parts, Moment moment);
+  ReadRounds(Parts parts, Moment moment, uint64_t reply_bytes_max = 0);  // 0: they share none
 
   const Parts& parts() const { return parts_; }
   unsigned refusals() const { return refusals_; }
@@ -53,6 +57,9 @@ class ReadRounds {
   Payload ask(GroupId group, const GroupRead& way, bool ignores_locks);
   void take(GroupId group, state::PartAnswer answer);
   void take(GroupId group, const state::RoutedOutcome& refusal);
+  bool take_overflow(GroupId group);  // its replies were too large. False: no more room can help
+  // The next part that needs more room, which is due now. 0: there is none. REQUIRES: as for end_round()
+  GroupId give_room();
   // Stale answers need no common moment. REQUIRES: all that were asked have replied
   Verdict end_round(bool stale);
   void ask_all() { ask_all_but({}); }
@@ -70,6 +77,7 @@ class ReadRounds {
 
   Parts parts_;
   Moment moment_ = Moment::common;
+  uint64_t reply_bytes_max_ = 0;
   bool is_decisive_ = true;  // the round ends the read, unless a part has changed
   unsigned conflicts_ = 0, refusals_ = 0;
 };

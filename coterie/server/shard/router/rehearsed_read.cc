@@ -8,7 +8,6 @@
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/lock_plan.h"
-#include "coterie/server/shard/router/owner_queries.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/scope.h"
 
@@ -31,6 +30,7 @@ ReadStep RehearsedRead::begin() {
     const auto request = state::CommandView::trusted(bytes.view());
     request.args(args);
     scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
+    if (scope.keys.size() > routing_.locked_keys_max()) return Outcome::with_locks();
     for (const std::string_view key : scope.keys) wanted_.keys.emplace(key);
     reads_all_keys_ |= scope.everything;
     guards_ = scope.guards;
@@ -50,7 +50,7 @@ ReadMethod::Parts RehearsedRead::parts_for(const Wanted& wanted) const {
   for (const auto& [hash, question] : wanted.questions) parts[question.group];
   for (auto& [group, part] : parts) {
     state::ReadPart& request = part.request;
-    request.fetch_bytes = OwnerQueries::small_key_bytes;
+    request.fetch_bytes = small_key_bytes(routing_.control(), wanted.keys.size());
     request.whole_bytes = request.reply_bytes_max = fetched_bytes_max(routing_.control());
     PayloadBuilder commands;
     uint32_t position = 0;
@@ -89,6 +89,8 @@ Run::Outcome RehearsedRead::outcome_of(Failure failure, const Reply& error) cons
 
 ReadStep RehearsedRead::join(const Parts& parts) {
   for (const auto& [group, part] : parts) {
+    if (part.answer.contents.guards_in_doubt)
+      return Outcome{{reply_error(state::guard_in_doubt_error)}};
     if (!part.answer.contents.guards_hold) return Outcome{{null_array()}};
   }
   if (!explores_) begin_rehearsal(parts);
@@ -193,6 +195,8 @@ ReadStep RehearsedRead::continue_rehearsal() {
   wanted_.keys.insert(missing_.keys.begin(), missing_.keys.end());
   wanted_.whole_keys.insert(missing_.whole_keys.begin(), missing_.whole_keys.end());
   wanted_.questions.insert(missing_.questions.begin(), missing_.questions.end());
+  if (known_.bytes_of(wanted_.whole_keys) > 2 * fetched_bytes_max(routing_.control()))
+    return Outcome::with_locks();
   if (guesses || rehearsed.needs_all) return take_snapshot();
   if (++explorations_ > explorations_max) return Outcome::with_locks();
   explores_ = true;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/server/script/characters.h"
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
@@ -77,6 +78,7 @@ void move_cursor(Request& scan, std::string_view cursor) {
 
 void Request::locate(const state::Scope& scope, Routing& routing) {
   find_slots(*this, scope, routing.prefix_rules(), routing.slot_uses.data());
+  keys = scope.keys.size();
   control = scope.control;
   has_names = !scope.wrappers.empty();
   publishes = scope.publishes;
@@ -100,10 +102,20 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
       slot && !scope.cursor_slot && !control && !needs_transaction && !blocking && !stale &&
       !awaits_feeds &&
       (command->kind != state::CommandClass::internal || command->number == state::number::exec);
-  const bool pops =
+  pops =
       blocking && !needs_transaction && !awaits_feeds &&
       (command->split == state::Split::first_pop || command->split == state::Split::move_element);
-  may_be_joined = pops || (may_be_staged && !has_names && scope.guards.empty());
+  const bool reads_streams =
+      blocking && !needs_transaction && command->split == state::Split::streams;
+  may_be_joined = pops || reads_streams || (may_be_staged && !has_names && scope.guards.empty());
+}
+
+// Most requests only wait in their lanes, so a few keys are not counted.
+uint64_t Request::bytes_across_groups() const {
+  constexpr uint64_t free_keys = 64;
+  if (other_slots.empty()) return 0;
+  return state::bytes_above(keys, free_keys) *
+         (only_reads ? bytes_of_routed_key : bytes_of_locked_key);
 }
 
 GroupId Request::group(Routing& routing) const {

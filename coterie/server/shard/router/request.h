@@ -30,6 +30,7 @@ struct Request {
   // What decides where it goes.
   std::optional<uint16_t> slot = {};       // of its first key, or of its cursor
   std::vector<uint16_t> other_slots = {};  // of further keys
+  size_t keys = 0;                         // with repetitions
   uint64_t rules_version = 0;              // of the prefix rules by which those were found
   bool control = false;
   bool needs_transaction = false;
@@ -39,7 +40,8 @@ struct Request {
   bool is_seal = false;          // seal_tally.h
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain =
-      false;  // it can share a transaction with its neighbours, as one that only names keys
+      false;          // it can share a transaction with its neighbours, as one that only names keys
+  bool pops = false;  // it blocks, and takes an element of a list or sorted set
   bool may_be_joined = false;  // in one rehearsal with other requests, also those of other clients
   bool may_be_staged = false;  // with its neighbours too, as far as a StagePlan finds a way
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
@@ -71,6 +73,7 @@ struct Request {
   GroupId group(Routing& routing) const;
   // One of those that it names, as the routing has last looked. 0: there is none.
   GroupId group_without_leader(Routing& routing) const;
+  uint64_t bytes_across_groups() const;  // what its keys will take if their slots are in several
   bool reads_without_locks(const Routing& routing) const;  // it is fit for a ReadDriver
   // Whether the control group has no script to learn of it, nor to be asked for.
   bool knows_scripts(const Routing& routing);

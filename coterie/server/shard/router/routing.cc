@@ -20,6 +20,10 @@ bool Routing::has(Feature feature) const {
 
 const state::StateData& Routing::control() const { return groups.catalog()->data(); }
 
+uint64_t Routing::locked_keys_max() const {
+  return groups.catalog() != nullptr ? shard::locked_keys_max(control()) : locked_keys_least;
+}
+
 const std::vector<GroupId>& Routing::owners() {
   const state::ShardMap& map = *groups.map();
   if (std::exchange(owners_version_, map.version) != map.version || owners_.empty())

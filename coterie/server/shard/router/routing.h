@@ -53,6 +53,7 @@ class Routing {
   }
   // The data of the catalog. REQUIRES: groups.catalog()
   const state::StateData& control() const;
+  uint64_t locked_keys_max() const;  // as in transaction_rehearsal.h; the least without a catalog
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;

@@ -30,7 +30,7 @@ struct SeenKeys {
   };
   std::map<std::string, Key> keys;
   int64_t time_ms = 0;
-  std::vector<std::string> wait_args = {};  // as in Rehearsed
+  std::map<node::Ticket, std::vector<std::string>> wait_args = {};  // as in Rehearsed
 };
 
 class Run {

@@ -115,7 +115,8 @@ ReadStep SplitRead::read_keys() {
     part.commands = own.bytes.take();
     part.reply_bytes_max = reply_limit();
   }
-  return read_step::AskGroups{std::move(parts), moment};
+  return read_step::AskGroups{std::move(parts), moment,
+                              plan_.requests.size() > 1 ? 0 : reply_limit()};
 }
 
 ReadStep SplitRead::read_all_groups() {
@@ -130,7 +131,7 @@ ReadStep SplitRead::read_all_groups() {
                                 .extent = state::ReadPart::Extent::all_slots};
   Parts parts;
   for (const GroupId group : all_groups()) parts[group].request = request;
-  return read_step::AskGroups{std::move(parts), Moment::of_each_group};
+  return read_step::AskGroups{std::move(parts), Moment::of_each_group, reply_limit()};
 }
 
 // For RANDOMKEY, a group is drawn by its number of keys.

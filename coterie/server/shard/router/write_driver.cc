@@ -104,6 +104,7 @@ void WriteDriver::begin_attempt(Instant now) {
   COTERIE_ASSERT(phase_ == Phase::pausing || phase_ == Phase::sealing);
   if (stages_) return stage(now);
   if (seals_ != nullptr) return seal(now);
+  if (work_->locks().has_too_many_keys()) return perform(too_many_keys(routing_));
   if (routing_.coordinator.catalog() == 0)
     return perform(write_step::AwaitGroup{state::control_group});
   // The level has just risen, so the lane chooses again.

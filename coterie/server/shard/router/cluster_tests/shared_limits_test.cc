@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -207,6 +208,65 @@ TEST_F(SharedLimits, AStuckLockKeepsOnlyItsOwnKeysFromExpiring) {
   cluster_.settle();
   for (int i = 0; i < 40; ++i) cluster_.pass(milliseconds(50));
   EXPECT_EQ(cluster_.state(GroupId(2)).data().keyspace.records(0), 300u);
+}
+
+TEST_F(SharedLimits, TheKeysOfARequestAcrossGroupsAreBounded) {
+  set_ceiling(16'000'000);
+  const auto on_keys = [](Words words, uint64_t count, const std::string& tag = "") {
+    for (uint64_t i = 0; i < count; ++i) words.push_back(tag + std::to_string(i));
+    return words;
+  };
+  const uint64_t locked = locked_keys_least, routed = 4 * locked;
+  EXPECT_EQ(run(on_keys({"exists"}, routed)), ":0\r\n");
+  EXPECT_EQ(run(on_keys({"del"}, routed)), ":0\r\n");
+  for (const char* command : {"exists", "del"})
+    EXPECT_THAT(run(on_keys({command}, routed + 1)), HasSubstr("allows 32768 keys"));
+  EXPECT_EQ(run(on_keys({"del"}, routed + 1, "{a}")), ":0\r\n");
+  EXPECT_EQ(run(on_keys({"sunionstore"}, locked)), ":0\r\n");
+  EXPECT_THAT(run(on_keys({"sunionstore"}, locked + 1)), HasSubstr("allows 8192 keys"));
+  EXPECT_THAT(run(on_keys({"sunion"}, locked + 1)), HasSubstr("allows 8192 keys"));
+  for (const std::string call : {"'get', i", "'incr', KEYS[i % 2 + 1]"}) {
+    const std::string script = "for i = 1, ARGV[1] do redis.call(" + call + ") end return 1";
+    EXPECT_THAT(run({"eval", script, "2", "a", "b", "9000"}), HasSubstr("allows 8192 keys"));
+    EXPECT_EQ(run({"exists", "a", "b"}), ":0\r\n");
+    EXPECT_EQ(run({"eval", script, "2", "a", "b", "8000"}), ":1\r\n");
+  }
+}
+
+TEST_F(SharedLimits, TheRepliesOfAllGroupsShareOneLimit) {
+  set_ceiling(16'000'000);  // a reply may take 4 MB
+  const std::string value(900'000, 'x');
+  for (const char* name : {"a", "b", "c", "d"}) run({"set", name, value});
+  EXPECT_EQ(run({"mget", "a", "a", "a", "b", "{c}0", "{d}0"}).size() / value.size(), 4u);
+  const std::string reply = run({"mget", "a", "a", "a", "b", "b", "b", "c", "c", "c", "d"});
+  // The second group has only got what the others had left.
+  EXPECT_THAT(reply, StartsWith("-ERR the reply is too large: more than 399"));
+}
+
+TEST_F(SharedLimits, IdleConsumersOfStreamsShareTheirTransactions) {
+  for (const char* name : {"a", "b"}) run({"xgroup", "create", name, "g", "$", "mkstream"});
+  for (const char* name : {"a", "b"})
+    run({"xadd", name, name[0] == 'a' ? "1-0" : "5-0", "f", "old"});
+  run({"xreadgroup", "group", "g", "c", "streams", "a", "b", ">", ">"});
+  const uint64_t before = cluster_.node().lanes->counters().transactions;
+  std::vector<node::Ticket> tickets;
+  for (uint64_t client = 1; client <= 8; ++client) {
+    tickets.push_back(
+        cluster_.submit({"xread", "block", "0", "streams", client % 2 == 0 ? "a" : "b",
+                         client % 2 == 0 ? "b" : "a", "$", "$"},
+                        client));
+    cluster_.submit({"xreadgroup", "group", "g", std::to_string(client), "block", "1000", "streams",
+                     "a", "b", ">", ">"},
+                    client + 8);
+  }
+  cluster_.pass(milliseconds(100));
+  cluster_.pass(milliseconds(100));
+  EXPECT_LE(cluster_.node().lanes->counters().transactions - before, 3u);
+  cluster_.run({"xadd", "a", "2-0", "f", "new"}, 99);
+  for (const node::Ticket ticket : tickets) {
+    EXPECT_THAT(cluster_.await(ticket), HasSubstr("new"));
+    EXPECT_EQ(cluster_.reply(ticket).find("old"), std::string::npos);
+  }
 }
 
 }  // namespace
