@@ -1,7 +1,7 @@
 """Every command, with extreme arguments, alone, repeated in MULTI and in a script, against nodes with little memory. No node may die.
 
 The commands and their syntax come from tests/golden/command_syntax.txt, which a test keeps equal to the command table.
-COTERIE_SEED chooses other draws.
+The second sweep meets a node that has shards, indexes and feeds, and is nearly full (crowded_node.py). COTERIE_SEED chooses other draws.
 """
 
 import collections
@@ -15,6 +15,7 @@ import unittest
 
 import redis
 
+from crowded_node import crowded_cluster, fill
 from harness import PATIENCE_S, ClusterTest
 
 SYNTAX = pathlib.Path(__file__).resolve().parents[1] / "golden/command_syntax.txt"
@@ -169,11 +170,19 @@ class ExtremeArguments(ClusterTest):
         cluster = self.cluster(start=False)
         for node in cluster.nodes:
             node.started_by = ["prlimit", f"--as={300 * MIB}"]
-        cluster.start()
+        self.sweep(cluster.start(), ["FLUSHDB"], LEFT_OUT)
+
+    def test_no_command_kills_a_crowded_node(self):
+        cluster = crowded_cluster(self)
+        fill(cluster[1].client(db=3), 0.6)  # the feeds and the values take the rest
+        keep_the_crowd = ("FLUSH", "SWAPDB", "FT.DROP", "FEED DROP", "COTERIE SHARD")
+        self.sweep(cluster, ["DEL", *KEYS, "fresh", *[f"fresh{i}" for i in range(49)]], LEFT_OUT + keep_the_crowd)
+
+    def sweep(self, cluster, clear, left_out):
         make_values(cluster[1].client(db=1))
-        reset = [["SELECT", 2], ["FLUSHDB"], ["SELECT", 0], ["FLUSHDB"], ["SELECT", 1], *[["COPY", key, key, "DB", 0] for key in KEYS]]
+        reset = [["SELECT", 2], ["FLUSHDB"], ["SELECT", 0], clear, ["SELECT", 1], *[["COPY", key, key, "DB", 0] for key in KEYS]]
         chance = random.Random(int(os.environ.get("COTERIE_SEED", 1)))
-        commands = [(section, syntax) for section, syntax in all_commands(cluster[1]) if not syntax.startswith(LEFT_OUT)]
+        commands = [(section, syntax) for section, syntax in all_commands(cluster[1]) if not syntax.startswith(left_out)]
         self.assertGreater(len(commands), 300)
         seen, executed = collections.Counter(), set()
         for section, syntax in commands:

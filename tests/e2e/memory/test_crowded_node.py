@@ -1,0 +1,90 @@
+"""Requests whose cost is multiplied by keys, groups, indexes or feeds, on a nearly full node. Each gets a reply or a refusal, and the node lives."""
+
+import unittest
+
+import redis
+
+from crowded_node import FEEDS, GROUPS, crowded_cluster, fill
+from harness import ClusterTest, in_threads, long_test
+
+REFUSAL = "OOM|memory ceiling|in different groups|reply is too large"
+
+
+def pairs(keys, value):
+    return [word for key in keys for word in (key, value)]
+
+
+def heavy_requests(key):
+    """`key` makes a name of a number. The counts lie on both sides of the limits."""
+    for count in 20_000, 90_000, 400_000:
+        keys = [key(i) for i in range(count)]
+        yield "MGET", *keys
+        yield "MSET", *pairs(keys, 1)
+        yield "SUNION", *keys
+        yield "DEL", *keys
+        yield "MSETNX", *pairs(keys, 1)
+        yield "UNLINK", *keys
+        yield "EVAL", "for i = 1, ARGV[1] do redis.call('incr', KEYS[i % 2 + 1]) end", 2, key(0), key(1), count
+    keys = [key(i) for i in range(660)]
+    for _ in range(3):
+        yield "MSET", *pairs(keys, "v" * 15_000)
+    yield "MGET", *keys * 12
+    yield "DEL", *keys
+    text = " ".join(f"word{i}" for i in range(1000))
+    yield "JSON.MSET", *[word for name in keys for word in (name, "$", f'{{"field": "{text}"}}')]
+    yield "DEL", *keys
+    yield "EVAL", "for _, key in ipairs(KEYS) do redis.call('hset', key, 'field', ARGV[1]) end", len(keys), *keys, text
+    yield "DEL", *keys
+
+
+@long_test
+class CrowdedNode(ClusterTest):
+    def survives(self, node, *words):
+        try:
+            return node.client(decode_responses=False).execute_command(*words)
+        except redis.ResponseError as error:
+            self.assertRegex(str(error), REFUSAL, [words[0], len(words)])
+        except redis.ConnectionError:
+            self.fail(f"{words[0]} with {len(words)} words: {node.log_text()[-300:]}")
+
+    def survives_a_restart(self, cluster):
+        cluster[1].kill()
+        cluster[1].start()
+        cluster.wait_ready([cluster[1]])
+        cluster.wait_settled()
+        for number in range(FEEDS):
+            self.assertTrue(cluster[1].client().execute_command("FEED", "INFO", f"feed{number}"))
+
+    def test_heavy_requests(self):
+        cluster = crowded_cluster(self)
+        fill(cluster[1].client(db=3), 0.65)  # the feeds take another quarter
+        for words in heavy_requests(str):
+            self.survives(cluster[1], *words)
+        self.survives(cluster[1], "EVAL", "for i = 1, 400000 do redis.call('get', i) end", 0)
+        in_threads(12, lambda number: self.survives(cluster[1], "MSETNX", *pairs(range(number * 20_000, (number + 1) * 20_000), 1)))
+        self.survives_a_restart(cluster)
+
+    def test_heavy_requests_while_a_group_is_down(self):
+        cluster = crowded_cluster(self, nodes=3)
+        client = cluster[1].client()
+        fill(cluster[1].client(db=3), 0.65)
+        tags = {}
+        for group in cluster[1].shard_list()["groups"]:
+            ranges = [(int(one.split("-")[0]), int(one.split("-")[-1])) for one in group["slots"].split(",") if group["members"] == [1] and one]
+            tags.update({group["id"]: tag for tag in range(100) if any(a <= redis.crc.key_slot(b"%d" % tag) <= b for a, b in ranges)})
+        tags = list(tags.values())
+        self.assertEqual(len(tags), GROUPS)
+        position = client.execute_command("FEED", "CREATE", "follower", "PREFIX", "")
+        cluster[3].kill()
+        for turn in range(200):
+            client.mset({f"{{{tags[turn % GROUPS]}}}large{i}": f"{turn:15000}" for i in range(40)})
+        for words in heavy_requests(lambda number: f"{{{tags[number % GROUPS]}}}{number}"):
+            self.survives(cluster[1], *words)
+        cluster[3].start()
+        self.survives_a_restart(cluster)
+        with self.assertRaisesRegex(redis.ResponseError, "OVERTAKEN"):
+            cluster[1].client().execute_command("FEED", "READ", "follower", position)
+
+
+if __name__ == "__main__":
+    unittest.main()
