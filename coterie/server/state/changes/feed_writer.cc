@@ -30,12 +30,13 @@ bool is_too_long(const StreamEntries& entries, uint64_t limit_bytes) {
 }
 
 // Whole blocks, which costs nothing, unless the feed is too small for that.
-void trim_feed(StreamEntries& entries, uint64_t limit_bytes) {
+void trim_feed(StreamEntries& entries, uint64_t limit_bytes, const StateData& state) {
   while (is_too_long(entries, limit_bytes)) {
     const bool by_blocks =
         entries.content_bytes() > 8 * feed_block_size.bytes && entries.blocks().size() > 1;
     entries.trim({.length = entries.size() - (by_blocks ? entries.blocks().at(0)->entries : 1),
-                  .below = std::nullopt});
+                  .below = std::nullopt,
+                  .erases_names = state.has(Feature::erased_names)});
   }
 }
 
@@ -52,7 +53,7 @@ void append_to_feed(Stream& stream, uint64_t epoch, StreamFields fields, uint64_
     stream.entries.count_change(*state.stored_values,
                                 stream.entries.unstored_bytes() - unstored_before);
   ++stream.entries_added;
-  trim_feed(stream.entries, limit_bytes);
+  trim_feed(stream.entries, limit_bytes, state);
 }
 
 std::string_view event_of(const ChangeNote& note) {
@@ -70,7 +71,7 @@ void trim_feeds(StateData& state) {
     if (state.shard != nullptr && is_locked(state, KeyPlace(feed.name))) continue;
     Record& own = *state.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state.now_ms);
     const Footprint bytes_before = Keyspace::footprint_of(own);
-    trim_feed(own.value.stream().change().entries, limit_bytes);
+    trim_feed(own.value.stream().change().entries, limit_bytes, state);
     state.keyspace.update_size(feed.db, own, bytes_before);
   }
 }
