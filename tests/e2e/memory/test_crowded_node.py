@@ -3,15 +3,25 @@
 import unittest
 
 import redis
+from redis.crc import key_slot
 
 from crowded_node import FEEDS, GROUPS, crowded_cluster, fill
-from harness import ClusterTest, in_threads, long_test
+from harness import PATIENCE_S, ClusterTest, in_threads, long_test
 
 REFUSAL = "OOM|memory ceiling|in different groups|reply is too large"
 
 
 def pairs(keys, value):
     return [word for key in keys for word in (key, value)]
+
+
+def tags_of_first_node(cluster):
+    """One for each of its groups."""
+    tags = {}
+    for group in cluster[1].shard_list()["groups"]:
+        ranges = [(int(one.split("-")[0]), int(one.split("-")[-1])) for one in group["slots"].split(",") if group["members"] == [1] and one]
+        tags.update({group["id"]: tag for tag in range(100) if any(a <= key_slot(b"%d" % tag) <= b for a, b in ranges)})
+    return list(tags.values())
 
 
 def heavy_requests(key):
@@ -68,12 +78,7 @@ class CrowdedNode(ClusterTest):
         cluster = crowded_cluster(self, nodes=3)
         client = cluster[1].client()
         fill(cluster[1].client(db=3), 0.65)
-        tags = {}
-        for group in cluster[1].shard_list()["groups"]:
-            ranges = [(int(one.split("-")[0]), int(one.split("-")[-1])) for one in group["slots"].split(",") if group["members"] == [1] and one]
-            tags.update({group["id"]: tag for tag in range(100) if any(a <= redis.crc.key_slot(b"%d" % tag) <= b for a, b in ranges)})
-        tags = list(tags.values())
-        self.assertEqual(len(tags), GROUPS)
+        tags = tags_of_first_node(cluster)
         position = client.execute_command("FEED", "CREATE", "follower", "PREFIX", "")
         cluster[3].kill()
         for turn in range(200):
@@ -84,6 +89,19 @@ class CrowdedNode(ClusterTest):
         self.survives_a_restart(cluster)
         with self.assertRaisesRegex(redis.ResponseError, "OVERTAKEN"):
             cluster[1].client().execute_command("FEED", "READ", "follower", position)
+
+    def test_messages_while_a_node_is_stopped(self):
+        cluster = crowded_cluster(self, nodes=3)
+        fill(cluster[1].client(db=3), 0.9)
+        subscriber = cluster[2].client().pubsub()
+        subscriber.psubscribe("*")
+        self.assertTrue(subscriber.get_message(timeout=PATIENCE_S))
+        tags = tags_of_first_node(cluster)
+        cluster[2].pause()
+        for turn in range(1200):
+            self.survives(cluster[1], "PUBLISH", tags[turn % GROUPS], "m" * 200_000)
+        cluster[2].resume()
+        self.survives_a_restart(cluster)
 
 
 if __name__ == "__main__":

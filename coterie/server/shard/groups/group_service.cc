@@ -482,14 +482,26 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
                     ToLink{stream.link, stream.service, *std::move(segment), state().applied()});
 }
 
+// A burst may exceed the group's share, but a node that has stopped would make all groups exceed theirs.
+bool GroupService::keeps_up(Stream& stream, Instant now) const {
+  constexpr Duration crowded_silence_max = seconds(1);
+  if (stream.notice_bytes <= within_share(backlog_bytes_max, state())) {
+    stream.crowded_since.reset();
+    return true;
+  }
+  stream.crowded_since = stream.crowded_since.value_or(now);
+  return stream.notice_bytes <= backlog_bytes_max &&
+         now - std::max(*stream.crowded_since, stream.heard_at) <= crowded_silence_max;
+}
+
 bool GroupService::flush(Instant now) {
   follow_leadership();
   if (!term_) return false;
   bool more = false;
   for (auto at = streams_.begin(); at != streams_.end();) {
     auto& [node, stream] = *at++;
-    const bool keeps_up = stream.notice_bytes <= backlog_bytes_max;
-    if (!keeps_up || now - stream.heard_at > stream_silence_max || !tell_progress(stream)) {
+    if (!keeps_up(stream, now) || now - stream.heard_at > stream_silence_max ||
+        !tell_progress(stream)) {
       end_stream(node);
       continue;
     }

@@ -79,7 +79,8 @@ class GroupService final : public node::RemoteSessions {
     uint64_t event_bytes = 0;
     uint64_t notice_bytes = 0;  // of those
     uint64_t expired_fields = 0;
-    uint64_t expired = 0;  // keys, of which it has not been told yet
+    std::optional<Instant> crowded_since = {};  // they exceed the group's share of memory
+    uint64_t expired = 0;                       // keys, of which it has not been told yet
     uint64_t evicted = 0;
     Instant tell_counts_at = {INT64_MIN};
     Interests interests = {};
@@ -106,6 +107,7 @@ class GroupService final : public node::RemoteSessions {
   void answer_follower_read(node::Ticket ticket, Response reply);
   bool start_read(NodeId from, Stream& stream, RemoteRead&& read);
   std::vector<RemoteRead> withdraw_reads(NodeId from, const std::vector<uint64_t>* numbers);
+  bool keeps_up(Stream& stream, Instant now) const;
   bool regulate_reads(NodeId node, Stream& stream);
   static void add_event(Stream& stream, LinkEvent event);
   bool tell_progress(Stream& stream);
