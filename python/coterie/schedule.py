@@ -132,7 +132,7 @@ class Schedules:
             priority: int | None = None, attempts: int | None = None, job_timeout: Duration | None = None) -> AddedSchedule:
         """Adds or replaces a schedule. Repeating the call only updates the time zone's rules.
 
-        `missed` is for runs that no worker has enqueued within `grace` seconds. The last three arguments are options of the jobs.
+        `missed` is for runs that find no worker, idle or busy, within `grace` seconds. The last three arguments are options of the jobs.
         Raises ValueError for an unknown zone, and a ReplyError with the code INVALID that names the wrong field of an expression.
         """
         return self._client.run(self._logic.add(name, expression, payload, time_zone, missed, grace, priority, attempts, job_timeout))

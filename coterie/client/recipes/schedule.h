@@ -14,7 +14,7 @@
 
 namespace coterie::recipes {
 
-// What happens to runs that no worker has enqueued within their grace time.
+// What happens to runs that find no worker, idle or busy, within their grace time.
 enum class Missed {
   skip,
   once,  // only the latest run is enqueued
