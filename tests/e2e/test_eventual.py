@@ -25,7 +25,7 @@ def eventual(client, *words):
 
 class Eventual(ClusterTest):
     def test_a_site_that_is_cut_off_and_killed_takes_writes_and_applies_them_once(self):
-        cluster = self.cluster(start=False, flags=["--election-timeout", "150ms"])
+        cluster = self.cluster(start=False, flags=["--election-timeout", "150ms", "--drop-safeguards", "encryption"])
         key = cluster.directory / "data.key"
         key.write_bytes(os.urandom(32))
         key.chmod(0o600)

@@ -86,7 +86,7 @@ std::vector<std::string> within_reach() {
   for (const char* name :
        {"removed-node-goes-on", "removal-is-not-recorded", "old-data-take-the-new-seat",
         "old-removal-bars-new-node", "uncommitted-roster-is-believed", "late-member-request",
-        "removal-notice-ignored"})
+        "removal-notice-ignored", "one-claim-takes-the-data", "less-protected-node-is-taken-in"})
     std::erase(names, name);
   // These are found among bare Raft machines: raft_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("asker-"); });
