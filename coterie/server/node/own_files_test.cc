@@ -365,21 +365,24 @@ TEST(LostValues, AReadThatCannotForeseeOneGetsAnError) {
 
 TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
   CheckedCluster cluster(1, with_cold_values);
-  for (int key = 1; key <= 60; ++key)
-    cluster.ask(1, "hset", {std::to_string(key), "body", CheckedCluster::value(key)});
+  // More than FT.CREATE indexes by itself.
+  const char* fill =
+      "for i = 1, 600 do redis.call('hset', i, 'body', '<' .. i .. '>' .. ('v '):rep(800)) end";
+  cluster.ask(1, "eval", {fill, "0"});
   ASSERT_EQ(cluster.save(), "+OK\r\n");
   cluster.damage(".values", "<1>");
   ASSERT_EQ(cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"}), "+OK\r\n");
   for (int run = 0; run < 2; ++run) {
-    cluster.simulation.run_for(milliseconds(100));
+    cluster.simulation.run_for(seconds(1));
     ASSERT_TRUE(cluster.set(1, "other", "1"));
     cluster.restart();
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
   }
+  const auto is_built = [&] { return !state::is_indexing(cluster.replica(1)->state().data()); };
+  EXPECT_FALSE(is_built());
   EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
-  cluster.simulation.run_for(milliseconds(100));
-  EXPECT_THAT(cluster.read("ft.search", {"all", "*", "NOCONTENT"}), HasSubstr(":59\r\n"));
-  EXPECT_FALSE(state::is_indexing(cluster.replica(1)->state().data()));
+  ASSERT_TRUE(cluster.run_until(is_built));
+  EXPECT_THAT(cluster.read("ft.search", {"all", "*", "NOCONTENT"}), HasSubstr(":599\r\n"));
 }
 
 TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
