@@ -52,6 +52,33 @@ class SecuredUpgrade(ClusterTest):
                 self.lead(self.nodes.wait_joined(node))
         self.finish()
 
+    def test_the_first_start_of_this_version_loses_no_safeguard(self):
+        self.nodes = self.cluster(1, start=False)
+        self.nodes.binary, self.nodes.client_options = self.old, {"password": "secret"}
+        password, audit = ["--requirepass", "secret"], ["--audit-log", str(self.nodes.directory / "audit")]
+        node = self.nodes[1].start(*password, *audit)
+        self.nodes.wait_ready()
+        node.terminate()
+        if not os.listxattr(node.data):
+            self.skipTest("the file system has no extended attributes")
+        self.nodes.binary = BINARY
+        for flags, lost in (password, "audit_log"), (audit, "login"), (audit, "login"):
+            self.assertNotEqual(node.start(*flags).wait_exit(), 0)
+            self.assertTrue(node.log_text().endswith(f"--drop-safeguards {lost}\n"), node.log_text())
+
+    def test_users_alone_need_no_flag(self):
+        self.nodes = self.cluster(1, start=False)
+        self.nodes.binary = self.old
+        node = self.nodes.start()[1]
+        node.client().execute_command("ACL", "SETUSER", "default", ">secret")
+        self.nodes.client_options = {"password": "secret"}
+        wait_until(lambda: node.status()["members"][0]["protection"]["login"], "the users to count")
+        node.terminate()
+        self.nodes.binary = BINARY
+        node.start()
+        wait_until(lambda: node.status()["members"][0]["protection"].get("login"), "the users to count again")
+        self.assertEqual(node.terminate(), 0)
+
     def test_a_grown_cluster(self):
         self.start_old(1)
         self.nodes.join()

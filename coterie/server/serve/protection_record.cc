@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "coterie/base/codec.h"
@@ -23,6 +24,8 @@ namespace {
 constexpr std::string_view safeguards_magic = "COTSAFE1";
 constexpr size_t safeguards_body_at = 12;  // behind the magic and the CRC
 constexpr size_t safeguards_file_bytes_max = 4'096;
+
+constexpr const char* safeguards_attribute = "user.coterie.safeguards";
 
 struct StoredProtection {
   uint32_t safeguards = 0;
@@ -42,12 +45,24 @@ uint32_t safeguards_where(const ServeOptions& options, bool wanted) {
   return set;
 }
 
+uint32_t safeguards_of_attribute(const ServeOptions& options) {
+  char bytes[512];
+  const ssize_t size = ::getxattr(options.data.c_str(), safeguards_attribute, bytes, sizeof bytes);
+  return size < 0 ? 0 : parse_safeguards({bytes, static_cast<size_t>(size)}).value_or(0);
+}
+
 // A stand-in without peers follows its configuration, as Redis does.
 bool is_lone_stand_in(const ServeOptions& options) {
   std::error_code error;
   return options.node_parameters.stand_in != StandIn::no && !options.join &&
          options.cluster.size() <= 1 &&
          !std::filesystem::exists(std::filesystem::path(options.data) / node::roster_file, error);
+}
+
+Result<void> check_none_is_lost(const ServeOptions& options, uint32_t had) {
+  const uint32_t lacked = had & safeguards_lacked_by(options);
+  if (lacked == 0 || is_lone_stand_in(options)) return {};
+  return fail(Fault::invalid, lack_text("this node", lacked, "it had at its last start"));
 }
 
 // Keys whose master key is gone are forgotten: the password gives the newest one again.
@@ -104,6 +119,9 @@ uint32_t safeguards_lacked_by(const ServeOptions& options) {
 }
 
 Result<ProtectionRecord> check_protection(const ServeOptions& options) {
+  using enum Safeguard;
+  constexpr uint32_t not_by_flags = bit_of(login) | bit_of(http_login) | bit_of(client_allow_list);
+  COTERIE_CHECK(check_none_is_lost(options, safeguards_of_attribute(options) & ~not_by_flags));
   const std::string path = path_of_record(options);
   const os::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file.is_open() && (errno == ENOENT || errno == ENOTDIR)) return ProtectionRecord();
@@ -118,9 +136,15 @@ Result<ProtectionRecord> check_protection(const ServeOptions& options) {
                             "have them all, you may delete it",
                             path, problem));
   }
-  const uint32_t lacked = record->safeguards & safeguards_lacked_by(options);
-  if (lacked == 0 || is_lone_stand_in(options)) return *record;
-  return fail(Fault::invalid, lack_text("this node", lacked, "it had at its last start"));
+  COTERIE_CHECK(check_none_is_lost(options, record->safeguards));
+  return *record;
+}
+
+Result<void> check_login_of_attribute(const ServeOptions& options, bool has_login) {
+  const uint32_t had = safeguards_of_attribute(options);
+  if (!has_login) COTERIE_CHECK(check_none_is_lost(options, had & bit_of(Safeguard::login)));
+  if (had != 0) ::removexattr(options.data.c_str(), safeguards_attribute);
+  return {};
 }
 
 Result<void> save_protection(const ServeOptions& options, const ProtectionRecord& record) {

@@ -33,6 +33,9 @@ uint32_t safeguards_lacked_by(const ServeOptions& options);
 // The record in `options.data`, which is empty if there is none. Fault::invalid: the options lack one
 // of its safeguards, or it cannot be read. The message says what to do.
 Result<ProtectionRecord> check_protection(const ServeOptions& options);
+// Version 0.5 has listed a node's safeguards in an extended attribute, and has counted users as a login.
+// So that one is checked only when the users are known. Then the attribute is removed.
+Result<void> check_login_of_attribute(const ServeOptions& options, bool has_login);
 // Waits for the disk. The peer keys are encrypted if the node's data are.
 Result<void> save_protection(const ServeOptions& options, const ProtectionRecord& record);
 

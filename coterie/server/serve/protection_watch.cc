@@ -52,7 +52,12 @@ void ProtectionWatch::look() {
     if (member.connected && !member.silent) reachable.push_back(member.node);
   }
   board_.keep_only(reachable);
-  const bool own_is_new = board_.set_own(own_protection());
+  const Protection own = own_protection();
+  const bool own_is_new = board_.set_own(own);
+  if (own_is_new && own.contains(Safeguard::login)) {
+    if (const auto kept = check_login_of_attribute(options_, own.at(Safeguard::login)); !kept)
+      return world_.stop(kept.error().message);
+  }
   const bool peers_are_new = std::exchange(reachable_, reachable) != reachable;
   // A change of the users reaches the nodes one after the other, so a gap must be seen twice.
   const ProtectionGaps gaps = protection_gaps(board_.all());
