@@ -58,7 +58,8 @@ TEST_F(SubscriptionReporting, APipelineOfSubscriptionsIsOneWrite) {
 }
 
 TEST_F(SubscriptionReporting, AClientsOwnPublishCountsWhatItHasSubscribedToBefore) {
-  EXPECT_THAT(run(subscriber, "HELLO 3\r\nPSUBSCRIBE *\r\nPUBLISH a m"), EndsWith("m\r\n:1\r\n"));
+  EXPECT_THAT(run(subscriber, "HELLO 3\r\nPSUBSCRIBE *\r\nPUBLISH a m"),
+              EndsWith(":1\r\n>4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$1\r\na\r\n$1\r\nm\r\n"));
 }
 
 TEST_F(SubscriptionReporting, ManyNamesTakeSeveralWritesAndGoWithTheirClient) {

@@ -99,7 +99,10 @@ void Logins::end_of_applying() {
   if (starting_ && caught_up && !configured_.is_awaited()) starting_ = false;
   known_users_.confirmed_round =
       !starting_ && context_.nodes() == 1 ? UINT64_MAX : freshness.applied_round;
-  if (caught_up && !std::exchange(caught_up_, true)) context_.want_turn();
+  if (!caught_up || std::exchange(caught_up_, true)) return;
+  const Settings& settings = context_.settings();
+  if (has_users() || !settings.acl_file.path.empty() || !settings.reset_default_user.empty())
+    context_.want_turn();
 }
 
 void Logins::turn() {
