@@ -72,7 +72,7 @@ class SecuredUpgrade(ClusterTest):
         node = self.nodes.start()[1]
         node.client().execute_command("ACL", "SETUSER", "default", ">secret")
         self.nodes.client_options = {"password": "secret"}
-        wait_until(lambda: node.status()["members"][0]["protection"]["login"], "the users to count")
+        wait_until(lambda: node.status()["members"][0]["protection"].get("login"), "the users to count")
         node.terminate()
         self.nodes.binary = BINARY
         node.start()

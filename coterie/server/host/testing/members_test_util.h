@@ -8,7 +8,6 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/host/testing/restore_test_util.h"
 #include "coterie/server/node/messages/roster.h"
 
@@ -133,15 +132,15 @@ inline ::testing::AssertionResult a_less_protected_node_gets_no_data(uint64_t se
     cluster.simulation.start(NodeId(id));
     EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); })) << "beside node 3 without it";
   }
-  cluster.options.safeguards = {};
-  cluster.options.replica.feature_level = first_level_of(Feature::cluster_safeguards) - 1;
-  restore(cluster, 3, {});
-  cluster.simulation.run_for(seconds(10));
-  if (cluster.replica(3) != nullptr || !cluster.simulation.running(NodeId(3)))
-    return verdict(false, "a node that says nothing of its safeguards is taken in");
-  cluster.options.replica.feature_level = feature_level_known;
+  // At first only the members can know.
+  const ReplicaId former = cluster.replica(3)->raft().replica();
+  for (const uint64_t id : {1u, 2u}) cluster.simulation.block(NodeId(id), NodeId(3));
   cluster.options.safeguards = {.lacks = 1};
   restore(cluster, 3, {});
+  cluster.simulation.run_for(seconds(10));
+  if (cluster.replica(1)->raft().membership().find(former) == nullptr)
+    return verdict(false, "the members have given it the place of the old replica");
+  cluster.simulation.heal();
   cluster.simulation.run_for(seconds(10));
   if (cluster.simulation.running(NodeId(3))) return verdict(false, "it runs without the safeguard");
   cluster.options.safeguards = {};  // it was told to drop it

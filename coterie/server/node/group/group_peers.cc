@@ -150,15 +150,12 @@ bool Group::safeguards_fit(Peer& peer, const Hello& hello) {
     io_.stop("this node is less protected than " + name(hello.node));
     return false;
   }
-  const bool is_too_old = has(Feature::cluster_safeguards) &&
-                          !level_has(hello.feature_level, Feature::cluster_safeguards);
-  if (hello.belongs_to() || (own.has & (is_too_old ? UINT32_MAX : hello.lacked_safeguards)) == 0)
-    return true;
+  if (hello.belongs_to() || (own.has & hello.lacked_safeguards) == 0) return true;
   peer.heard = false;
   if (!std::exchange(peer.warned, true)) {
-    io_.log(world::LogLevel::error, name(hello.node) + " is new, and gets no data: " +
-                                        (is_too_old ? "it needs this version"
-                                                    : "it lacks safeguards, which its log names"));
+    io_.log(
+        world::LogLevel::error,
+        name(hello.node) + " is new, and gets no data: it lacks safeguards, which its log names");
   }
   return false;
 }
