@@ -11,6 +11,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/sharding/shard_map.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::standby {
 
@@ -159,9 +160,9 @@ Result<void> Follower::round() {
     goal.revision = std::max(goal.revision, state.revision());
   Result<void> sent = send_differences(goal);
   if (!sent) differences_.reset();
-  // A sharded standby also limits the keys of a step, by the memory of its nodes.
+  // A sharded standby also limits a step, by the memory of its nodes.
   if (!sent && options_.step_bytes_max > step_bytes_least &&
-      sent.error().message.find("keys or writes in such a request") != std::string::npos) {
+      sent.error().message.find(state::too_large_across_groups) != std::string::npos) {
     options_.step_bytes_max /= 4;
     sent = fail(Fault::timed_out, "the standby needs smaller steps");
   }

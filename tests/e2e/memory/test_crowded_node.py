@@ -8,7 +8,7 @@ from redis.crc import key_slot
 from crowded_node import FEEDS, GROUPS, crowded_cluster, fill
 from harness import PATIENCE_S, ClusterTest, in_threads, long_test
 
-REFUSAL = "OOM|memory ceiling|in different groups|reply is too large"
+REFUSAL = "OOM|memory ceiling|no such key|in different groups|reply is too large"
 
 
 def pairs(keys, value):
@@ -26,19 +26,26 @@ def tags_of_first_node(cluster):
 
 def heavy_requests(key):
     """`key` makes a name of a number. The counts lie on both sides of the limits."""
-    for count in 20_000, 90_000, 400_000:
+    for count in 20_000, 400_000:
         keys = [key(i) for i in range(count)]
         yield "MGET", *keys
         yield "MSET", *pairs(keys, 1)
-        yield "SUNION", *keys
         yield "DEL", *keys
+        yield "SUNION", *keys
         yield "MSETNX", *pairs(keys, 1)
         yield "UNLINK", *keys
         yield "EVAL", "for i = 1, ARGV[1] do redis.call('incr', KEYS[i % 2 + 1]) end", 2, key(0), key(1), count
+        yield "DEL", key(0), key(1)
+    yield "MGET", *map(key, range(90_000))
+    yield "DEL", *map(key, range(90_000))
     keys = [key(i) for i in range(660)]
-    for _ in range(3):
-        yield "MSET", *pairs(keys, "v" * 15_000)
+    for size in 15_000, 6_000, 6_000, 9_000, 15_000:
+        yield "MSET", *pairs(keys, "v" * size)
     yield "MGET", *keys * 12
+    yield "DEL", *keys
+    yield "SETRANGE", key(0), 25_000_000, "x"
+    yield "COPY", key(0), key(1)
+    yield "RENAME", key(0), key(2)
     yield "DEL", *keys
     text = " ".join(f"word{i}" for i in range(1000))
     yield "JSON.MSET", *[word for name in keys for word in (name, "$", f'{{"field": "{text}"}}')]

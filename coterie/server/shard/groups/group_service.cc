@@ -489,6 +489,7 @@ bool GroupService::keeps_up(Stream& stream, Instant now) const {
     stream.crowded_since.reset();
     return true;
   }
+  if (group_.pressure() != node::MemoryPressure::none && !stream.end.has_room()) return false;
   stream.crowded_since = stream.crowded_since.value_or(now);
   return stream.notice_bytes <= backlog_bytes_max &&
          now - std::max(*stream.crowded_since, stream.heard_at) <= crowded_silence_max;

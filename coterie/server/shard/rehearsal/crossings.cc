@@ -78,7 +78,7 @@ std::optional<state::Crossed> cross_at(Pass& pass, GroupId group, const Call& ca
   constexpr uint64_t work_of_a_byte = 4;  // also bounds what a pass lends while it guesses
   if (pass.steps_to_guess() == uint64_t{0}) return std::nullopt;
   pass.meter().add(crossing.lent.size() * work_of_a_byte);
-  crossing.bytes_max = fetched_bytes_max(pass.scratch());
+  crossing.bytes_max = fetched_bytes_max(pass.scratch(), pass.known().budget);
   const state::CommandStep step = pass.step_of(call, pass.scratch().revision);
   uint64_t salt = hash_of(crossing.lent.view(), salt_of(step));
   for (const std::string& key : crossing.borrowed) salt = hash_of(key, salt);

@@ -257,7 +257,7 @@ void Pass::stop_as_outgrown() {
 std::optional<Rehearsed> Pass::shortfall() const {
   if (meter_.is_guessing() && !(ledger_ && ledger_->has_stopped_pass())) return missing();
   if (has_too_many_steps()) return Rehearsed{.outgrown = true, .has_too_many = true};
-  if (missing_.outgrown || log_.bytes() > step_bytes_max) return Rehearsed{.outgrown = true};
+  if (missing_.outgrown || has_too_large_steps()) return Rehearsed{.outgrown = true};
   if (auto need = ledger_ ? ledger_->need() : std::nullopt)
     return Rehearsed{.budget = std::move(need)};
   COTERIE_ASSERT(missing_.is_complete());

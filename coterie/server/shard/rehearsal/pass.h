@@ -85,6 +85,9 @@ class Pass {
 
   void stop() { stopped_ = true; }  // the rest of the pass executes nothing
   void stop_as_outgrown();
+  bool has_too_large_steps() const {
+    return log_.bytes() > sent_bytes_max(scratch_, known_.budget);
+  }
   bool has_too_many_steps() const { return log_.size() > keys_max_; }
   bool is_stopped() const { return stopped_; }
   std::optional<uint64_t> steps_to_guess() const { return stopped_ ? 0 : meter_.work_left(); }

@@ -19,6 +19,16 @@
 
 namespace coterie::shard {
 
+namespace {
+
+uint64_t free_bytes_of_fullest_node(const KnownBudget& budget) {
+  const state::BudgetOffer& limits = budget.limits;
+  return limits.node_limit == 0 ? INT64_MAX
+                                : state::bytes_above(limits.node_limit, limits.node_used);
+}
+
+}  // namespace
+
 Rehearsed rehearse(const state::StateData& control, const Knowledge& knowledge,
                    std::span<const Payload> requests, const Reporting& reporting) {
   return Rehearser(control, knowledge, reporting).run(requests);
@@ -26,6 +36,16 @@ Rehearsed rehearse(const state::StateData& control, const Knowledge& knowledge,
 
 uint64_t fetched_bytes_max(const state::StateData& control) {
   return std::clamp<uint64_t>(state::working_bytes(control), 32u << 20, reply_bytes_max / 2);
+}
+
+uint64_t sent_bytes_max(const state::StateData& control, const KnownBudget& budget) {
+  const uint64_t always = std::max<uint64_t>(state::working_bytes(control) / 3, 4u << 20);
+  return std::min(always + free_bytes_of_fullest_node(budget) / 8, step_bytes_max);
+}
+
+uint64_t fetched_bytes_max(const state::StateData& control, const KnownBudget& budget) {
+  const uint64_t always = std::max<uint64_t>(state::working_bytes(control), 4u << 20);
+  return std::min(always + free_bytes_of_fullest_node(budget) / 4, fetched_bytes_max(control));
 }
 
 uint32_t small_key_bytes(const state::StateData& control, size_t keys) {
@@ -99,7 +119,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
 
 void Rehearser::execute(state::Execution& x) {
   using state::Reach;
-  if (pass_.log().bytes() > step_bytes_max || pass_.has_too_many_steps()) pass_.stop();
+  if (pass_.has_too_large_steps() || pass_.has_too_many_steps()) pass_.stop();
   if (pass_.is_stopped()) return x.reply().error("ERR the rehearsal was stopped");
   const state::Reach reach = x.command().reach;
   if (reach == Reach::script) {

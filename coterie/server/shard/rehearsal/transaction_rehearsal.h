@@ -26,6 +26,9 @@ namespace coterie::shard {
 inline constexpr uint64_t step_bytes_max = 44u << 20;
 // Of the values that a transaction brings together: the working memory of a request, but 32 MiB at least.
 uint64_t fetched_bytes_max(const state::StateData& control);
+// Both are in memory many times on their way, so a transaction gets less when one of its nodes is nearly full.
+uint64_t sent_bytes_max(const state::StateData& control, const KnownBudget& budget);
+uint64_t fetched_bytes_max(const state::StateData& control, const KnownBudget& budget);
 // Keys up to this size are fetched when they are first used. It is lower if so many are asked for at once.
 uint32_t small_key_bytes(const state::StateData& control, size_t keys);
 

@@ -179,7 +179,8 @@ WriteStep LockedWork::rehearse(OwnerQueries& queries) {
         rehearsed = rehearsal_->guess();
     }
     if (rehearsed.has_too_many) return {too_many_keys(routing_)};
-    if (rehearsed.outgrown) return {too_large_outcome("sent", step_bytes_max)};
+    if (rehearsed.outgrown)
+      return {too_large_outcome("sent", sent_bytes_max(routing_.control(), known_.budget))};
     if (rehearsed.budget) return {write_step::RaiseBudget{*rehearsed.budget}};
     if (locks_.lacks_locks_for(rehearsed)) return locks_.widen(rehearsed);
     if (!rehearsed.is_complete()) return {write_step::AskOwners{std::move(rehearsed)}};
@@ -203,7 +204,8 @@ void LockedWork::announce_long_script() {
 WriteStep LockedWork::after_trouble(const OwnerQueries::Trouble& trouble) const {
   using enum OwnerQueries::Trouble::Kind;
   if (trouble.kind == too_large)
-    return {too_large_outcome("fetched", fetched_bytes_max(routing_.control())), trouble.group};
+    return {too_large_outcome("fetched", fetched_bytes_max(routing_.control(), known_.budget)),
+            trouble.group};
   if (trouble.kind == refused)
     return {Run::Outcome::one_by_one(trouble.failure, trouble.error), trouble.group};
   if (trouble.kind == locks_lost)

@@ -27,7 +27,7 @@ GroupId OwnerQueries::owner_of(const std::string& key) const {
 }
 
 uint64_t OwnerQueries::bytes_left() const {
-  const uint64_t bytes_max = fetched_bytes_max(routing_.control());
+  const uint64_t bytes_max = fetched_bytes_max(routing_.control(), known_.budget);
   return bytes_max - std::min(bytes_max, known_.fetched_bytes);
 }
 

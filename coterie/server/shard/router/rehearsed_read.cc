@@ -9,6 +9,7 @@
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/scope.h"
 
 namespace coterie::shard {
@@ -195,7 +196,8 @@ ReadStep RehearsedRead::continue_rehearsal() {
   wanted_.keys.insert(missing_.keys.begin(), missing_.keys.end());
   wanted_.whole_keys.insert(missing_.whole_keys.begin(), missing_.whole_keys.end());
   wanted_.questions.insert(missing_.questions.begin(), missing_.questions.end());
-  if (known_.bytes_of(wanted_.whole_keys) > 2 * fetched_bytes_max(routing_.control()))
+  // Only a transaction learns whether the nodes have room for more.
+  if (known_.bytes_of(wanted_.whole_keys) > 2 * state::working_bytes(routing_.control()))
     return Outcome::with_locks();
   if (guesses || rehearsed.needs_all) return take_snapshot();
   if (++explorations_ > explorations_max) return Outcome::with_locks();

@@ -233,6 +233,15 @@ TEST_F(SharedLimits, TheKeysOfARequestAcrossGroupsAreBounded) {
   }
 }
 
+TEST_F(SharedLimits, ATransactionSendsLessWhenItsNodesAreNearlyFull) {
+  set_ceiling(32'000'000);
+  const std::string value(3'000'000, 'x');
+  EXPECT_EQ(run({"mset", "a", value, "b", value}), "+OK\r\n");
+  for (int i = 0; i < 7; ++i) ASSERT_EQ(run({"set", key(i), value}), "+OK\r\n");
+  cluster_.pass(seconds(2));
+  EXPECT_THAT(run({"mset", "a", value, "b", value}), HasSubstr("4 MiB would be sent"));
+}
+
 TEST_F(SharedLimits, TheRepliesOfAllGroupsShareOneLimit) {
   set_ceiling(16'000'000);  // a reply may take 4 MB
   const std::string value(900'000, 'x');
