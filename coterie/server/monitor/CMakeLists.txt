@@ -8,3 +8,4 @@ add_custom_command(OUTPUT ${embedded} DEPENDS ${page_files} page_files.cmake pag
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} -P ${CMAKE_CURRENT_SOURCE_DIR}/page_files.cmake)
 target_sources(coterie_monitor PRIVATE ${embedded})
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+coterie_optimize_if_hot(${embedded} cold)  # it has only data
