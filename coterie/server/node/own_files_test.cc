@@ -372,14 +372,14 @@ TEST(LostValues, AnIndexWaitsForTheirDeletionAndHoldsNothingUp) {
   ASSERT_EQ(cluster.save(), "+OK\r\n");
   cluster.damage(".values", "<1>");
   ASSERT_EQ(cluster.ask(1, "ft.create", {"all", "SCHEMA", "body", "TEXT"}), "+OK\r\n");
+  const auto is_built = [&] { return !state::is_indexing(cluster.replica(1)->state().data()); };
   for (int run = 0; run < 2; ++run) {
     cluster.simulation.run_for(seconds(1));
     ASSERT_TRUE(cluster.set(1, "other", "1"));
+    EXPECT_FALSE(is_built());
     cluster.restart();
     ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
   }
-  const auto is_built = [&] { return !state::is_indexing(cluster.replica(1)->state().data()); };
-  EXPECT_FALSE(is_built());
   EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
   ASSERT_TRUE(cluster.run_until(is_built));
   EXPECT_THAT(cluster.read("ft.search", {"all", "*", "NOCONTENT"}), HasSubstr(":599\r\n"));
