@@ -35,7 +35,7 @@ bool is_file_of_node(const std::filesystem::path& path) {
       name.starts_with('g') && digits_end > 1 && digits_end != name.npos && name[digits_end] == '-';
   return is_of_group || store::is_log_file(name) || name == node::history_file ||
          name == node::roster_file || name == node::shard_map_file || name == safeguards_file ||
-         extension == ".values" || extension == ".eventual" || extension == ".journal" ||
+         extension == ".values" || extension == ".eventual" || name.starts_with("shared.journal") ||
          path.stem() == "eventual";
 }
 
