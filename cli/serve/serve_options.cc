@@ -126,6 +126,18 @@ ServeSettings without_slips(ServeSettings settings) {
   return settings;
 }
 
+Result<void> parse_accepted_risks(const ServeSettings& settings, server::ServeOptions& options) {
+  COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
+                                     {{"true", true}, {"false", false}}));
+  static_cast<void>(insecure);
+  COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
+  options.dropped_safeguards = dropped;
+  COTERIE_TRY(accepts_loss, one_of<bool>("--eventual-accept-loss", settings.eventual_accept_loss,
+                                         {{"true", true}, {"false", false}}));
+  options.accepts_damaged_backlog = accepts_loss;
+  return {};
+}
+
 // What can be reached from other machines without a password must have been allowed to.
 Result<void> check_exposure(const ServeSettings& settings, const server::ServeOptions& options) {
   if (settings.insecure_network == "true") return {};
@@ -408,14 +420,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
               one_of<server::DebugAccess>("--enable-debug-command", settings.enable_debug_command,
                                           {{"no", no}, {"local", local}, {"yes", yes}}));
   options.debug_access = debug;
-  COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
-                                     {{"true", true}, {"false", false}}));
-  static_cast<void>(insecure);
-  COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
-  options.dropped_safeguards = dropped;
-  COTERIE_TRY(accepts_loss, one_of<bool>("--eventual-accept-loss", settings.eventual_accept_loss,
-                                         {{"true", true}, {"false", false}}));
-  options.accepts_damaged_backlog = accepts_loss;
+  COTERIE_CHECK(parse_accepted_risks(settings, options));
   COTERIE_CHECK(parse_tls(settings, options));
   COTERIE_CHECK(parse_peer_tls(settings, options));
   COTERIE_CHECK(parse_join(settings, options));

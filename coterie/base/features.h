@@ -154,12 +154,11 @@ enum class Feature : uint16_t {
   charged_work = 19,      // so does other work behind a command
   exact_search = 19,      // corrections to queries, folding, sorting and scores
   bounded_outboxes = 19,
-  bounded_locks = 19,
   exact_watches = 19,  // EXEC is null only if somebody wrote a watched key
   cluster_safeguards = 19,
   configured_logins = 19,
   guarded_imports = 19,
-  revoking_restores = 19,
+  detailed_feeds = 19,  // entries show the deadlines of fields, and say what they omit of a stream
   automatic_time_resets = 19,
   cluster_pauses = 19,
   once_commands = 19,  // ONCE remembers which command had a number

@@ -3,38 +3,37 @@
 
 #include <utility>
 
+#include "coterie/base/assert.h"
+
 namespace coterie {
 
 #if __cpp_exceptions
 
 namespace {
 struct TrapHasSprung {};
-thread_local bool is_trap_set = false;
 }  // namespace
 
 bool LossTrap::run(void (*call)(const void*), const void* work) {
-  const bool was_set = std::exchange(is_trap_set, true);
+  const bool was_set = std::exchange(is_set_, true);
   bool is_complete = true;
   try {
     call(work);
   } catch (const TrapHasSprung&) {
     is_complete = false;
   }
-  is_trap_set = was_set;
+  is_set_ = was_set;
   return is_complete;
 }
 
-bool LossTrap::is_set() { return is_trap_set; }
-
-void LossTrap::spring() {
-  if (is_trap_set) throw TrapHasSprung();
+void LossTrap::spring() const {
+  COTERIE_ASSERT(is_set_);
+  throw TrapHasSprung();
 }
 
-#else  // the labs in the browser
+#else  // the labs in the browser, where it is never set
 
 bool LossTrap::run(void (*call)(const void*), const void* work) { return call(work), true; }
-bool LossTrap::is_set() { return false; }
-void LossTrap::spring() {}
+void LossTrap::spring() const { COTERIE_ASSERT(is_set_); }
 
 #endif
 

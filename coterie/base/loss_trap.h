@@ -10,18 +10,20 @@ namespace coterie {
 
 class LossTrap {
  public:
-  // False: the work has met a value that cannot be read. Of several traps, the innermost one springs.
-  // REQUIRES: no Lua function runs between this trap and the value
+  // False: spring() has broken the work off. Of nested calls, the innermost one ends.
+  // REQUIRES: no Lua function runs between this call and spring()
   template <class Work>
-  static bool completes(const Work& work) {
+  bool completes(const Work& work) {
     return run([](const void* given) { (*static_cast<const Work*>(given))(); }, &work);
   }
 
-  static bool is_set();
-  static void spring();  // within a trap, it does not return
+  bool is_set() const { return is_set_; }  // within completes()
+  void spring() const;                     // it does not return. REQUIRES: is_set()
 
  private:
-  static bool run(void (*call)(const void*), const void* work);
+  bool run(void (*call)(const void*), const void* work);
+
+  bool is_set_ = false;
 };
 
 }  // namespace coterie

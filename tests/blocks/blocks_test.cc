@@ -146,7 +146,7 @@ TEST_P(LostBlocks, HarmNothingAtAnyPlaceInARequest) {
                                  EntryKind::commands, feature_level_known);
     const bool may_read = may_use_cold_values(cold_.log.state.data(), entry) || GetParam().has_feed;
     LogDriver::Words stops{"#1902"};
-    for (const uint64_t step : cold_.log.state.calls_meeting_lost_values(entry))
+    for (const uint64_t step : cold_.log.state.steps_meeting_lost_values(entry))
       stops.push_back(std::to_string(step));
     ASSERT_TRUE(may_read || cold_.storage.blocking_reads == 0) << i << " " << words[0];
     cold_.storage.failing_read = 0;

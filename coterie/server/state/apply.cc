@@ -58,11 +58,11 @@ class Application {
         may_build_indexes_(may_build_indexes(state, entry)),
         executor_(state, effects) {}
 
-  ScriptCalls& script_calls() { return executor_.script_calls(); }
+  EntrySteps& entry_steps() { return executor_.entry_steps(); }
   uint64_t step() const { return step_; }  // that is running, apart from the calls of scripts
 
   void run(const Entry& entry, std::vector<uint64_t> stopped_steps) {
-    script_calls().stop_at(std::move(stopped_steps));
+    entry_steps().stop_at(std::move(stopped_steps));
     time_moved();
     reclaim_some();
     if (entry.kind != EntryKind::commands) return;
@@ -78,8 +78,8 @@ class Application {
   // False: the entry stops it (lost_values.h).
   bool begin_step() {
     if (!counts_steps_) return true;
-    step_ = script_calls().count() + 1;
-    return !script_calls().stops_next();
+    step_ = entry_steps().count() + 1;
+    return !entry_steps().stops_next();
   }
 
   void time_moved() {
@@ -103,9 +103,9 @@ class Application {
     if (state_.fences.size() > 0)
       state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     if (state_.quotas != nullptr && is_counting(state_.keyspace)) state_.keyspace.count_for_meter();
-    step_ = ScriptCalls::indexing_step;
+    step_ = EntrySteps::indexing_step;
     if (builds_indexes && is_indexing(state_)) continue_indexing(state_, build_rules(state_));
-    step_ = ScriptCalls::expiry_step;
+    step_ = EntrySteps::expiry_step;
     if (expires_ && state_.feeds != nullptr) trim_feeds(state_);
     executor_.serve_waiters();
   }
@@ -117,7 +117,7 @@ class Application {
     if (!expires_ || !state_.has(Feature::faster_expiry) ||
         most <= Limits::expired_removed_per_entry_max)
       return;
-    step_ = ScriptCalls::expiry_step;
+    step_ = EntrySteps::expiry_step;
     if (state_.activity != nullptr) state_.activity->origin = {};
     remove_expired(most, most);
     executor_.serve_waiters();
@@ -414,7 +414,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
   const size_t published_before = out.published.size();
   Application(*this, *impl_, out, before_request, entry)
-      .run(entry, ScriptCalls::listed_in(*impl_, entry));
+      .run(entry, EntrySteps::listed_in(*impl_, entry));
   if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
@@ -422,17 +422,18 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
 }
 
 // A step that is broken off leaves the copy in disorder, so each try begins anew.
-std::vector<uint64_t> State::calls_meeting_lost_values(const Entry& entry) const {
+std::vector<uint64_t> State::steps_meeting_lost_values(const Entry& entry) const {
   std::vector<uint64_t> stopped;
-  if (is_indexing_held_up(*impl_)) stopped.push_back(ScriptCalls::indexing_step);
+  if (is_indexing_held_up(*impl_)) stopped.push_back(EntrySteps::indexing_step);
   while (true) {
     StateData copy = unobserved_copy(*impl_);
     advance_to(copy, entry);
     ApplyEffects effects;
     const BeforeRequest nothing;
     Application application(*this, copy, effects, nothing, entry);
-    const bool is_complete = LossTrap::completes([&] { application.run(entry, stopped); });
-    uint64_t step = application.script_calls().first_broken_off();
+    const bool is_complete =
+        completes_without_loss(impl_->stored_values, [&] { application.run(entry, stopped); });
+    uint64_t step = application.entry_steps().first_broken_off();
     if (step == 0 && !is_complete && copy.has(Feature::lone_lost_values)) step = application.step();
     if (step == 0 || std::ranges::binary_search(stopped, step)) return stopped;
     // Without this step, the later ones may have other numbers.

@@ -105,7 +105,7 @@ class Executor {
   bool is_importing() const { return in_import_; }
   FeedWriter& feeds() { return feeds_; }
   RewriteBudget& rewrites() { return rewrites_; }
-  ScriptCalls& script_calls() { return script_calls_; }
+  EntrySteps& entry_steps() { return entry_steps_; }
 
  private:
   void fill_context(Execution::Context& context, const CommandDefinition& command);
@@ -183,7 +183,7 @@ class Executor {
   uint64_t chances_ = 0;  // given out
   ScriptBudget script_budget_;
   ScriptTerms script_terms_;
-  ScriptCalls script_calls_;
+  EntrySteps entry_steps_;
   bool in_transaction_ = false;  // a command of EXEC is being executed
   bool in_import_ = false;       // likewise a command of an import
   bool in_eventual_ = false;     // likewise a write of EVENTUAL

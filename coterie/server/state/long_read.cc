@@ -30,7 +30,8 @@ bool is_long_read(const State& state, const CommandDefinition& command, uint8_t 
   LargeReplyUse use;
   use.only_cost = true;
   ReplyBuilder errors(0);
-  LossTrap::completes([&] { run_read(state.data(), 0, command, db, args, errors, &use); });
+  completes_without_loss(state.data().stored_values,
+                         [&] { run_read(state.data(), 0, command, db, args, errors, &use); });
   return use.cost.elements > elements_of_a_turn_max || use.cost.bytes > bytes_of_a_turn_max;
 }
 
@@ -44,7 +45,7 @@ struct LongRead::Impl {
   std::optional<ReplyBuilder> reply{std::in_place};  // never none
   bool reserved = false;                             // it has room for the whole
   bool all_written = false;                          // but for deferred strings
-  bool may_defer = true;  // strings of stored values may be gone in the next turn
+  std::shared_ptr<StoredValues> stored_values;       // null: there are none
   LargeReplyUse large;
   Observer* observer = nullptr;
   RequestOrigin origin;
@@ -55,7 +56,8 @@ struct LongRead::Impl {
 // in one turn. With long strings the first element would already be too much.
 void LongRead::Impl::reserve_if_large() {
   const LargeReply::Cost& cost = large.cost;
-  const bool defers = may_defer && large.reply->keeps_long_strings();
+  // Strings of stored values may be gone in the next turn.
+  const bool defers = stored_values == nullptr && large.reply->keeps_long_strings();
   const bool is_large = reply->size() > slice_bytes / 2 || (defers && cost.bytes > slice_bytes);
   if (!is_large || cost.bytes == 0 || reply->too_large() || std::exchange(reserved, true)) return;
   const Reply written = reply->take();
@@ -87,7 +89,7 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
                    std::span<const std::string_view> args, uint64_t chance, uint32_t user,
                    LongScripts* long_scripts)
     : impl_(std::make_unique<Impl>()) {
-  impl_->may_defer = state.data().stored_values == nullptr;
+  impl_->stored_values = state.data().stored_values;
   impl_->words.assign(args.begin(), args.end());
   impl_->args.assign(impl_->words.begin(), impl_->words.end());
   if (Observer* observer = state.observer(); observer != nullptr && observer->interested()) {
@@ -101,7 +103,7 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
              user);
     if (impl_->large.reply != nullptr) impl_->large.cost = impl_->large.reply->cost();
   };
-  if (!LossTrap::completes(begin)) impl_->give_up();
+  if (!completes_without_loss(impl_->stored_values, begin)) impl_->give_up();
   if (!impl_->call) return;
   // An observer that sees only the first slice gets an estimate of the whole.
   impl_->call->traffic_bytes =
@@ -130,7 +132,8 @@ std::optional<Reply> LongRead::advance(size_t elements) {
     observer->resume(*impl_->call);
   }
   bool complete = true;
-  if (large != nullptr && !LossTrap::completes([&] { complete = impl_->write_slice(elements); }))
+  if (large != nullptr && !completes_without_loss(impl_->stored_values,
+                                                  [&] { complete = impl_->write_slice(elements); }))
     impl_->give_up();
   if (observer != nullptr) {
     complete ? observer->end(*impl_->call, impl_->reply->view()) : observer->suspend(*impl_->call);

@@ -24,8 +24,8 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::lost_values),
      .family = Family::internal,
-     .summary = "Stops and undoes the scripts of this entry that make these calls.",
-     .arguments = "[call ...]"},
+     .summary = "Leaves out these steps of its entry, and undoes the scripts that call them.",
+     .arguments = "[step ...]"},
     {.number = expire_hashes_number,
      .name = "expire-hashes",
      .arity = -1,
@@ -112,7 +112,7 @@ bool uses_values_in_any_entry(const StateData& state) {
   return state.feeds != nullptr || is_indexing(state);
 }
 
-std::vector<uint64_t> ScriptCalls::listed_in(const StateData& state, const Entry& entry) {
+std::vector<uint64_t> EntrySteps::listed_in(const StateData& state, const Entry& entry) {
   std::vector<uint64_t> steps;
   if (entry.kind != EntryKind::commands || !state.has(Feature::lost_values)) return steps;
   const auto list = find_leader_command(entry.body().view(), stop_calls_number);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -13,10 +14,10 @@
 #include <vector>
 
 #include "coterie/base/entry.h"
-#include "coterie/base/loss_trap.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/values/record.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::state {
 
@@ -24,7 +25,7 @@ struct StateData;
 
 // Each has a block of session 0, ahead of all requests.
 inline constexpr uint16_t stop_calls_number =
-    1902;  // args: steps as ScriptCalls counts them, rising
+    1902;  // args: steps as EntrySteps counts them, rising
 inline constexpr uint16_t expire_hashes_number = 1903;  // args: pairs of a database and a key
 inline constexpr std::string_view lost_value_error =
     "CLUSTERDOWN a value is damaged on this node's disk: overwrite or delete the keys that the "
@@ -46,7 +47,7 @@ bool uses_values_in_any_entry(const StateData& state);
 
 // Counts the steps of one entry from 1, and knows which ones are stopped. Each command that a script calls is
 // a step. With Feature::lone_lost_values, so are each request, each eviction, and these two.
-class ScriptCalls {
+class EntrySteps {
  public:
   static constexpr uint64_t indexing_step = 1, expiry_step = 2;
 
@@ -59,9 +60,9 @@ class ScriptCalls {
   void probe() { probes_ = true; }
   // Runs a script's call. False: it was broken off.
   template <class Call>
-  bool completes(const Call& call) {
-    if (!probes_ && !LossTrap::is_set()) return call(), true;
-    if (LossTrap::completes(call)) return true;
+  bool completes(const std::shared_ptr<StoredValues>& values, const Call& call) {
+    if (values == nullptr || (!probes_ && !values->trap.is_set())) return call(), true;
+    if (completes_without_loss(values, call)) return true;
     if (first_broken_off_ == 0) first_broken_off_ = count_;
     return false;
   }

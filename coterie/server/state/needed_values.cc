@@ -264,7 +264,7 @@ void visit_expiring_hashes(const StateData& state, const Entry& entry,
 void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted) {
   visit_expiring_hashes(state, entry, [&](const Value& hash) { want_expiring(hash, wanted); });
   if (is_indexing(state) && may_build_indexes(state, entry) &&
-      ScriptCalls::listed_in(state, entry).empty())
+      EntrySteps::listed_in(state, entry).empty())
     state.keyspace.visit_next_to_index(build_rules(state), [&](const Record& record) {
       want_content(record.value, 0, 0, wanted);
     });

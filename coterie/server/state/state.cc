@@ -50,7 +50,7 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, uint64_t chance, uint32_t user) const {
   COTERIE_ASSERT(!impl_->keys_dropped);
   ReplyBuilder reply(0);  // its first element tells the size
-  const bool is_complete = LossTrap::completes([&] {
+  const bool is_complete = completes_without_loss(impl_->stored_values, [&] {
     const Observation observation(impl_->observer, definition, db, args, reply);
     if ((definition.number == number::rehearse || definition.number == number::dry_run) &&
         args.size() == 1) {

@@ -73,8 +73,8 @@ class State {
   // its session. It may read this state, which then has all effects of the earlier requests.
   using BeforeRequest = std::function<void(uint64_t number)>;
   void apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before);
-  // Tries the next entry on a copy. Returns the calls at which its scripts must stop (lost_values.h).
-  std::vector<uint64_t> calls_meeting_lost_values(const Entry& entry) const;
+  // Tries the next entry on a copy. Returns the steps that must be left out (lost_values.h).
+  std::vector<uint64_t> steps_meeting_lost_values(const Entry& entry) const;
 
   // Serves a command of class read, or a request of execution/read_only_requests.h, from this state.
   // `args` without the name. `chance`: any number,

@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/loss_trap.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::server {
 
@@ -52,7 +52,9 @@ void Follower::turn() {
   if (has_ended()) return;
   if (const std::string_view reason = reason_to_end(); !reason.empty()) return end(reason);
   if (ticket_ != 0 || client_.output_bytes() > follower_piece_bytes) return;
-  if (!LossTrap::completes([this] { go_on(); })) end("a stored value cannot be read");
+  const auto values = frozen_ != nullptr ? frozen_->stored_values : nullptr;
+  if (!state::completes_without_loss(values, [this] { go_on(); }))
+    end("a stored value cannot be read");
 }
 
 void Follower::go_on() {

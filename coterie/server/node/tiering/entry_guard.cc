@@ -97,9 +97,9 @@ auto EntryGuard::stopped_steps(const state::State& state, const Entry& entry) co
   std::vector<uint64_t> steps;
   if (entry.index == state.applied().next()) {
     if (always_uses_values || state::may_use_cold_values(state.data(), entry))
-      steps = state.calls_meeting_lost_values(entry);
+      steps = state.steps_meeting_lost_values(entry);
   } else if (always_uses_values && level_has(entry.feature_level, Feature::lone_lost_values)) {
-    steps = {state::ScriptCalls::indexing_step, state::ScriptCalls::expiry_step};
+    steps = {state::EntrySteps::indexing_step, state::EntrySteps::expiry_step};
   }
   // Even an empty list tells the replica not to wait for the values that the requests name.
   if (steps.empty() && store_.damaged().empty()) return std::nullopt;

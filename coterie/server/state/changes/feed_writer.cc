@@ -217,7 +217,7 @@ void FeedWriter::describe(const Feed& feed, const Change& change, uint64_t limit
   if (value_bytes <= recorded_bytes) {
     // The fields can take more than the estimate of the value, as when a stream repeats its ids.
     begin_entry(change, "put", is_last);
-    const Detail detail = state_.has(Feature::guarded_imports) ? Detail::more : Detail::elements;
+    const Detail detail = state_.has(Feature::detailed_feeds) ? Detail::more : Detail::elements;
     if (!add_value_fields(fields_, value, state_.now_ms, {}, 3 * bytes_max, detail)) return;
   }
   begin_entry(change, "reload", is_last);

@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t bytes_of_passed_key = 64;
 
 // With the dictionary, which the estimate of the first edition lacks.
-int64_t bytes_of(const search::Index& index) {
+int64_t bytes_of_index(const search::Index& index) {
   return static_cast<int64_t>(index.postings.totals().bytes + index.postings.dictionary().bytes());
 }
 
@@ -162,9 +162,9 @@ bool Keyspace::set_document(size_t number, uint16_t slot, const search::Document
   if (uint64_t bytes = 0;
       !index.postings.has_room_for(*index.schema, document, account.left(), bytes))
     return account.grown += static_cast<int64_t>(bytes), false;
-  account.grown -= bytes_of(index);
+  account.grown -= bytes_of_index(index);
   set_document(number, slot, document.key(), &document);
-  account.grown += bytes_of(index);
+  account.grown += bytes_of_index(index);
   return true;
 }
 
@@ -194,11 +194,11 @@ void Keyspace::update_index(size_t number, uint16_t slot, std::string_view key,
   search::IndexAccount& account = account_ != nullptr ? *account_ : unlimited;
   const search::Index& index = index_for_write(number);
   const search::NumberedDocument* old = index.postings.find(key);
-  const int64_t before = bytes_of(index), grown_before = account.grown;
+  const int64_t before = bytes_of_index(index), grown_before = account.grown;
   account.steps += steps_for(old);
   if (record == nullptr) {
     set_document(number, slot, key, nullptr);
-    account.grown += bytes_of(index) - before;
+    account.grown += bytes_of_index(index) - before;
     return;
   }
   search::Document::Effort effort;
@@ -221,7 +221,7 @@ void Keyspace::update_index(size_t number, uint16_t slot, std::string_view key,
   remove_documents(number, {&slot, 1});
   add_to_backlog(number, std::bitset<slots>().set(slot));
   changes_ = nullptr;  // snapshots hold the documents of stored values
-  account.grown = grown_before + bytes_of(index) - before;
+  account.grown = grown_before + bytes_of_index(index) - before;
 }
 
 void Keyspace::update_indexes(std::string_view key, const Record* record,

@@ -25,7 +25,7 @@ struct DryRun::Impl {
   void execute() {
     if (copy.sessions.find(request.session) == nullptr) return;  // it has been closed since
     executor.script_terms().impose({.session = request.session, .steps_max = steps_max});
-    executor.script_calls().probe();
+    executor.entry_steps().probe();
     GroupExecutor(copy, executor)
         .execute(request.session, request.number, CommandView::trusted(request.command.view()));
   }

@@ -82,8 +82,8 @@ class StateHost final : public script::Host {
   StateHost(Execution& execution, bool may_write, bool may_grow)
       : state_(execution.state()),
         executor_(may_write ? execution.executor() : nullptr),
-        script_calls_(execution.executor() != nullptr ? execution.executor()->script_calls()
-                                                      : calls_of_read_),
+        entry_steps_(execution.executor() != nullptr ? execution.executor()->entry_steps()
+                                                     : steps_of_read_),
         clock_(execution.context().clock),
         rehearsal_(execution.context().rehearsal),
         db_(execution.db()),
@@ -91,13 +91,13 @@ class StateHost final : public script::Host {
         may_grow_(may_grow),
         user_(execution.context().user),
         account_(restricted_account(state_, execution.context().user)) {
-    calls_of_read_.probe();
+    steps_of_read_.probe();
   }
 
   Answer call(Words words, uint64_t steps_left) override {
     Answer answer{};
-    const bool is_complete =
-        script_calls_.completes([&] { answer = make_call(words, steps_left); });
+    const bool is_complete = entry_steps_.completes(state_.stored_values,
+                                                    [&] { answer = make_call(words, steps_left); });
     return is_complete ? answer : stop_with(unreadable_value_error);
   }
 
@@ -123,7 +123,7 @@ class StateHost final : public script::Host {
     } else if (state_.shard != nullptr && command->run != nullptr &&
                !script_may_call(state_, *command, words.subspan(command->name_words))) {
       return leave_group();
-    } else if (script_calls_.stops_next()) {
+    } else if (entry_steps_.stops_next()) {
       return stop_with(lost_value_error);
     } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
       return stop_with(out_of_memory_error(state_));
@@ -349,8 +349,8 @@ class StateHost final : public script::Host {
 
   const StateData& state_;
   Executor* executor_;  // nullptr: it may only read
-  ScriptCalls calls_of_read_;
-  ScriptCalls& script_calls_;
+  EntrySteps steps_of_read_;
+  EntrySteps& entry_steps_;
   RequestClock* clock_;  // nullptr: the script is not in an entry
   Rehearsal* rehearsal_;
   uint8_t db_;

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/loss_trap.h"
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/reclaim.h"
@@ -45,10 +44,10 @@ CachedValue& StoredValues::use(StoredValue& value) {
   if (!value.is_cached()) {
     COTERIE_ASSERT(storage_ != nullptr);
     make_room_for(value.heap);
-    if (!LossTrap::is_set()) {
+    if (!trap.is_set()) {
       storage_->load(value);
     } else if (!storage_->try_load(value)) {
-      LossTrap::spring();
+      trap.spring();
     }
   } else if (!value.cached->is_fetched || value.cached->holds == 0) {
     value.cached->is_used = true;  // the first use earns no second chance

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/loss_trap.h"
 #include "coterie/base/payload.h"
 #include "coterie/server/state/values/value_cache.h"
 
@@ -91,6 +92,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
 
   Limits limits;
   ValueCache cache;
+  LossTrap trap;  // while it is set, a value that cannot be read springs it
   uint64_t block_bytes = storable::block_bytes;  // only tests choose less. REQUIRES: at least 2
   uint64_t changing_bytes = 0;                   // in blocks, by the running command
   uint64_t gathered_bytes = 0;    // in that command's result, for which the cache gives way
@@ -128,6 +130,13 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   uint64_t retired_bytes_ = 0;
   uint64_t to_review_ = 0;  // at the front of `retired_`
 };
+
+// False: the work has met a value of this table that cannot be read (base/loss_trap.h). The table may be null.
+template <class Work>
+bool completes_without_loss(const std::shared_ptr<StoredValues>& table, const Work& work) {
+  if (table == nullptr) return work(), true;
+  return std::shared_ptr(table)->trap.completes(work);  // the work may drop all other references
+}
 
 // Values that a request is about to use. They are fetched in the background, and stay in the cache until
 // this is cleared.
