@@ -22,6 +22,7 @@
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/os/shell_word.h"
+#include "coterie/server/serve/protection_record.h"
 #include "coterie/server/state/acl/users.h"
 
 namespace coterie::cli {
@@ -61,8 +62,15 @@ struct Restored {
   std::vector<backup::ChangedUser> changed_users;
   std::vector<std::string> warnings;  // the losses that were accepted
   std::vector<uint64_t> groups;       // in this directory, with --nodes
-  bool tiering = false;
+  bool tiering = false, demands_password = false;
 };
+
+// --requirepass guards the default user only on its own node, and is in no backup.
+bool needs_no_password(const std::shared_ptr<const state::Users>& users) {
+  if (users == nullptr) return true;
+  const state::acl::User& user = users->default_user()->rules;
+  return user.on && user.nopass;
+}
 
 WallTime restore_clock() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -81,6 +89,7 @@ class Restore {
   Result<void> accept(const std::vector<std::string>& losses);
   Result<state::State> with_later_users(const state::State& state,
                                         const backup::Replayed& replayed);
+  Result<void> demand_password(const backup::Replayed& replayed, const state::State& control);
   void summarize(const backup::Replayed& replayed, const state::State& control);
 
   const RestoreWishes& wishes_;
@@ -138,6 +147,17 @@ Result<state::State> Restore::with_later_users(const state::State& state,
   return state::State(std::move(data));
 }
 
+// The node then starts only with a password, as the old ones would have.
+Result<void> Restore::demand_password(const backup::Replayed& replayed,
+                                      const state::State& control) {
+  const backup::PartHeader& last = chains_.empty() ? replayed.snapshot : chains_.front()->head;
+  restored_.demands_password = last.had_password && needs_no_password(control.users());
+  if (!restored_.demands_password) return {};
+  server::ServeOptions node;
+  node.data = wishes_.data;
+  return server::save_protection(node, {server::bit_of(server::Safeguard::login)});
+}
+
 void Restore::summarize(const backup::Replayed& replayed, const state::State& control) {
   restored_.snapshot = replayed.snapshot;
   restored_.index = replayed.state.applied();
@@ -187,6 +207,7 @@ Result<Restored> Restore::run() {
               groups ? Result<state::State>(groups->control())
                      : backup::for_new_cluster(replayed.state, std::max(now, WallTime{end_ms})));
   COTERIE_TRY(control, with_later_users(renewed, replayed));
+  COTERIE_CHECK(demand_password(replayed, control));
   if (wishes_.has_control_group()) {
     COTERIE_TRY(cluster, directory.fill(replayed.snapshot.cluster, control, node,
                                         wishes_.directory_keys, show));
@@ -243,13 +264,6 @@ std::string command_to_start(const Restored& restored, const RestoreWishes& wish
     if (!value.empty()) command += fmt::format(" {} {}", flag, os::shell_word(value));
   }
   return command;
-}
-
-// --requirepass guards the default user only on its own node, and is in no backup.
-bool needs_no_password(const Restored& restored) {
-  if (restored.users == nullptr) return true;
-  const state::acl::User& user = restored.users->default_user()->rules;
-  return user.on && user.nopass;
 }
 
 // All directories must be of the same point, also if the backup has gone on meanwhile.
@@ -315,8 +329,11 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes) {
       "a backup does not hold the flags that protect a node. Add those that the old nodes had, "
       "such as --requirepass-file, --tls-dir, {}--audit-log, --http-auth and --jwt-keys-file\n",
       wishes.encrypts() ? "" : "--encryption-key-file, ");
-  if (needs_no_password(restored))
-    fmt::print("without --requirepass-file, this node serves clients that give no password\n");
+  if (needs_no_password(restored.users)) {
+    fmt::print("without --requirepass-file, this node {}\n",
+               restored.demands_password ? "does not start, because the old nodes had a password"
+                                         : "serves clients that give no password");
+  }
   if (restored.shards == nullptr || !wishes.nodes.empty()) return;
   fmt::print(
       "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",
@@ -341,7 +358,7 @@ boost::json::object restored_json(const Restored& restored, const RestoreWishes&
                           {"tokens_above", restored.tokens_above},
                           {"encrypted", wishes.encrypts()},
                           {"start_with", command_to_start(restored, wishes)},
-                          {"needs_requirepass", needs_no_password(restored)},
+                          {"needs_requirepass", needs_no_password(restored.users)},
                           {"undone_users", users},
                           {"warnings", boost::json::value_from(restored.warnings)}};
   if (!wishes.nodes.empty()) {

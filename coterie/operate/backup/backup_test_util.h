@@ -51,7 +51,7 @@ class SimulatedLink final : public Link {
       requests_.pop_front();
       return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
     }
-    if (requests_.front()[0] == "ENCRYPTED") return requests_.pop_front(), resp::Value();
+    if (requests_.front()[0] == "PROTECTION") return requests_.pop_front(), resp::Value();
     const auto ticket = std::make_shared<node::Ticket>(0);
     const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket,
                       words = requests_.front()] {

@@ -32,7 +32,7 @@ constexpr Duration disk_look_interval = milliseconds(5);
 bool is_file_of_log(std::string_view name) {
   const auto of_group = shard::parse_file_of_group(name);
   if (of_group) name = of_group->second;
-  return name == store::identity_file || name == store::identity_file_new ||
+  return name == "safeguards" || name == store::identity_file || name == store::identity_file_new ||
          name == store::state_file || name == store::state_file_new ||
          store::segment_sequence(name) || store::is_unfinished_segment(name) ||
          store::snapshot_index(name) || store::is_unfinished_snapshot(name);

@@ -98,12 +98,12 @@ Result<void> NodeReader::announce_continuous() {
   return {};
 }
 
-Result<bool> NodeReader::encrypts() {
-  COTERIE_CHECK(send({"COTERIE", "BACKUP", "ENCRYPTED"}));
+Result<NodeProtection> NodeReader::protection() {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "PROTECTION"}));
   COTERIE_TRY(any, any_reply(piece_patience));
-  if (any.is_error() && any.text.starts_with("ERR syntax")) return false;
+  if (any.is_error() && any.text.starts_with("ERR syntax")) return NodeProtection();
   COTERIE_TRY(value, unless_error(std::move(any)));
-  return value.integer != 0;
+  return NodeProtection{(value.integer & 1) != 0, (value.integer & 2) != 0};
 }
 
 Result<resp::Value> NodeReader::ask(std::span<const std::string_view> words) {

@@ -48,6 +48,11 @@ struct Piece {
   std::string data;
 };
 
+struct NodeProtection {
+  bool encrypts = false;      // its disk
+  bool has_password = false;  // by --requirepass
+};
+
 // Errors name the node. Fault::not_found: its log does not have the entry. Fault::refused: the user
 // lacks a permission or a certificate, or the server knows no backups. Fault::timed_out: it may work later, or elsewhere.
 class NodeReader {
@@ -57,7 +62,7 @@ class NodeReader {
   Result<client::NodeView> status();
   // Tells the node that sharding would end this backup. An older node does not understand it.
   Result<void> announce_continuous();
-  Result<bool> encrypts();  // its disk. False also if it is too old to tell
+  Result<NodeProtection> protection();  // none if it is too old to tell
   Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();

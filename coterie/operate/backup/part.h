@@ -46,6 +46,8 @@ struct PartHeader {
   GroupId group = {};                  // of a data group's segment
   std::vector<GroupId> left_out = {};  // groups that the snapshot lacks
 
+  bool had_password = false;  // the node that was read, by --requirepass
+
   static constexpr size_t wire_fields_min = 11;
 };
 

@@ -53,7 +53,7 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       // A connection answers STATUS and CONTINUOUS, and there is none here.
       if (words.empty() || words[0] == "CONTINUOUS")
         return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
-      if (words[0] == "ENCRYPTED") return resp::Value();
+      if (words[0] == "PROTECTION") return resp::Value();
       if (words[0] == "GROUPLOG" && source_.before_group_log)
         std::exchange(source_.before_group_log, nullptr)();
       resp::ReplyParser parser;

@@ -95,10 +95,10 @@ tl::unexpected<Error> no_continuous_backup() {
               "nodes, or run `coterie backup` at intervals, without --continuous");
 }
 
-Result<void> check_plaintext(NodeReader& reader, const BackupOptions& options) {
-  if (options.may_be_plaintext) return {};
-  COTERIE_TRY(encrypts, reader.encrypts());
-  if (!encrypts) return {};
+Result<void> check_plaintext(const NodeReader& reader, const NodeProtection& protection,
+                             const BackupOptions& options) {
+  if (!protection.encrypts || options.may_be_plaintext || current_key(options.keys.get()) != 0)
+    return {};
   return fail(Fault::refused,
               reader.address() +
                   " encrypts its disk, and this backup has no key: give one with --key-file or "
@@ -141,10 +141,13 @@ Result<void> Shipper::work() {
   reload_if_requested();
   COTERIE_CHECK(connect());
   if (!resumed_) COTERIE_CHECK(resume());
-  if (current_key(options_.keys.get()) == 0 && !may_store_plaintext_) {
-    COTERIE_CHECK(check_plaintext(*reader_, options_));
-    may_store_plaintext_ = true;
+  if (!protection_) {
+    COTERIE_TRY(protection, reader_->protection());
+    protection_ = protection;
   }
+  COTERIE_CHECK(check_plaintext(*reader_, *protection_, options_));
+  had_password_ = protection_->has_password;
+  if (chain_) chain_->head.had_password = had_password_;
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   COTERIE_CHECK(connect());
@@ -235,7 +238,8 @@ Result<void> Shipper::read_from(Result<ReachedNode> node) {
   has_points_ = node->about.has_points;
   reader_ = std::move(node->reader);
   node_ = node->route;
-  linked_ = may_store_plaintext_ = false;
+  protection_.reset();
+  linked_ = false;
   following_until_ = {INT64_MIN};
   learn_at_ = source_.now() + learn_interval;
   return {};
@@ -402,7 +406,8 @@ Result<void> Shipper::begin_chain() {
   sharded_ = first->about.sharded;
   has_points_ = first->about.has_points;
   const bool is_last = takes_only_snapshots();
-  const PartHeader header = header_of_snapshot(first->about, source_, options_, earlier);
+  PartHeader header = header_of_snapshot(first->about, source_, options_, earlier);
+  header.had_password = had_password_;
   const BackupOptions options = options_;  // the keys may be read again during the copy
   const std::string reason = reason_;
   COTERIE_TRY(out, store_.create(part_name(header.chain, PartKind::snapshot)));
@@ -486,10 +491,12 @@ Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& 
                                     const BackupOptions& options) {
   COTERIE_TRY(node, NodeFinder(source).connect());
   NodeReader& reader = node.reader;
-  if (current_key(options.keys.get()) == 0) COTERIE_CHECK(check_plaintext(reader, options));
+  COTERIE_TRY(protection, reader.protection());
+  COTERIE_CHECK(check_plaintext(reader, protection, options));
   COTERIE_TRY(first, reader.snapshot(options.left_out));
   BackupReport report;
   report.head = header_of_snapshot(first.about, source, options);
+  report.head.had_password = protection.has_password;
   COTERIE_TRY(bytes,
               copy_snapshot(source, reader, std::move(first), report.head, out, options, {}));
   report.encrypted = current_key(options.keys.get()) != 0;

@@ -131,10 +131,11 @@ class Shipper {
   std::optional<NodeReader> reader_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
   bool sharded_ = false, has_points_ = false;
-  bool has_last_snapshot_ = false;    // of a cluster that is sharded and has no points
-  bool lacks_point_ = false;          // the last one could not be taken
-  bool may_store_plaintext_ = false;  // of the reader's node
-  bool linked_ = false;               // the reader's node is known to have the chain's history
+  bool has_last_snapshot_ = false;            // of a cluster that is sharded and has no points
+  bool had_password_ = false;                 // the node that was asked last
+  bool lacks_point_ = false;                  // the last one could not be taken
+  std::optional<NodeProtection> protection_;  // of the reader's node
+  bool linked_ = false;  // the reader's node is known to have the chain's history
   // Until then the node keeps the reader's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
 

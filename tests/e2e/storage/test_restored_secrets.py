@@ -93,6 +93,22 @@ class RestoredSecrets(ClusterTest):
             self.assertEqual(self.back_up(standby, place)["snapshots"], 0)
             self.assertEqual(self.restored(place, "--at", moment).client().acl_users(), ["default"])
 
+    def test_a_restored_node_needs_a_password_if_the_old_one_had_one(self):
+        old = self.cluster(1)
+        node, place, flags = old[1], old.directory / "backup", ["--requirepass", "secret"]
+        self.back_up(node, place)
+        node.terminate()
+        old.flags, old.client_options = flags, {"password": "secret"}
+        old.start()[1].client().set("orders", "secret")
+        backup = ["backup", "--url", f"redis://:secret@127.0.0.1:{node.resp_port}", "--to"]
+        self.coterie(*backup, place)
+        for source in place, "-":
+            new = self.cluster(1, start=False)
+            self.coterie("restore", "--from", source, "--data", new[1].data, input=self.coterie(*backup, "-"), says="does not start")
+            self.assertEqual(new[1].start().wait_exit(), 78)
+            new.flags, new.client_options = flags, old.client_options
+            self.assertEqual(new.start()[1].client().get("orders"), "secret")
+
     def test_encrypted_data_leave_in_plaintext_only_with_a_flag(self):
         cluster = self.cluster(1, start=False)
         key, place, file = (cluster.directory / name for name in ("key", "backup", "dump.rdb"))

@@ -76,8 +76,9 @@ Outcome run_coterie_backup(LocalCall& call) {
     use = ClientInfo::BackupUse::continuous;
     return call.ok();
   }
-  if (args.size() == 1 && same_word(args[0], "encrypted")) {
-    call.reply.integer(encrypts_its_disk(call.services) ? 1 : 0);
+  if (args.size() == 1 && same_word(args[0], "protection")) {
+    call.reply.integer((encrypts_its_disk(call.services) ? 1 : 0) |
+                       (call.services.settings().password.empty() ? 0 : 2));
     return Outcome::done;
   }
   const auto request = parse_backup_request(args);

@@ -92,7 +92,7 @@ constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_
 
 bool is_audited_backup(Words args) {
   return args.empty() || (!same_word(args[0], "next") && !same_word(args[0], "point") &&
-                          !same_word(args[0], "grouplog") && !same_word(args[0], "encrypted"));
+                          !same_word(args[0], "grouplog") && !same_word(args[0], "protection"));
 }
 
 bool is_audited_member(Words args) {
