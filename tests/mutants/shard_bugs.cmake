@@ -95,6 +95,7 @@ shard_bug(leader-outruns-successor Replicas.ASuccessorThatNeedsTheVoteOfABusyLea
 shard_bug(level-above-cluster Replicas.AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded)
 shard_bug(link-follows-deposed-leader GroupLink.BelievesNeitherAnEarlierTermNorAnotherFoundingNorAStranger)
 shard_bug(link-skips-kept-replies GroupLink.TheNextLeaderGivesTheRepliesAndMessagesThatTheLastCouldNotSend)
+shard_bug(subscriber-outlives-gap GroupLink.MessagesThatTheNextLeaderCannotRepeatAreAGap)
 shard_bug(rate-holds-writers LimitedCopy.HurriesRatherThanSlowTheWriters)
 shard_bug(replica-reads-unconfirmed WholeNodes.DoNotReadFromAReplicaThatHasJustBeenCutOff)
 shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)

@@ -69,6 +69,20 @@ TEST(GroupLink, TheNextLeaderGivesTheRepliesAndMessagesThatTheLastCouldNotSend) 
   EXPECT_EQ(cluster.await(waiting), "*2\r\n$6\r\nsecond\r\n$1\r\nb\r\n");
   for (const uint64_t id : {2, 4, 5})
     EXPECT_EQ(cluster.at(id)->published, (std::vector<std::string>{"one", "two"})) << id;
+  EXPECT_EQ(cluster.at(5)->gaps, 0);
+}
+
+TEST(GroupLink, MessagesThatTheNextLeaderCannotRepeatAreAGap) {
+  LinkedCluster cluster;
+  ASSERT_EQ(cluster.ask(5, "publish", {"news", "one"}), ":0\r\n");
+  cluster.deafen_node_5();
+  for (int i = 0; i < 3; ++i)
+    ASSERT_EQ(cluster.ask(4, "publish", {"news", std::string(1u << 20, 'm')}), ":0\r\n");
+  cluster.simulation.crash(NodeId(1));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(5)->published.size() > 1; }));
+  ASSERT_EQ(cluster.ask(5, "incr", {"counter"}), ":1\r\n");
+  EXPECT_LT(cluster.at(5)->published.size(), 4u);
+  EXPECT_EQ(cluster.at(5)->gaps, 1);
 }
 
 TEST(GroupLink, ACancelledRequestLeavesItsLineAndAnUnblockedOneIsAnswered) {

@@ -31,6 +31,7 @@ class GroupsNode final : public world::Process, public node::ClientSink {
   }
 
   void on_reply(node::Ticket, Reply) override {}
+  void on_gap(node::Gap gap) override { gaps += gap == node::Gap::commands_and_messages ? 1 : 0; }
   void on_published(const Payload&, const Payload& message) override {
     published.push_back(message.text());
   }
@@ -61,6 +62,7 @@ class GroupsNode final : public world::Process, public node::ClientSink {
   node::ControlGroup* control;
   NodeGroups groups;
   std::vector<std::string> published;
+  int gaps = 0;  // in those
 
  private:
   world::World& world_;
