@@ -11,7 +11,7 @@ FEEDS = 8
 
 def crowded_cluster(test, nodes=1):
     """Node 1 has the only copy of GROUPS groups. With three nodes, the last has that of one more."""
-    cluster = test.cluster(nodes, ["--fsync", "never"], start=False)
+    cluster = test.cluster(nodes, start=False)
     for node in cluster.nodes:
         node.started_by = ["prlimit", f"--data={LIMIT_BYTES}"]
         node.flags = ["--zone", f"zone{node.number}"]

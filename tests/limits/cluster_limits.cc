@@ -121,7 +121,7 @@ Section shards() {
        {"across groups: the time for which it goes on asking groups", "two minutes", "",
         "LongScripts.OutlastTheRequestTimeoutButNotTwoMinutes"},
        {"the entries of all feeds that wait to be collected",
-        "the working memory, divided among the groups of a node",
+        "half the working memory, divided among the groups of a node",
         "the readers of the feed with the most entries get `OVERTAKEN`",
         "ShardedChanges.AllOutboxesOfANodeShareTheWorkingMemory"},
        {"`INFO keyspace` in a script", "not possible", "it differs between groups",

@@ -43,7 +43,8 @@ def heavy_requests(key):
         yield "MSET", *pairs(keys, "v" * size)
     yield "MGET", *keys * 12
     yield "DEL", *keys
-    yield "SETRANGE", key(0), 25_000_000, "x"
+    for offset in range(0, 25_000_000, 5_000_000):
+        yield "SETRANGE", key(0), offset, "x"
     yield "COPY", key(0), key(1)
     yield "RENAME", key(0), key(2)
     yield "DEL", *keys

@@ -142,7 +142,7 @@ TEST_F(ShardedChanges, AllOutboxesOfANodeShareTheWorkingMemory) {
       for (const auto& [feed, outbox] : cluster_.state(GroupId(group)).data().shard->outboxes)
         bytes += outbox.bytes;
     }
-    ASSERT_LE(bytes, state::working_bytes(cluster_.state(GroupId(2)).data()) / 3 * 2) << i;
+    ASSERT_LE(bytes, state::working_bytes(cluster_.state(GroupId(2)).data()) / 3) << i;
   }
   cluster_.down = {};
   cluster_.pass(seconds(11));

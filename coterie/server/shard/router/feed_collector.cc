@@ -81,7 +81,7 @@ void FeedCollector::begin_collections() {
   for (; !waiting_.empty() && error_.empty(); waiting_.erase(waiting_.begin())) {
     const state::WaitingEntries& entries = waiting_.begin()->second;
     if (!collections_.empty() &&
-        collected_bytes_ + entries.bytes > state::working_bytes(routing_.control()) / 2)
+        collected_bytes_ + entries.bytes > state::working_bytes(routing_.control()) / 8)
       break;
     collected_bytes_ += entries.bytes;
     Run::Plan plan{};

@@ -34,7 +34,7 @@ uint64_t feed_horizon(const ShardState& shard, const Lock& lock) {
 // The offers of all groups meet at one node.
 uint64_t offered_bytes(const StateData& state) {
   if (!state.has(Feature::bounded_outboxes)) return FeedOutbox::offered_bytes_max;
-  return std::clamp(working_bytes(state) / 2 / std::max<uint64_t>(state.shard->data_groups, 1),
+  return std::clamp(working_bytes(state) / 4 / std::max<uint64_t>(state.shard->data_groups, 1),
                     FeedOutbox::room_bytes_least, FeedOutbox::offered_bytes_max);
 }
 
@@ -71,7 +71,7 @@ uint64_t clock_of_locked_key(const StateData& state, std::string_view key) {
 
 uint64_t outbox_room_bytes(const StateData& state) {
   if (!state.has(Feature::bounded_outboxes)) return UINT64_MAX;
-  return std::max(working_bytes_of_group(state), FeedOutbox::room_bytes_least);
+  return std::max(working_bytes_of_group(state) / 2, FeedOutbox::room_bytes_least);
 }
 
 void trim_outboxes(StateData& state) {
