@@ -79,9 +79,8 @@ TEST(GroupLink, MessagesThatTheNextLeaderCannotRepeatAreAGap) {
   for (int i = 0; i < 3; ++i)
     ASSERT_EQ(cluster.ask(4, "publish", {"news", std::string(1u << 20, 'm')}), ":0\r\n");
   cluster.simulation.crash(NodeId(1));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(5)->published.size() > 1; }));
   ASSERT_EQ(cluster.ask(5, "incr", {"counter"}), ":1\r\n");
-  EXPECT_LT(cluster.at(5)->published.size(), 4u);
+  EXPECT_EQ(cluster.at(5)->published.size(), 1u);
   EXPECT_EQ(cluster.at(5)->gaps, 1);
 }
 

@@ -174,11 +174,13 @@ bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& req
 
 void GroupService::attach_link(Stream& stream, const Attach& attach) {
   stream.replica = attach.replica;
+  // Then none is repeated, since no subscriber may get one from behind the gap.
+  const bool lacks_messages = attach.told < history_after_ || (!attach.told && !history_.empty());
   for (const Notices& notices : history_) {
-    if (attach.told && notices.index > attach.told) add_event(stream, notices);
+    if (!lacks_messages && notices.index > attach.told) add_event(stream, notices);
   }
   Attached attached{.applied = state().applied()};
-  attached.lacks_messages = attach.told < history_after_ || (!attach.told && !history_.empty());
+  attached.lacks_messages = lacks_messages;
   if (const auto view = state().session(attach.session)) {
     attached.last_applied = view->last_applied;
     stream.told = {attach.session, view->last_applied, false};
