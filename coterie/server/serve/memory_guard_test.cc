@@ -19,7 +19,7 @@ class GuardedNode : public ::testing::Test {
     ASSERT_TRUE(cluster_.run_until(
         [&] { return cluster_.whole() && cluster_.at(1)->node()->not_ready_reason().empty(); }));
   }
-  void start() { guard_.start(cluster_.simulation.node(NodeId(1)), scratch_.path()); }
+  void start() { guard_.start(cluster_.simulation.node(NodeId(1)), scratch_.path(), false); }
   void serve_for(Duration time) {
     for (const Instant end = now_ + time; now_ < end; now_ = now_ + milliseconds(10))
       guard_.watch(cluster_.simulation.node(NodeId(1)), cluster_.at(1)->whole_node().groups(),
