@@ -1,7 +1,5 @@
 """A node under a hard limit of memory that has everything whose buffers could add up: many groups, several indexes, and several feeds."""
 
-import redis
-
 from harness import wait_until
 
 LIMIT_BYTES = 300 << 20
@@ -28,16 +26,6 @@ def crowded_cluster(test, nodes=1):
 
 
 def fill(client, share):
-    """Until the data take that share of the ceiling."""
-    def used():
-        memory = client.info("memory")
-        return memory["mem_counted_for_evict"] / memory["memory_ceiling"]
-
-    for number in range(LIMIT_BYTES // 900_000):
-        try:
-            client.set(f"filler{number}", "f" * 900_000)
-        except redis.ResponseError as error:
-            assert "memory" in str(error), error
-            break
-        if used() >= share:
-            break
+    """With data that take that share of the ceiling."""
+    for number in range(int(share * client.info("memory")["memory_ceiling"]) >> 20):
+        client.set(f"filler{number}", "f" * 1_000_000)

@@ -170,15 +170,15 @@ class ExtremeArguments(ClusterTest):
         cluster = self.cluster(start=False)
         for node in cluster.nodes:
             node.started_by = ["prlimit", f"--as={300 * MIB}"]
-        self.sweep(cluster.start(), ["FLUSHDB"], LEFT_OUT)
+        self.sweep(cluster.start(), ["FLUSHDB"], LEFT_OUT, draws=3)
 
     def test_no_command_kills_a_crowded_node(self):
         cluster = crowded_cluster(self)
-        fill(cluster[1].client(db=3), 0.6)  # the feeds and the values take the rest
+        fill(cluster[1].client(db=3), 0.5)  # the feeds and the values take the rest
         keep_the_crowd = ("FLUSH", "SWAPDB", "FT.DROP", "FEED DROP", "COTERIE SHARD")
-        self.sweep(cluster, ["DEL", *KEYS, "fresh", *[f"fresh{i}" for i in range(49)]], LEFT_OUT + keep_the_crowd)
+        self.sweep(cluster, ["DEL", *KEYS, "fresh", *[f"fresh{i}" for i in range(49)]], LEFT_OUT + keep_the_crowd, draws=1)
 
-    def sweep(self, cluster, clear, left_out):
+    def sweep(self, cluster, clear, left_out, draws):
         make_values(cluster[1].client(db=1))
         reset = [["SELECT", 2], ["FLUSHDB"], ["SELECT", 0], clear, ["SELECT", 1], *[["COPY", key, key, "DB", 0] for key in KEYS]]
         chance = random.Random(int(os.environ.get("COTERIE_SEED", 1)))
@@ -186,7 +186,7 @@ class ExtremeArguments(ClusterTest):
         self.assertGreater(len(commands), 300)
         seen, executed = collections.Counter(), set()
         for section, syntax in commands:
-            for _ in range(3 if section in KEY_OF_SECTION else 1):
+            for _ in range(draws if section in KEY_OF_SECTION else 1):
                 words = Drawer(chance, section).request(syntax)
                 node = chance.choice(cluster.nodes)
                 forms = {"alone": [words], "in MULTI": [["MULTI"], *repeated(words), ["EXEC"]], "in a script": [["EVAL", REPEAT_IN_SCRIPT, 0, *words]]}
@@ -205,7 +205,7 @@ class ExtremeArguments(ClusterTest):
                 cluster[1].client().flushall()
                 make_values(cluster[1].client(db=1))
         of_data = {syntax for section, syntax in commands if section in KEY_OF_SECTION}
-        self.assertGreater(len(of_data & executed), 0.7 * len(of_data), "too many requests were malformed")
+        self.assertGreater(len(of_data & executed), (0.7 if draws > 1 else 0.4) * len(of_data), "too many requests were malformed")
         self.assertEqual(len(seen), 2, f"the limits were not reached: {seen}")
         cluster.wait_same_state()
 

@@ -75,7 +75,7 @@ class CrowdedNode(ClusterTest):
 
     def test_heavy_requests(self):
         cluster = crowded_cluster(self)
-        fill(cluster[1].client(db=3), 0.65)  # the feeds take another quarter
+        fill(cluster[1].client(db=3), 0.75)  # the feeds take another quarter
         for words in heavy_requests(str):
             self.survives(cluster[1], *words)
         self.survives(cluster[1], "EVAL", "for i = 1, 400000 do redis.call('get', i) end", 0)
@@ -85,7 +85,7 @@ class CrowdedNode(ClusterTest):
     def test_heavy_requests_while_a_group_is_down(self):
         cluster = crowded_cluster(self, nodes=3)
         client = cluster[1].client()
-        fill(cluster[1].client(db=3), 0.65)
+        fill(cluster[1].client(db=3), 0.75)
         tags = tags_of_first_node(cluster)
         position = client.execute_command("FEED", "CREATE", "follower", "PREFIX", "")
         cluster[3].kill()
