@@ -14,7 +14,8 @@ file(STRINGS ${COTERIE_HOT_LIST} COTERIE_HOT_SOURCES REGEX "^[^#]")
 set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions|http|recipes)|operate/(certs|object_store)|tools/(picture|torture|trial|workload)))/")
 # Outside those folders, these are not on the path of bulk data.
 set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|dialer|dispatcher.*|login|node_view|once_writer|redis_url.*|router|warning)\\.cc$")
-string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/backup/(chains|find|node_finder|retention|undone_users)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/backup/(chains|find|key_change|later_users|moment|node_finder|points|retention)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/import/(aof_manifest|lineage|settings|source_files|users)\\.cc$")
 
 # What compiles fastest. At -O0, g++ takes longer, because it emits every small function of a template.
 set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)

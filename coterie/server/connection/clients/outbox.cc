@@ -10,19 +10,22 @@ void Outbox::withhold(Payload bytes) {
 
 void Outbox::push_behind_reply(const Payload& bytes) {
   withheld_bytes_ += bytes.size();
-  behind_reply_.push_back(bytes);
+  withheld_.emplace_back(next_reply, bytes);
 }
 
 void Outbox::stop_awaiting_reply() {
-  for (const Payload& bytes : std::exchange(behind_reply_, {})) {
-    withheld_bytes_ -= bytes.size();
-    push_bytes(bytes);
+  std::vector<Payload> waiting;  // the last one first
+  for (; awaits_reply(); withheld_.pop_back())
+    waiting.push_back(std::move(withheld_.back().second));
+  for (; !waiting.empty(); waiting.pop_back()) {
+    withheld_bytes_ -= waiting.back().size();
+    push_bytes(waiting.back());
   }
 }
 
 void Outbox::release(uint64_t up_to) {
   auto next = withheld_.begin();
-  for (; next != withheld_.end() && next->first <= up_to; ++next) {
+  for (; next != withheld_.end() && next->first <= up_to && next->first != next_reply; ++next) {
     withheld_bytes_ -= next->second.size();
     output_.add_bytes(next->second);
   }
@@ -35,7 +38,6 @@ void Outbox::release(uint64_t up_to) {
 void Outbox::clear() {
   output_.clear();
   withheld_.clear();
-  behind_reply_.clear();
   withheld_bytes_ = 0;
 }
 

@@ -14,12 +14,12 @@ class Outbox {
  public:
   void add(const Reply& reply, resp::Protocol protocol) {
     output_.add(reply, protocol);
-    if (!behind_reply_.empty()) [[unlikely]]
+    if (awaits_reply()) [[unlikely]]
       stop_awaiting_reply();
   }
   // These two go behind what is withheld. `bytes` are already in the client's protocol.
   void push(const Reply& message, resp::Protocol protocol) {
-    withholds() ? withhold(resp::convert(message, protocol)) : add(message, protocol);
+    withholds() ? push_bytes(resp::convert(message, protocol)) : add(message, protocol);
   }
   void push_bytes(const Payload& bytes) {
     if (awaits_reply()) return push_behind_reply(bytes);
@@ -27,7 +27,7 @@ class Outbox {
   }
   // These bytes, and all that are pushed after them, wait for the next add() or stop_awaiting_reply().
   void push_behind_reply(const Payload& bytes);
-  bool awaits_reply() const { return !behind_reply_.empty(); }
+  bool awaits_reply() const { return !withheld_.empty() && withheld_.back().first == next_reply; }
   void stop_awaiting_reply();
 
   // What is pushed from now on waits until release() is called with this number or a higher one.
@@ -45,12 +45,13 @@ class Outbox {
   std::vector<Payload>& next_pieces() { return output_.next_pieces(); }
 
  private:
+  static constexpr uint64_t next_reply = UINT64_MAX;  // in place of a number, so these come last
+
   void withhold(Payload bytes);
 
   Output output_;
   std::vector<std::pair<uint64_t, Payload>> withheld_;  // each with the number that it waits for
-  std::vector<Payload> behind_reply_;
-  size_t withheld_bytes_ = 0;    // of both
+  size_t withheld_bytes_ = 0;
   uint64_t withheld_until_ = 0;  // 0: nothing is withheld
 };
 
