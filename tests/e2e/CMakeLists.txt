@@ -34,7 +34,7 @@ foreach(path ${e2e_tests})
 endforeach()
 
 coterie_move_to_tier(long TESTS e2e.test_back_pressure e2e.test_defragmentation e2e.test_no_second_copy e2e.test_sharded_drill e2e.test_clone e2e.test_haproxy
-                     e2e.test_bench_production)
+                     e2e.test_bench_production e2e.test_crowded_node)
 coterie_move_to_tier(soak TESTS e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop)
 coterie_move_to_tier(pairs TESTS e2e.test_sharded_long_work)
 coterie_move_to_tier(soak TESTS e2e.test_bounded_loads)

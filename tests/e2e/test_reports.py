@@ -493,8 +493,8 @@ REPORTS = [
         PING
         PUBLISH c hello
         PING
-        EXEC != >["message", "c", "hello"]
-        a: != *[+PONG, :1, +PONG]
+        EXEC != *[+PONG, :1, +PONG]
+        a: != >["message", "c", "hello"]
     """),
     ("redis/redis-py 2784", "a channel and a pattern that matches it", r"""
         SUBSCRIBE news

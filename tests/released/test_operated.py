@@ -102,8 +102,8 @@ class Operated(harness.ClusterTest):
     def check_backup(self, cluster, form):
         backup = cluster.directory / form / "backup"
         run(cluster, form, "backup", "verify", "--from", backup)
-        run(cluster, form, "restore", "--from", backup, "--data", cluster[1].data)
-        client = start(cluster, "clear").client()
+        run(cluster, form, "restore", "--from", backup, "--data", cluster[1].data, *key_flags(cluster, form, "--encryption-key-file"))
+        client = start(cluster, form).client()
         self.assertEqual(client.mget("document", "in_backup_log"), [DOCUMENT, "1"])
         self.assertEqual(client.lrange("queue", 0, -1), ["first", "second", "third"])
 

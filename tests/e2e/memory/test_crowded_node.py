@@ -6,7 +6,7 @@ import redis
 from redis.crc import key_slot
 
 from crowded_node import FEEDS, GROUPS, crowded_cluster, fill
-from harness import PATIENCE_S, ClusterTest, in_threads, long_test
+from harness import PATIENCE_S, ClusterTest, in_threads
 
 REFUSAL = "OOM|memory ceiling|no such key|in different groups|reply is too large"
 
@@ -55,7 +55,6 @@ def heavy_requests(key):
     yield "DEL", *keys
 
 
-@long_test
 class CrowdedNode(ClusterTest):
     def survives(self, node, *words):
         try:
