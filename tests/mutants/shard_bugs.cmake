@@ -114,7 +114,7 @@ shard_bug(rebalance-ignores-pins Planner.PinnedTagsStayInTheirZonesThroughEveryC
 shard_bug(move-ignores-pressure MoverTest.MovesOnlySmallBatchesWhileMemoryIsShort)
 shard_bug(snapshot-without-imports SlotImport.CarriesWhatRandomCommandsLeave)
 shard_bug(waiters-stay-behind Routed.AWaiterFollowsItsSlot)
-shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwner)
+shard_bug(watch-misses-move Routed.WatchIsInDoubtIfTheFormerOwnerHasToldNothing)
 shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
 
 # ONCE and FENCE

@@ -167,7 +167,7 @@ TEST(NodeIncrements, AnErasureWaitsForTheEntriesThatAFullDiskHoldsBack) {
   ASSERT_TRUE(cluster.set(leader, "key", "a secret"));
   ASSERT_TRUE(cluster.ask(leader, "del", {"key"}));
   cluster.simulation.poke(NodeId(full), [&] { cluster.at(full)->node()->erase(5); });
-  cluster.simulation.run_for(seconds(3));
+  cluster.simulation.run_for(seconds(20));  // nothing else holds it up so long
   ASSERT_GT(waiting(), 2);
   cluster.disk(full).set_capacity(1u << 30);
   ASSERT_TRUE(

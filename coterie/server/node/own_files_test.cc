@@ -338,7 +338,7 @@ TEST(LostValues, AnyWriteMayBeTheFirstToMeetOne) {
     cluster.ask(1, "rpush", {"numbers", "6", "7"});
     cluster.make_files();
     cluster.damage(".values", "<7>");
-    EXPECT_THAT(
+    ASSERT_THAT(
         cluster.ask(1, std::string(words[0]), {words.begin() + 1, words.end()}).value_or(""),
         HasSubstr("damaged"));
     cluster.restart();

@@ -210,6 +210,7 @@ TEST_F(WholeNodes, KeepTheBoundsOfStaleReadsWithoutALeader) {
 TEST_F(WholeNodes, ReadElsewhereWhileTheirReplicaDoubtsThatItIsAMember) {
   shard();
   simulation_.run_for(seconds(1));
+  ASSERT_EQ(ask(follower_, [](node::Node& node) { return node.save().value(); }), "+OK\r\n");
   // As when the map has moved the replica away, and its leader does not speak to it any more.
   simulation_.partition({NodeId(follower_)});
   simulation_.crash(NodeId(follower_));
@@ -223,6 +224,7 @@ TEST_F(WholeNodes, ReadElsewhereWhileTheirReplicaDoubtsThatItIsAMember) {
       seconds(1)));
   ASSERT_TRUE(replica()->doubts_membership());
   const node::Ticket read = send(follower_, get("key", true));
+  simulation_.run_for(milliseconds(20));
   simulation_.heal();
   EXPECT_EQ(await(follower_, read), "$5\r\nvalue\r\n");
 }
