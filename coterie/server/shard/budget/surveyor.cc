@@ -37,7 +37,18 @@ Instant Surveyor::next_deadline() const {
 
 void Surveyor::turn(Instant now) {
   while (stage_ != Stage::idle && (awaited_.empty() || now >= stage_ends_at_)) {
-    if (stage_ == Stage::writing) return enter(Stage::idle, now);
+    if (stage_ == Stage::writing) {
+      // A transaction gives up its locks as it asks, but the reports may still count what those have reserved,
+      // and it would be refused for that again and again. The shares were written behind its release.
+      const bool saw_reservations = std::ranges::any_of(reports_, [&](const auto& one) {
+        return answered_.contains(one.first) && one.second.budget.reserved.bytes > 0;
+      });
+      if (waiting_.empty() || !saw_reservations || readings_ > survey_readings_max)
+        return enter(Stage::idle, now);
+      readings_ = survey_readings_max;  // one more, and no further one
+      enter(Stage::reading, now);
+      continue;
+    }
     const bool reads_again =
         readings_ < survey_readings_max &&
         (std::ranges::any_of(answered_, [&](GroupId group) { return has_new_claim(group); }) ||
