@@ -99,7 +99,9 @@ auto EntryGuard::stopped_steps(const state::State& state, const Entry& entry) co
     if (always_uses_values || state::may_use_cold_values(state.data(), entry))
       steps = state.steps_meeting_lost_values(entry);
   } else if (always_uses_values && level_has(entry.feature_level, Feature::lone_lost_values)) {
-    steps = {state::EntrySteps::indexing_step, state::EntrySteps::expiry_step};
+    // Expiry needs only the ends of feeds, which the entry before has just read.
+    if (state::is_indexing(state.data())) steps = {state::EntrySteps::indexing_step};
+    if (!store_.damaged().empty()) steps.push_back(state::EntrySteps::expiry_step);
   }
   // Even an empty list tells the replica not to wait for the values that the requests name.
   if (steps.empty() && store_.damaged().empty()) return std::nullopt;
