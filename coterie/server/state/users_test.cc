@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/commands/admin/user_changes.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/testing/log_driver.h"
 

@@ -29,6 +29,7 @@ uint64_t steps_for(const search::NumberedDocument* document) {
 template <class Visit>
 search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index,
                              const search::BuildRules& rules, const Visit& visit) {
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): `visit` may change the index
   const search::Backlog backlog = index.due_backlog();
   search::Backlog::Slots left = *backlog.slots;
   uint64_t place = backlog.next_place, work = 0;
