@@ -16,6 +16,11 @@ set(COTERIE_PROFILED_FOLDERS "^(cli|coterie/(os|server|client/(balance|functions
 set(COTERIE_UNHURRIED_SOURCES "^coterie/client/(address_race|call_plan|client|dialer|dispatcher.*|login|node_view|once_writer|redis_url.*|router|warning)\\.cc$")
 string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/backup/(chains|find|key_change|later_users|moment|node_finder|points|retention)\\.cc$")
 string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/import/(aof_manifest|lineage|settings|source_files|users)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/operate/standby/(cluster_link|roles)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/data/pipe/(.*/)?(checkpoint|csv_header|earlier_rules|folder_files|input_file|restart|statements|table)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/data/mapreduce/(child|driver|environment|fingerprint|job.*|journal|.*_engine|scheduler|task_loop)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/tools/checker/(.*/)?(consistency|explain|notation|serialization|timeline)\\.cc$")
+string(APPEND COTERIE_UNHURRIED_SOURCES "|^coterie/tools/(load/(plan|request_template)|relay/(link_rules|ports|relay))\\.cc$")
 
 # What compiles fastest. At -O0, g++ takes longer, because it emits every small function of a template.
 set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
