@@ -93,6 +93,8 @@ std::vector<Shape> documents_and_streams() {
       {"document_once_large",
        300'959,
        {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
+      {"vector_set", 1, {{"vadd K values 2 1 2 %~36", 10'000}}},
+      {"vector_set_with_outlines", 1, {{"vadd K fp32 ~2048 %~1000", 500}}},
       {"stream_of_one", 300'228, {{"xadd K * field value"}}},
       {"stream_50", 301'881, {{"xadd K * field ~30", 50}}},
       {"stream_long", 737'547, {{"xadd K * field ~30", 20'000}}},

@@ -171,8 +171,9 @@ uint64_t evictable_keys(const StateData& state) {
 }
 
 uint64_t charged_bytes(const StateData& state, Footprint keys) {
-  return state.settings.memory_credit != 0 ? std::min(keys.nominal, keys.heap)
-                                           : keys.at(state.feature_level);
+  return state.settings.memory_credit != 0
+             ? std::min(keys.nominal, keys.heap_at(state.feature_level))
+             : keys.at(state.feature_level);
 }
 
 void grant_memory_credit(StateData& state) {
@@ -184,7 +185,7 @@ uint64_t credit_bytes(const StateData& state) {
   const ClusterSettings& settings = state.settings;
   if (settings.maxmemory > 0 ? settings.memory_credit == 0 : !settings.ceiling_is_nominal) return 0;
   const Footprint keys = state.keyspace.footprint();
-  return keys.heap - std::min(keys.heap, keys.nominal);
+  return bytes_above(keys.heap_at(state.feature_level), keys.nominal);
 }
 
 uint64_t tiered_bytes(const StateData& state, Footprint keys) {
@@ -201,9 +202,9 @@ uint64_t tiered_bytes_of_command_max(const StateData& state) {
 
 uint64_t cache_room_bytes(const StateData& state) {
   const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.node.elsewhere;
-  return bytes_above(state.settings.memory_ceiling, state.keyspace.memory_bytes() +
-                                                        state.keyspace.dictionary_bytes() -
-                                                        tiered_bytes(state) + elsewhere);
+  return bytes_above(state.settings.memory_ceiling,
+                     state.keyspace.footprint().heap_at(state.feature_level) +
+                         state.keyspace.dictionary_bytes() - tiered_bytes(state) + elsewhere);
 }
 
 uint64_t counted_bytes(const StateData& state) {
@@ -217,7 +218,7 @@ uint64_t counted_bytes(const StateData& state, const Record& record) {
   const Footprint bytes = Keyspace::footprint_of(record);
   if (has_two_limits(state) ? nearest_limit(state).is_ceiling
                             : state.settings.tiering && state.settings.maxmemory == 0)
-    return bytes.heap - tiered_bytes(state, bytes);
+    return bytes.heap_at(state.feature_level) - tiered_bytes(state, bytes);
   return credit_bytes(state) > 0 ? bytes.nominal : bytes.at(state.feature_level);
 }
 

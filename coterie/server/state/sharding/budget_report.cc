@@ -58,9 +58,10 @@ BudgetReport report_budget(const StateData& state) {
   report.quotas.reserve(state.quotas->all.size());
   for (const Quota& quota : state.quotas->all) {
     const uint64_t used = used_bytes(state, quota), own = own_bytes(state, quota);
-    report.quotas.push_back({quota.name, quota.bytes_max, own, own - used,
-                             footprint_of(state.keyspace, quota).heap - used,
-                             is_counted(state.keyspace, quota)});
+    report.quotas.push_back(
+        {quota.name, quota.bytes_max, own, own - used,
+         footprint_of(state.keyspace, quota).heap_at(state.feature_level) - used,
+         is_counted(state.keyspace, quota)});
   }
   std::ranges::sort(report.quotas, {}, &QuotaReport::name);
   return report;

@@ -210,7 +210,7 @@ Footprint import_footprint(const StateData& state) {
 
 uint64_t arriving_bytes(const StateData& state) {
   const Footprint arriving = import_footprint(state);
-  return arriving.heap - tiered_bytes(state, arriving);
+  return arriving.heap_at(state.feature_level) - tiered_bytes(state, arriving);
 }
 
 void add_imports_to(Digest& digest, const StateData& state) {

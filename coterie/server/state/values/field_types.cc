@@ -27,16 +27,32 @@ uint64_t NameTraits::place(Probe name) {
   return prefix;
 }
 
+namespace {
+
+// With fewer dimensions, outlines would add too much to the memory.
+bool may_have_outline(const VectorParts& parts) {
+  return parts.dimensions >= 2 * outlined_dimensions_least;
+}
+
+// It depends on the element alone, so it includes an outline that the set may do without.
+uint64_t derived_bytes_of(std::string_view name, const VectorParts& parts) {
+  constexpr uint64_t in_names = 29, in_outlines = 137;
+  const uint64_t slab = estimate::slab_bytes(name.size());
+  return in_names + slab + (may_have_outline(parts) ? in_outlines + slab : 0);
+}
+
+}  // namespace
+
 struct VectorSetValue::Shared : FromMalloc {
   uint32_t references = 1;
   HashValue fields;
   CowTree<NameTraits> names;
   CowTree<OutlinedElementTraits> outlines;
-  uint64_t with_attributes = 0;
+  uint64_t with_attributes = 0, derived_bytes = 0;
 
-  // The first element decides. With fewer dimensions, outlines would add too much to the memory.
+  // The first element decides.
   void set_outline(std::string_view name, const VectorParts& parts) {
-    if (parts.dimensions < 2 * outlined_dimensions_least) return outlines.clear();
+    if (!may_have_outline(parts)) return outlines.clear();
     if (outlines.size() < names.size()) return;
     const OutlineSketch outline = outline_of_sketch(parts.sketch);
     if (outlines.empty() && !is_telling(outline)) return;
@@ -44,7 +60,10 @@ struct VectorSetValue::Shared : FromMalloc {
   }
   void uncount(std::string_view name) {
     const auto old = fields.find(name, 0);
-    if (old && !VectorParts(old->view()).attributes.empty()) --with_attributes;
+    if (!old) return;
+    const VectorParts parts(old->view());
+    if (!parts.attributes.empty()) --with_attributes;
+    derived_bytes -= derived_bytes_of(name, parts);
   }
 };
 
@@ -74,12 +93,14 @@ const HashValue& VectorSetValue::fields() const { return get().fields; }
 const CowTree<NameTraits>& VectorSetValue::names() const { return get().names; }
 const CowTree<OutlinedElementTraits>& VectorSetValue::outlines() const { return get().outlines; }
 uint64_t VectorSetValue::with_attributes() const { return get().with_attributes; }
+uint64_t VectorSetValue::derived_bytes() const { return get().derived_bytes; }
 
 bool VectorSetValue::set(std::string_view name, std::string_view bytes) {
   Shared& own = change();
   own.uncount(name);
   const VectorParts parts(bytes);
   if (!parts.attributes.empty()) ++own.with_attributes;
+  own.derived_bytes += derived_bytes_of(name, parts);
   own.set_outline(name, parts);
   return own.fields.set(name, bytes) && own.names.insert(Bytes(name)).second;
 }

@@ -45,7 +45,7 @@ struct OutlinedElementTraits {
 };
 
 // Beside its fields it keeps their names in order and their outlines, and counts those with attributes. All
-// that follows from the fields, and is in no snapshot, digest or estimate.
+// that follows from the fields, and is in no snapshot or digest.
 class VectorSetValue {
  public:
   static constexpr std::string_view type_name = "vectorset";
@@ -65,6 +65,7 @@ class VectorSetValue {
   // Of all elements, or of none if that would not pay. Replicas can differ in that.
   const CowTree<OutlinedElementTraits>& outlines() const;
   uint64_t with_attributes() const;
+  uint64_t derived_bytes() const;  // the estimate for names() and outlines(), which is format
 
   // As those of a hash.
   bool set(std::string_view name, std::string_view bytes);

@@ -20,10 +20,15 @@ struct Footprint {
   uint64_t lately_storable = 0;
   // What this node spends on knowing the blocks of collections that it could also store whole.
   uint64_t directory = 0;
+  // What vector sets keep beside their elements. It is not in `heap`, because it counts only from level 19 on.
+  uint64_t derived = 0;
 
   // What the limits of memory go by.
   uint64_t at(uint16_t feature_level) const {
-    return level_has(feature_level, Feature::true_estimate) ? heap : nominal;
+    return level_has(feature_level, Feature::true_estimate) ? heap_at(feature_level) : nominal;
+  }
+  uint64_t heap_at(uint16_t feature_level) const {
+    return heap + (level_has(feature_level, Feature::charged_indexing) ? derived : 0);
   }
   uint64_t storable_at(uint16_t feature_level) const {
     return level_has(feature_level, Feature::cold_field_deadlines) ? storable
@@ -36,7 +41,8 @@ struct Footprint {
             storable + other.storable,
             unstored + other.unstored,
             lately_storable + other.lately_storable,
-            directory + other.directory};
+            directory + other.directory,
+            derived + other.derived};
   }
   Footprint operator-(Footprint other) const {
     return {nominal - other.nominal,
@@ -44,7 +50,8 @@ struct Footprint {
             storable - other.storable,
             unstored - other.unstored,
             lately_storable - other.lately_storable,
-            directory - other.directory};
+            directory - other.directory,
+            derived - other.derived};
   }
   Footprint& operator+=(Footprint other) { return *this = *this + other; }
   Footprint& operator-=(Footprint other) { return *this = *this - other; }
@@ -52,7 +59,7 @@ struct Footprint {
     return nominal == other.nominal && heap == other.heap;
   }
   bool is_zero() const {
-    return (nominal | heap | storable | unstored | lately_storable | directory) == 0;
+    return (nominal | heap | storable | unstored | lately_storable | directory | derived) == 0;
   }
 };
 

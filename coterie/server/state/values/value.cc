@@ -201,6 +201,7 @@ Footprint Value::footprint() const {
                               : with_content(*this, [](const auto& content) {
                                   return Footprint{content.content_bytes(), content.heap_bytes()};
                                 });
+  if (is(ValueType::vector_set)) bytes.derived = as<VectorSetValue>().derived_bytes();
   if (is(ValueType::stream)) {
     bytes.storable = stream().get().entries.storable_bytes();
     bytes.unstored = stream().get().entries.unstored_bytes();
