@@ -153,7 +153,8 @@ Section search() {
        {"what an index keeps of one key",
         fmt::format("{}, with words and tags of {}", bytes(most::document_bytes),
                     bytes(most::term_bytes)),
-        "the write gets `OOM`. An older key is left out, and `FT.INFO` names it",
+        "the write gets `OOM`. If the key is there all the same, [queries "
+        "fail](../develop/search.md#keys-that-an-index-cannot-hold)",
         "Search.test_what_an_index_keeps_of_a_key"},
        {"a query with its parameters",
         fmt::format("{}, {} parts, {} levels; {} wildcards, fuzzy words and vectors",

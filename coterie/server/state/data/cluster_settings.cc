@@ -92,6 +92,11 @@ constexpr ClusterSetting setting_table[] = {
      syntax::integer(0, INT32_MAX),
      {},
      first_level_of(Feature::compact_indexes)},
+    {"search-omit-unindexable",
+     &ClusterSettings::search_omit_unindexable,
+     syntax::yes_or_no,
+     {},
+     first_level_of(Feature::exact_search)},
     {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
 };
 

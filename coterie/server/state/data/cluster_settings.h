@@ -75,8 +75,9 @@ struct ClusterSettings {
   int64_t memory_credit = 0;         // 1: see charged_bytes() in memory_limits.h
   int64_t erase_deleted_within = 0;  // seconds; 0: deleted data are erased only on request
   int64_t search_default_dialect = 1;
-  int64_t search_timeout = 0;    // milliseconds; 0: none
-  std::string prefer_zone = {};  // for the leader; empty: none
+  int64_t search_timeout = 0;           // milliseconds; 0: none
+  int64_t search_omit_unindexable = 0;  // 1: queries go on without keys that an index cannot hold
+  std::string prefer_zone = {};         // for the leader; empty: none
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;

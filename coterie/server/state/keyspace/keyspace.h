@@ -366,8 +366,9 @@ class Keyspace {
   // `record`: nullptr if it is gone.
   void update_indexes(std::string_view key, const Record* record,
                       const search::Touched& touched = {});
-  void set_document(size_t number, uint16_t slot, std::string_view key,
-                    const search::Document* document);
+  // Returns what that costs a script.
+  uint64_t set_document(size_t number, uint16_t slot, std::string_view key,
+                        const search::Document* document);
   void update_index(size_t number, uint16_t slot, std::string_view key, const Record* record);
   // False: it has not begun, for lack of room.
   bool set_document(size_t number, uint16_t slot, const search::Document& document,

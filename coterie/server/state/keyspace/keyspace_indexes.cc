@@ -19,11 +19,6 @@ int64_t bytes_of_index(const search::Index& index) {
   return static_cast<int64_t>(index.postings.totals().bytes + index.postings.dictionary().bytes());
 }
 
-// For entering it into the lists, or removing it.
-uint64_t steps_for(const search::NumberedDocument* document) {
-  return document == nullptr ? 0 : 48 * uint64_t{document->words} + 4 * uint64_t{document->bytes};
-}
-
 // Calls visit(slot, place, record) for the keys of the next step, until it returns false. Returns what is left of
 // the backlog that is due. The keys stay as they are.
 template <class Visit>
@@ -145,16 +140,17 @@ void Keyspace::release_documents() {
   for (size_t i = 0; i < indexes().size(); ++i) index_for_write(i).postings = {};
 }
 
-void Keyspace::set_document(size_t number, uint16_t slot, std::string_view key,
-                            const search::Document* document) {
+uint64_t Keyspace::set_document(size_t number, uint16_t slot, std::string_view key,
+                                const search::Document* document) {
   search::Index& index = index_for_write(number);
   const uint64_t before = index.postings.totals().bytes;
   dictionary_bytes_ -= index.postings.shared_bytes(*index.schema);
-  index.postings.set(*index.schema, key, document);
+  const uint64_t steps = index.postings.set(*index.schema, key, document);
   dictionary_bytes_ += index.postings.shared_bytes(*index.schema);
-  if (index.postings.totals().bytes == before) return;
+  if (index.postings.totals().bytes == before) return steps;
   page_for_write(0, slot);
   resize(0, slot, key, {.heap = index.postings.totals().bytes - before});
+  return steps;
 }
 
 bool Keyspace::set_document(size_t number, uint16_t slot, const search::Document& document,
@@ -164,7 +160,7 @@ bool Keyspace::set_document(size_t number, uint16_t slot, const search::Document
       !index.postings.has_room_for(*index.schema, document, account.left(), bytes))
     return account.grown += static_cast<int64_t>(bytes), false;
   account.grown -= bytes_of_index(index);
-  set_document(number, slot, document.key(), &document);
+  account.steps += set_document(number, slot, document.key(), &document);
   account.grown += bytes_of_index(index);
   return true;
 }
@@ -194,29 +190,24 @@ void Keyspace::update_index(size_t number, uint16_t slot, std::string_view key,
   search::IndexAccount unlimited{.defers = true};
   search::IndexAccount& account = account_ != nullptr ? *account_ : unlimited;
   const search::Index& index = index_for_write(number);
-  const search::NumberedDocument* old = index.postings.find(key);
   const int64_t before = bytes_of_index(index), grown_before = account.grown;
-  account.steps += steps_for(old);
   if (record == nullptr) {
-    set_document(number, slot, key, nullptr);
+    account.steps += set_document(number, slot, key, nullptr);
     account.grown += bytes_of_index(index) - before;
     return;
   }
-  search::Document::Effort effort;
   const auto document =
       search::Document::of(*index.schema, key, record->value, INT64_MIN,
-                           index.fields_of(slot, RecordTraits::place({key})), &effort);
-  account.steps += effort.steps;
-  // A key that is left out already may change, so that it can be made smaller piece by piece.
-  if (effort.is_too_large && !account.defers && (old == nullptr || !old->has_failed)) {
+                           index.fields_of(slot, RecordTraits::place({key})), &account.steps);
+  // A key that is a misfit already may change, so that it can be made smaller piece by piece.
+  if (document.is_misfit() && !account.defers && index.postings.misfits().find(key) == nullptr) {
     account.misfit = search::misfit_error(*index.schema, document.failure());
     account.is_overdrawn = true;
     return;
   }
-  if (set_document(number, slot, document, account)) {
-    account.steps += steps_for(index.postings.find(key));
-    if (account.grown <= std::max(grown_before, static_cast<int64_t>(account.room))) return;
-  }
+  if (set_document(number, slot, document, account) &&
+      account.grown <= std::max(grown_before, static_cast<int64_t>(account.room)))
+    return;
   account.is_overdrawn = !account.defers;
   if (!account.defers) return;
   remove_documents(number, {&slot, 1});

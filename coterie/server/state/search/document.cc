@@ -24,6 +24,14 @@ void append_number(std::string& out, Number number) {
   out.append(bytes, sizeof bytes);
 }
 
+// A stored document has only the text of its failure, so these are format.
+static_assert(limits::document_bytes == 4'194'304 && limits::term_bytes == 65'535);
+constexpr std::string_view costly_path_fault = "has a path that takes too much work",
+                           large_document_fault =
+                               "makes the index of this key exceed 4194304 bytes",
+                           long_term_fault = "has a word or tag of more than 65535 bytes",
+                           odd_vector_fault = "has a number that is not finite, or is too large";
+
 size_t header_bytes(size_t fields) { return 4 * (fields + 4); }
 
 std::string sorted_form(const Field& field, std::string_view text, size_t bytes_max) {
@@ -55,8 +63,7 @@ class DocumentBuilder {
       } else if (const auto matches = field.path.find(value.json().root(), budget_)) {
         for (const json::Match& match : *matches) add_node(*match.node, true);
       } else {
-        fault_ = "has a path that takes too much work";
-        is_too_large_ = true;
+        fault_ = costly_path_fault;
       }
       if (!goes_on()) return "the field " + shown(field.name) + " " + fault_;
     }
@@ -69,9 +76,8 @@ class DocumentBuilder {
     return read_bytes_ < limits::term_bytes / 4 &&
            packed_.size() + vectors_.size() < limits::document_bytes / 2;
   }
-  Document::Effort effort() const {
-    return {200 + 32 * fields_.size() + 8 * budget_.used + read_bytes_ + vectors_.size(),
-            is_too_large_};
+  uint64_t steps() const {
+    return 200 + 32 * fields_.size() + 8 * budget_.used + read_bytes_ + vectors_.size();
   }
 
   Document finish() {
@@ -88,17 +94,11 @@ class DocumentBuilder {
   // True: this is the field's first value.
   bool note_presence() { return !std::exchange(is_present_, true) && (packed_ += '\1', true); }
   bool goes_on() {
-    if (packed_.size() + vectors_.size() > limits::document_bytes) {
-      fault_ = fmt::format("makes the index of this key exceed {} bytes", limits::document_bytes);
-      is_too_large_ = true;
-    }
+    if (packed_.size() + vectors_.size() > limits::document_bytes) fault_ = large_document_fault;
     return fault_.empty();
   }
   void add_item(std::string_view item) {
-    if (item.size() > limits::term_bytes) {
-      fault_ = fmt::format("has a word or tag of more than {} bytes", limits::term_bytes);
-      is_too_large_ = true;
-    }
+    if (item.size() > limits::term_bytes) fault_ = long_term_fault;
     append_item(packed_, item);
   }
   void add_double(double number) {
@@ -199,7 +199,7 @@ class DocumentBuilder {
       packed_ += sketch_of(*vector);
       vectors_ += bytes;
     } else {
-      fault_ = "has a number that is not finite, or is too large";
+      fault_ = odd_vector_fault;
     }
   }
 
@@ -210,7 +210,7 @@ class DocumentBuilder {
   json::Budget budget_;
   size_t parts_ = 0, read_bytes_ = 0;
   uint32_t words_ = 0;
-  bool is_present_ = false, is_too_large_ = false, skips_words_ = false;
+  bool is_present_ = false, skips_words_ = false;
 };
 
 }  // namespace
@@ -222,10 +222,10 @@ void append_item(std::string& items, std::string_view item) {
 }
 
 Document Document::of(const Schema& schema, std::string_view key, const Value& value,
-                      int64_t now_ms, size_t fields, Effort* effort) {
+                      int64_t now_ms, size_t fields, uint64_t* steps) {
   DocumentBuilder builder(schema, fields, key);
   const std::string failure = builder.add_fields(value, now_ms);
-  if (effort != nullptr) *effort = builder.effort();
+  if (steps != nullptr) *steps += builder.steps();
   return failure.empty() ? builder.finish()
                          : DocumentBuilder(schema, fields, key, failure).finish();
 }
@@ -266,6 +266,12 @@ bool Document::has_fields_from(size_t first, const Schema& schema, const Value& 
     const auto matches = field.path.find(value.json().root(), budget);
     return !matches || !matches->empty();
   });
+}
+
+bool Document::is_misfit() const {
+  const std::string_view why = failure();
+  return why.ends_with(costly_path_fault) || why.ends_with(large_document_fault) ||
+         why.ends_with(long_term_fault) || why.ends_with(odd_vector_fault);
 }
 
 bool Document::fits(size_t fields) const {

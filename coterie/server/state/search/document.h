@@ -53,15 +53,10 @@ class Numbers {
 
 // Copies share their memory. May be moved by memmove.
 struct Document {
-  struct Effort {
-    uint64_t steps = 0;  // of a script
-    bool is_too_large = false;
-  };
-
-  // Of the first `fields` fields. Those that have expired by `now_ms` are left out.
+  // Of the first `fields` fields. Those that have expired by `now_ms` are left out. It adds what it costs a script to `steps`.
   // REQUIRES: the value has the schema's type
   static Document of(const Schema& schema, std::string_view key, const Value& value, int64_t now_ms,
-                     size_t fields = SIZE_MAX, Effort* effort = nullptr);
+                     size_t fields = SIZE_MAX, uint64_t* steps = nullptr);
   // As of(), but it may lack the words of its texts, which take the most time.
   static Document without_words(const Schema& schema, std::string_view key, const Value& value,
                                 int64_t now_ms);
@@ -80,6 +75,8 @@ struct Document {
   std::string_view key() const { return part(0); }
   // If this is not empty, the document has no fields, for this reason.
   std::string_view failure() const { return part(1); }
+  // It has failed by one of our limits, and not by a value of the wrong type, so Redis would index the key.
+  bool is_misfit() const;
   uint32_t length() const { return load_le<uint32_t>(packed.view().data()); }  // in words
 
   bool has(uint16_t field) const { return !part(field + 2u).empty(); }

@@ -57,7 +57,14 @@ bool Index::is_about(const Record& record) const {
 
 std::string misfit_error(const Schema& schema, std::string_view failure) {
   return "OOM the index " + shown(schema.name()) + " cannot hold this key, because " +
-         std::string(failure) + ": shorten that field, or keep it out of the index";
+         std::string(failure) + ": change that field, or keep it out of the index";
+}
+
+std::string missed_key_error(const Schema& schema, const Document& misfit) {
+  return "ERR the index " + shown(schema.name()) + " cannot hold the key " + shown(misfit.key()) +
+         ", because " + std::string(misfit.failure()) +
+         ": change or delete the key, or accept results without such keys with CONFIG SET "
+         "search-omit-unindexable yes";
 }
 
 std::string failed_index_error(const Schema& schema) {

@@ -76,8 +76,9 @@ struct Index {
   Pause pause = {};
 };
 
-std::string failed_index_error(const Schema& schema);                      // for a query
-std::string misfit_error(const Schema& schema, std::string_view failure);  // for a write
+std::string failed_index_error(const Schema& schema);                        // for a query
+std::string missed_key_error(const Schema& schema, const Document& misfit);  // likewise
+std::string misfit_error(const Schema& schema, std::string_view failure);    // for a write
 
 }  // namespace search
 

@@ -26,6 +26,21 @@ bool has_numbers(const Field& field) {
   return field.is_indexed && (field.type == FieldType::numeric || field.type == FieldType::geo);
 }
 
+// For entering it into the lists, or removing it.
+uint64_t steps_for(const NumberedDocument* document) {
+  return document == nullptr ? 0 : 48 * uint64_t{document->words} + 4 * uint64_t{document->bytes};
+}
+
+bool have_same_terms(const Schema& schema, const Document& one, const Document& other) {
+  for (size_t i = 0; i < schema.fields.size(); ++i) {
+    const auto field = static_cast<uint16_t>(i);
+    if (schema.fields[i].type <= FieldType::text &&
+        one.bytes_of_terms(field) != other.bytes_of_terms(field))
+      return false;
+  }
+  return true;
+}
+
 template <class Element>
 std::vector<Element> sorted_set_of(std::vector<Element> all) {
   if (all.size() < 2) return all;
@@ -231,13 +246,14 @@ const NumberedDocument* Postings::find(std::string_view key) const {
   return id != nullptr ? documents_.find(id->number) : nullptr;
 }
 
-void Postings::set(const Schema& schema, std::string_view key, const Document* document) {
+uint64_t Postings::set(const Schema& schema, std::string_view key, const Document* document) {
   const NumberedDocument* old = find(key);
-  if (old == nullptr && document == nullptr) return;
+  if (old == nullptr && document == nullptr) return 0;
   std::vector<Use> uses;
   NumberedDocument now =
       document != nullptr ? numbered(schema, *document, uses) : NumberedDocument();
-  if (old != nullptr && old->packed == now.packed && old->vectors == now.vectors) return;
+  if (old != nullptr && old->packed == now.packed && old->vectors == now.vectors)
+    return 2 * steps_for(old);
   // After the ids have wrapped around, some are taken.
   while (old == nullptr && documents_.find(static_cast<uint32_t>(++ids_given_)) != nullptr)
     continue;
@@ -249,20 +265,22 @@ void Postings::set(const Schema& schema, std::string_view key, const Document* d
     dictionary_.remove(term_of(Space::failure, 0, key));
   if (old == nullptr && id == ids_given_) {
     for (const Use& use : uses) lists_.append(use.term, {id, use.count, use.field});
-  } else {
+  } else if (old == nullptr || document == nullptr || !have_same_terms(schema, *old, now)) {
     change_lists(id, old != nullptr ? uses_of(schema, *old) : std::vector<Use>(), std::move(uses));
   }
   change_numbers(schema, id, old, document);
   change_sketches(schema, id, old, document);
+  const uint64_t steps = steps_for(old) + steps_for(&now);
   if (old != nullptr) count(*old, -1);
   if (document == nullptr) {
     ids_.erase(key);
     documents_.erase(id);
-    return;
+    return steps;
   }
   count(now, 1);
   if (old == nullptr) ids_.insert({Bytes(key), id});
   *documents_.find_or_insert(id, id).first = std::move(now);
+  return steps;
 }
 
 void Postings::remove(const Schema& schema, std::span<const std::string_view> keys) {
@@ -349,6 +367,12 @@ void Postings::count(const NumberedDocument& document, int sign) {
   (document.failure().empty() ? totals_.documents : totals_.failures) += factor;
   totals_.words += factor * document.length();
   totals_.bytes += factor * document.bytes;
+  if (!document.has_failed || !document.is_misfit()) return;
+  if (sign > 0) {
+    misfits_.insert({Bytes(document.key()), document.id});
+  } else {
+    misfits_.erase(document.key());
+  }
 }
 
 // Additions come first, so that a term which only moves to another field stays in the dictionary.

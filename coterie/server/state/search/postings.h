@@ -62,8 +62,8 @@ class Postings {
   };
 
   const NumberedDocument* find(std::string_view key) const;
-  // `document`: nullptr removes the key.
-  void set(const Schema& schema, std::string_view key, const Document* document);
+  // `document`: nullptr removes the key. Returns what that costs a script.
+  uint64_t set(const Schema& schema, std::string_view key, const Document* document);
   // The same for many keys, which is quicker. REQUIRES: it has each, and they differ
   void remove(const Schema& schema, std::span<const std::string_view> keys);
   // Whether set() may begin, since the new terms and numbers take at most `room`. Otherwise `bytes` exceeds that.
@@ -79,6 +79,7 @@ class Postings {
   }
   const CowTree<DocumentTraits>& documents() const { return documents_; }
   const NamedNumbers& ids() const { return ids_; }  // of the documents, in the order of their keys
+  const NamedNumbers& misfits() const { return misfits_; }  // those of ids() that is_misfit()
   const Dictionary& dictionary() const { return dictionary_; }
   const InvertedLists& lists() const { return lists_; }
   Range with_number(uint16_t field, double least, double most) const;  // of a place: its geohash
@@ -105,7 +106,7 @@ class Postings {
   void change_sketches(const Schema& schema, uint32_t id, const Document* before,
                        const Document* after);
 
-  NamedNumbers ids_;
+  NamedNumbers ids_, misfits_;
   CowTree<DocumentTraits> documents_;
   Dictionary dictionary_;
   InvertedLists lists_;

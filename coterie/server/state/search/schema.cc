@@ -194,6 +194,11 @@ Result<SharedSchema> Schema::parse_stored(const std::vector<std::string>& words)
   return parse(std::vector<std::string_view>(words.begin(), words.end()));
 }
 
+std::string unindexed_field_error(const Field& field) {
+  return "the field " + shown(field.name) +
+         " has NOINDEX: create the index without that, or use FILTER in FT.AGGREGATE";
+}
+
 bool Schema::has_prefix_of(std::string_view key) const {
   return std::ranges::any_of(prefixes,
                              [&](const std::string& prefix) { return key.starts_with(prefix); });

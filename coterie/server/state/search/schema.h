@@ -81,4 +81,6 @@ struct Schema {
 
 using SharedSchema = std::shared_ptr<const Schema>;
 
+std::string unindexed_field_error(const Field& field);  // for a query that searches it
+
 }  // namespace coterie::state::search

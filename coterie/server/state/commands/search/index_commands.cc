@@ -93,13 +93,15 @@ Result<void> ft_alter(Execution& x) {
   return indexes.store();
 }
 
-// A key that the index cannot hold stays.
+// As in Redis, a key with a field of the wrong type stays.
 void erase_documents(Execution& x, const Index& index) {
   std::vector<std::string> keys;
   std::set<std::string, std::less<>> failed;  // by a field that is not indexed yet
+  const auto belongs = [&](const Document& document) {
+    return document.failure().empty() || (document.is_misfit() && x.has(Feature::exact_search));
+  };
   const auto add = [&](const Document& document) {
-    if (document.failure().empty() && !failed.contains(document.key()))
-      keys.emplace_back(document.key());
+    if (belongs(document) && !failed.contains(document.key())) keys.emplace_back(document.key());
     return true;
   };
   int64_t work = INT64_MAX;
@@ -107,8 +109,7 @@ void erase_documents(Execution& x, const Index& index) {
       .advance(work, [&](const Document* outdated, const Document* present) {
         if (present == nullptr) return;
         add(*present);
-        if (outdated != nullptr && outdated->fields() < present->fields() &&
-            !present->failure().empty())
+        if (outdated != nullptr && outdated->fields() < present->fields() && !belongs(*present))
           failed.emplace(present->key());
       });
   index.postings.documents().visit(0, add);

@@ -23,6 +23,7 @@ struct PartQuestion {
   bool is_strict = false;  // so that all groups read the query alike while the level rises
   uint64_t dialect_above_first = 0, timeout_ms = 0;  // the defaults, likewise
   bool is_exact = false;                             // like `is_strict`
+  bool omits_misfits = false;
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -36,7 +37,8 @@ constexpr uint64_t script_steps_a_unit = 16, steps_of_part = 200;
 SearchRequest::Rules query_rules(const StateData& state) {
   return {state.has(Feature::strict_queries),
           static_cast<uint64_t>(state.settings.search_default_dialect),
-          static_cast<uint64_t>(state.settings.search_timeout), state.has(Feature::exact_search)};
+          static_cast<uint64_t>(state.settings.search_timeout), state.has(Feature::exact_search),
+          state.settings.search_omit_unindexable != 0};
 }
 
 Result<SearchRequest> parse_request(const Keyspace& keys, const CommandDefinition& command,
@@ -138,7 +140,7 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
   return SearchRequest::parse(std::min(Kind{question.kind}, Kind::hybrid), schema, args,
                               {question.is_strict, question.dialect_above_first + 1,
-                               question.timeout_ms, question.is_exact});
+                               question.timeout_ms, question.is_exact, question.omits_misfits});
 }
 
 Result<void> search_part(Execution& x) {
@@ -293,6 +295,7 @@ Gathering::Gathering(const StateData& control, const CommandDefinition& command,
   impl_->question.dialect_above_first = rules.dialect - 1;
   impl_->question.timeout_ms = rules.timeout_ms;
   impl_->question.is_exact = rules.is_exact;
+  impl_->question.omits_misfits = rules.omits_misfits;
 }
 
 Gathering::~Gathering() = default;

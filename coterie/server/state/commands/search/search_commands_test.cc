@@ -191,6 +191,31 @@ TEST_F(Search, ErrorsSayWhatIsWrongAndWhere) {
       HasSubstr(":1 +last indexing error $the field 'n' is no number +last indexing error key $b"));
 }
 
+TEST_F(Search, AFieldThatCannotBeSearchedIsRefusedInEveryDialect) {
+  using ::testing::HasSubstr;
+  for (const char* query : {"@z:{red}", "-@z:[1 2]", "@w|z:dog"})
+    EXPECT_THAT(run("ft.search i", {query}), HasSubstr("no field 'z'")) << query;
+  EXPECT_THAT(run("ft.search i @t:red"), HasSubstr("is a TAG field"));
+  run("ft.create j SCHEMA t TAG NOINDEX w TEXT NOINDEX n NUMERIC NOINDEX");
+  for (const char* line : {"ft.search j @t:{red}", "ft.search j -@w:dog DIALECT 2",
+                           "ft.search j @n>0", "ft.search j * FILTER n 0 9", "ft.tagvals j t"})
+    EXPECT_THAT(run(line), HasSubstr("has NOINDEX")) << line;
+  EXPECT_EQ(run("ft.search j * SORTBY n DESC NOCONTENT"), "*[:3 $b $a $c ]");
+  EXPECT_EQ(run("ft.aggregate j * FILTER @t=='green'"), "*[:1 *[$t $green ] ]");
+}
+
+TEST_F(Search, APathThatCannotBeReturnedIsAnError) {
+  using ::testing::HasSubstr;
+  run("ft.create j ON JSON SCHEMA $.n AS n NUMERIC");
+  for (const char* key : {"y", "x"})
+    run("json.set", {key, "$", R"({"n":1,"s":")" + std::string(1'000'000, 's') + "\"}"});
+  const std::string costly = "$[?search(@,'t{100}')]";
+  for (const std::string& line : {"ft.search j * RETURN 1 " + costly,
+                                  "ft.aggregate j * LOAD 3 " + costly + " AS s GROUPBY 1 @s"})
+    EXPECT_THAT(run(line), HasSubstr("of the key 'x': the path needs more than")) << line;
+  EXPECT_THAT(run("ft.search j * RETURN 1 $.s["), HasSubstr("is no path"));
+}
+
 TEST_F(Search, ItFollowsEveryKindOfChange) {
   for (const auto& [change, keys] :
        std::vector<std::pair<std::string, std::string>>{{"hincrby a n 5", "ba"},

@@ -76,6 +76,36 @@ TEST_F(SearchMemory, AFullNodeLetsIndexedKeysShrink) {
 
 TEST_F(SearchMemory, AKeyThatNoIndexCanHoldIsRefused) {
   expect_refused("hset a w", {std::string(70'000, 'w')});
+  run("ft.create j SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+  expect_refused("hset a v \xff\xff\xff\xff");
+}
+
+TEST_F(SearchMemory, AQueryFailsRatherThanMissAKeyThatItsIndexCannotHold) {
+  set_ceiling(0);
+  const auto expect_missed = [&](const std::string& key) {
+    for (const char* query : {"ft.search j *", "ft.search j cats", "ft.aggregate j * GROUPBY 0"})
+      EXPECT_THAT(run(query), HasSubstr("cannot hold the key '" + key + "'")) << query;
+  };
+  fill(200);
+  run("hset d x", {"cats " + std::string(70'000, 'w')});
+  run("hset e m none x cats");
+  run("ft.create j SCHEMA m NUMERIC x TEXT");
+  for (; is_indexing(data()); log_.stamp(log_.now_ms)) expect_missed("d");
+  reload();
+  expect_missed("d");
+  run("#8 search-omit-unindexable yes");
+  EXPECT_EQ(run("ft.search j cats"), "*[:0 ]");
+  run("#8 search-omit-unindexable no");
+  EXPECT_EQ(run("hset d x cats"), ":0");
+  EXPECT_EQ(run("ft.search j cats NOCONTENT"), "*[:1 $d ]");
+
+  run("hset e x", {std::string(70'000, 'w')});
+  expect_refused("hdel e m");
+  run("hpexpire e 10 FIELDS 1 m");
+  log_.stamp(log_.now_ms + 20);
+  expect_missed("e");
+  run("ft.dropindex j DD");
+  EXPECT_EQ(run("exists e"), ":0");
 }
 
 TEST_F(SearchMemory, AKeyThatCannotBeRefusedWaitsForRoomAndIsFoundMeanwhile) {
@@ -116,6 +146,28 @@ TEST(SearchBelowLevel19, AnIndexThatHasOutgrownMemoryIsDeferredWhenTheLevelRises
   EXPECT_EQ(log.run(session, {"set", "k", "v"}), "+OK\r\n");
   EXPECT_THAT(log.run(session, {"ft.search", "i", "777", "NOCONTENT"}),
               HasSubstr("total_results\r\n:1"));
+}
+
+TEST(SearchBelowLevel19, AKeyThatWasLeftOutIsNamedWhenTheLevelRises) {
+  LogDriver log;
+  log.feature_level = 18;
+  const SessionId session = log.open(1);
+  log.run(session, {"ft.create", "i", "SCHEMA", "w", "TEXT"});
+  log.run(session, {"hset", "a", "w", std::string(70'000, 'w')});
+  EXPECT_THAT(log.run(session, {"ft.search", "i", "@none:{a}"}), HasSubstr("total_results\r\n:0"));
+  log.feature_level = 19;
+  EXPECT_THAT(log.run(session, {"ft.search", "i", "*"}), HasSubstr("search-omit-unindexable"));
+}
+
+TEST(SearchBelowLevel19, AVectorSetCountsItsNamesOnce) {
+  LogDriver log;
+  log.feature_level = 18;
+  const SessionId session = log.open(1);
+  log.run(session, {"vadd", "v", "VALUES", "1", "1", std::string(10'000, 'n')});
+  EXPECT_LT(log.state.memory_bytes(), 20'000u);
+  log.feature_level = 19;
+  log.stamp(log.now_ms);
+  EXPECT_GT(log.state.memory_bytes(), 20'000u);
 }
 
 TEST_F(SearchMemory, SlotsLeaveAnIndexAsTheirKeysWould) {

@@ -23,18 +23,18 @@ Datum datum_of_node(const json::Node& node, bool is_root, bool keeps_numbers) {
 }
 
 // Of several matches, the first counts.
-Datum datum_at(const Source& source, const Value& value, int64_t now_ms, bool keeps_numbers,
-               uint64_t bytes_max, json::Budget& budget) {
+Result<Datum> datum_at(const Source& source, const Value& value, int64_t now_ms, bool keeps_numbers,
+                       uint64_t bytes_max, json::Budget& budget) {
   if (value.is(ValueType::hash)) {
     const auto text = value.hash().find(source.identifier, now_ms);
     return text ? Datum::of(text->view()) : Datum();
   }
-  const auto matches = source.path.find(value.json().root(), budget);
-  if (!matches || matches->empty()) return {};
-  Datum first = datum_of_node(*matches->front().node, source.path.is_root(), keeps_numbers);
+  COTERIE_TRY(matches, source.path.find(value.json().root(), budget));
+  if (matches.empty()) return Datum();
+  Datum first = datum_of_node(*matches.front().node, source.path.is_root(), keeps_numbers);
   if (!source.shows_all) return first;
   std::string all;
-  for (const auto& match : *matches) {
+  for (const auto& match : matches) {
     if (all.size() <= bytes_max)
       all.append(all.empty() ? "[" : ",").append(json::print(*match.node));
   }
@@ -84,25 +84,33 @@ Datum indexed_datum(const SearchRequest& request, const Matcher& matcher, const 
   return document.numbers(field).size() > 0 ? Datum::of(document.numbers(field)[0]) : Datum();
 }
 
-void load_cells(const SearchRequest& request, const Matcher& matcher, const Document& document,
-                const Value* value, int64_t now_ms, uint64_t bytes_max, Row& row) {
+Result<void> load_cells(const SearchRequest& request, const Matcher& matcher,
+                        const Document& document, const Value* value, int64_t now_ms,
+                        uint64_t bytes_max, json::Budget& budget, Row& row) {
   using Kind = Source::Kind;
-  json::Budget budget;
   uint64_t bytes = 0;
   for (const Source& source : request.sources) {
-    if (source.kind == Kind::whole_value) return load_whole(source, *value, now_ms, bytes_max, row);
-    Datum datum = source.kind == Kind::key     ? Datum::of(row.key)
-                  : source.kind == Kind::score ? row.score
-                  : source.kind == Kind::value
-                      ? datum_at(source, *value, now_ms,
-                                 request.kind != SearchRequest::Kind::search, bytes_max, budget)
-                      : indexed_datum(request, matcher, source, document);
+    if (source.kind == Kind::whole_value)
+      return load_whole(source, *value, now_ms, bytes_max, row), Result<void>();
+    Result<Datum> loaded =
+        source.kind == Kind::key     ? Datum::of(row.key)
+        : source.kind == Kind::score ? row.score
+        : source.kind == Kind::value
+            ? datum_at(source, *value, now_ms, request.kind != SearchRequest::Kind::search,
+                       bytes_max, budget)
+            : indexed_datum(request, matcher, source, document);
+    if (!loaded && request.query.is_exact) {
+      return refusal("ERR cannot return " + shown(source.name) + " of the key " + shown(row.key) +
+                     ": " + loaded.error().message);
+    }
+    Datum datum = std::move(loaded).value_or(Datum());
     if (datum.is_null() && datum.list.empty()) continue;
     if (source.folds_case) datum.text = lower_case(datum.text);
     bytes += datum.bytes();
     row.cells.push_back({source.name, std::move(datum)});
-    if (bytes > bytes_max) return;
+    if (bytes > bytes_max) break;
   }
+  return {};
 }
 
 }  // namespace coterie::state::search

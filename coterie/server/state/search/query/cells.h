@@ -12,7 +12,9 @@ namespace coterie::state::search {
 Datum indexed_datum(const SearchRequest& request, const Matcher& matcher, const Source& source,
                     const Document& document);
 // `value` may be nullptr unless request.reads_values(). It stops early once the cells exceed `bytes_max`.
-void load_cells(const SearchRequest& request, const Matcher& matcher, const Document& document,
-                const Value* value, int64_t now_ms, uint64_t bytes_max, Row& row);
+// It fails if a path cannot be evaluated within `budget`, and the row then lacks cells.
+Result<void> load_cells(const SearchRequest& request, const Matcher& matcher,
+                        const Document& document, const Value* value, int64_t now_ms,
+                        uint64_t bytes_max, json::Budget& budget, Row& row);
 
 }  // namespace coterie::state::search

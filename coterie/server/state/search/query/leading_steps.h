@@ -20,6 +20,8 @@ class LeadingSteps {
   LeadingSteps(const SearchRequest& request, uint64_t bytes_max);
 
   Result<void> take(Row row, int64_t& work);
+  // Of several, finish() reports that of the first key.
+  void note_failure(const Row& row, const std::string& message);
   uint64_t passed() const { return passed_; }  // the filters
   // Appends partial groups, or the kept rows in the order of their keys. True: it is done.
   Result<bool> finish(int64_t& work, std::vector<Row>& rows);
@@ -29,7 +31,6 @@ class LeadingSteps {
     std::string key, message;
   };
 
-  void note_failure(const Row& row, const std::string& message);
   bool passes(Row& row, int64_t& work);
   uint64_t keep(Row row);
 

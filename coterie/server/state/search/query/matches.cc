@@ -103,7 +103,7 @@ bool Matches::find(int64_t& work, BestHits& hits) {
           if (present != nullptr) examine(*present, left, hits);
         });
     work -= given - left;
-    if (is_done) stage_ = Stage::gathering, correction_ += fixed_work();
+    if (is_done) look_for_indexed_misfit(), stage_ = Stage::gathering, correction_ += fixed_work();
     return false;
   }
   const int64_t before = work;
@@ -116,8 +116,17 @@ bool Matches::find(int64_t& work, BestHits& hits) {
   return stage_ == Stage::indexed && candidates_.ids().empty();
 }
 
+void Matches::look_for_indexed_misfit() {
+  if (request_.omits_misfits || misfit_) return;
+  postings_.misfits().visit(0, [&](const NamedNumber& one) {
+    if (!outdated_.has(one.number)) misfit_ = *postings_.documents().find(one.number);
+    return !misfit_;
+  });
+}
+
 void Matches::examine(const Document& document, int64_t& work, BestHits& hits) {
   work -= work_of_comparing(document);
+  if (!request_.omits_misfits && !misfit_ && document.is_misfit()) misfit_ = document;
   if (!document.failure().empty() || !matcher_.meets(query_.condition, document) ||
       (query_.nearest && !document.has(query_.vectors.back().field)))
     return;
@@ -148,7 +157,8 @@ void Matches::examine_window(int64_t& work, BestHits& hits) {
     found = lists_->with_vector(query_.vectors.size() - 1, found);
   if (is_widening_) {
     found.each(base, [&](uint32_t id) {
-      if (examined_.fails_by_added_field(lists_->document(id), work)) failing.add(id);
+      if (examined_.fails_by_added_field(lists_->document(id), request_.omits_misfits, work))
+        failing.add(id);
     });
     found.remove(failing);
   }

@@ -38,6 +38,8 @@ class Matches {
     return statistics_;
   }  // empty unless the request needs them
   uint64_t count() const { return count_; }
+  // A key that find() has had to leave out, although the request does not allow that.
+  const std::optional<Document>& misfit() const { return misfit_; }
   const Matcher& matcher() const { return matcher_; }
   // The effort depends on the ids. With this added, the sum of all steps depends only on the replicated state.
   int64_t correction() const { return correction_; }
@@ -49,6 +51,7 @@ class Matches {
   bool goes_by_sketches() const;
   int64_t work_of_comparing(const Document& document) const;
   int64_t fixed_work() const;
+  void look_for_indexed_misfit();
   void examine(const Document& document, int64_t& work, BestHits& hits);
   void examine_window(int64_t& work, BestHits& hits);
   IdWindow take_window(uint32_t& base);
@@ -65,6 +68,7 @@ class Matches {
   Scorer scorer_{request_.scoring, request_.schema->score};
   std::optional<ListMatcher> lists_;
   IdSet outdated_;
+  std::optional<Document> misfit_;
   Stage stage_ = Stage::unindexed;
   uint32_t width_ = 64;  // of the next window
   uint64_t count_ = 0;

@@ -314,7 +314,6 @@ class QueryParser {
     return joined(all_of, std::move(phrases));
   }
 
-  // None: the schema lacks it.
   std::optional<uint16_t> field_name(bool must_exist) {
     const std::string_view before = in_.rest;
     std::string name = take_letters(in_.rest);
@@ -344,11 +343,12 @@ class QueryParser {
     return {.kind = missing, .field = field};
   }
 
-  // In dialect 1 an unknown field matches nothing.
   Condition of_field() {
+    const bool checks =
+        options_.dialect > 1 || options_.is_exact;  // or a wrong field finds nothing
     std::vector<uint16_t> fields;
     do {
-      if (const auto field = field_name(options_.dialect > 1)) fields.push_back(*field);
+      if (const auto field = field_name(checks)) fields.push_back(searched(*field));
       if (fields.size() > 1) count_part();
     } while (in_.take("|"));
     if (fields.size() == 1 && !in_.sees(":")) return if_indexed(fields[0], comparison(fields[0]));
@@ -360,7 +360,7 @@ class QueryParser {
     if (fields.size() == 1 && in_.sees("({") && require(fields[0], FieldType::tag))
       return lists_of_tags(fields[0]);
     if (fields.size() == 1 && in_.take("[")) return if_indexed(fields[0], bracket(fields[0]));
-    if (options_.dialect == 1)
+    if (!checks)
       std::erase_if(fields,
                     [&](uint16_t one) { return schema_.fields[one].type != FieldType::text; });
     for (const uint16_t field : fields) require(field, FieldType::text);
@@ -379,6 +379,11 @@ class QueryParser {
     constexpr std::string_view others = "@(-~\"";
     const bool is_word = has_operand() && others.find(in_.rest[0]) == others.npos;
     return options_.is_exact && is_word ? sequence_up_to(others) : alternatives();
+  }
+  uint16_t searched(uint16_t field) {
+    const Field& own = schema_.fields[field];
+    if (options_.is_exact && !own.is_indexed) in_.refuse(unindexed_field_error(own));
+    return field;
   }
   Condition if_indexed(uint16_t field, Condition condition) const {
     return schema_.fields[field].is_indexed ? std::move(condition) : Condition{any_of};
@@ -533,7 +538,7 @@ class QueryParser {
     count_part();
     const auto field = field_of_option(filter.field);
     if (field && require(*field, filter.bounds.size() == 2 ? FieldType::numeric : FieldType::geo))
-      required_.push_back(if_indexed(*field, bracket(*field)));
+      required_.push_back(if_indexed(*field, bracket(searched(*field))));
     if (!in_.at_end()) in_.refuse("expected the end of the filter");
     return in_.outcome();
   }

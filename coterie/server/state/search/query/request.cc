@@ -28,6 +28,7 @@ class RequestParser {
     options_.is_exact = rules.is_exact;
     options_.dialect = request.kind == Kind::hybrid ? 2 : rules.dialect;
     request.timeout_ms = rules.timeout_ms;
+    request.omits_misfits = rules.omits_misfits || !rules.is_exact;
   }
 
   Result<void> parse() {
@@ -241,6 +242,8 @@ class RequestParser {
       source.kind = from == key_cell ? key : score;
     } else if (schema_.is_json) {
       auto path = json::Path::parse(from);
+      if (!path && options_.is_exact && from.starts_with('$'))
+        in_.refuse("ERR " + shown(from) + " is no path: " + path.error().message);
       if (!path) return;
       source.path = *std::move(path);
     }
@@ -334,6 +337,7 @@ class RequestParser {
     SearchRequest other{Kind::aggregate, request_.schema, *std::move(query), request_.sources};
     std::erase_if(other.sources, [](const Source& one) { return one.kind == distance; });
     other.rows_max = hybrid_->similarity.count;
+    other.omits_misfits = request_.omits_misfits;
     request_.by_vector = std::make_shared<const SearchRequest>(std::move(other));
   }
 
@@ -342,6 +346,8 @@ class RequestParser {
     const std::optional<uint16_t> field = schema_.field_named(in_.word("the field"));
     if (!field) return refusal("No such field");
     if (schema_.fields[*field].type != FieldType::tag) return refusal("Not a tag field");
+    if (options_.is_exact && !schema_.fields[*field].is_indexed)
+      return refusal("ERR " + unindexed_field_error(schema_.fields[*field]));
     COTERIE_TRY(query, Query::parse("*", schema_, options_));
     COTERIE_TRY(has_tag,
                 Expression::parse("exists(@tag)", Expression::Language::aggregation, true));

@@ -60,6 +60,7 @@ struct SearchRequest {
     bool is_strict = true;  // Feature::strict_queries
     uint64_t dialect = 1, timeout_ms = 0;
     bool is_exact = true;  // Feature::exact_search
+    bool omits_misfits = false;
   };
 
   // `args`: those after the name of the index.
@@ -87,6 +88,7 @@ struct SearchRequest {
   bool with_scores = false;
   Scoring scoring = Scoring::bm25;
   uint64_t timeout_ms = 0;
+  bool omits_misfits = false;  // otherwise a document that is_misfit() makes it fail
   // Of FT.SEARCH.
   std::optional<Source> sorted_by = {};
   bool descending = false, with_content = true, with_sort_keys = false;

@@ -15,7 +15,7 @@ namespace coterie::state::search {
 
 namespace {
 constexpr uint64_t bytes_of_any_hit = 256;
-constexpr int64_t work_of_any_row = 16, loaded_bytes_a_unit = 128;
+constexpr int64_t work_of_any_row = 16, loaded_bytes_a_unit = 128, path_steps_a_unit = 8;
 }  // namespace
 
 Scan::Scan(const SearchRequest& request, Setting setting)
@@ -87,12 +87,13 @@ Result<bool> Scan::match(int64_t& work, bool may_wait) {
   while (!has_all_matches_ || (leading_ && best_.size() > 0)) {
     if (work <= 0) return false;
     if (leading_ && best_.size() > 0) {
-      std::optional<Row> row = take_row(work, may_wait, true);
+      COTERIE_TRY(row, take_row(work, may_wait, true));
       if (!row) return false;
       COTERIE_CHECK(leading_->take(*std::move(row), work));
       continue;
     }
     has_all_matches_ = matches_.find(work, best_);
+    if (matches_.misfit()) return refusal(missed_key_error(*request_.schema, *matches_.misfit()));
     if (leading_ || request_.may_be_cut()) continue;
     bytes_ = bytes_of_any_hit * std::min(matches_.count(), request_.rows_max);
     if (bytes_ > setting_.bytes_max) return refusal(too_many_results_error(setting_.bytes_max));
@@ -136,7 +137,7 @@ bool Scan::fetch_values() {
 }
 
 // Of the best hit. None: it waits for the value.
-std::optional<Row> Scan::take_row(int64_t& work, bool may_wait, bool is_shown) {
+Result<std::optional<Row>> Scan::take_row(int64_t& work, bool may_wait, bool is_shown) {
   const Hit& hit = *best_.begin();
   const Value* value = is_shown && request_.reads_values() ? &value_of(hit) : nullptr;
   if (may_wait && value != nullptr && !is_in_memory(*value) && !fetch_values()) return std::nullopt;
@@ -144,9 +145,14 @@ std::optional<Row> Scan::take_row(int64_t& work, bool may_wait, bool is_shown) {
   if (request_.with_scores) row.score = Datum::of(hit.score);
   if (request_.sorts_again())
     row.sorted = indexed_datum(request_, matches_.matcher(), *request_.sorted_by, hit.document);
-  if (is_shown)
-    load_cells(request_, matches_.matcher(), hit.document, value, setting_.now_ms,
-               setting_.bytes_max, row);
+  json::Budget budget;
+  const Result<void> loaded = is_shown
+                                  ? load_cells(request_, matches_.matcher(), hit.document, value,
+                                               setting_.now_ms, setting_.bytes_max, budget, row)
+                                  : Result<void>();
+  if (!loaded && !leading_) return tl::unexpected(loaded.error());
+  if (!loaded) leading_->note_failure(row, loaded.error().message);  // their rows come in any order
+  if (request_.query.is_exact) work -= static_cast<int64_t>(budget.used) / path_steps_a_unit;
   if (Datum& sorted = request_.sorts_again() ? row.sorted : row.rank;
       whole_rank_ && may_be_cut(sorted))
     sorted = whole_rank_(hit.document);
@@ -164,7 +170,7 @@ Result<bool> Scan::load(int64_t& work, bool may_wait) {
       setting_.bytes_max / (request_.may_be_cut() && is_portion ? portions_in_working_memory : 1);
   while (best_.size() > 0 && bytes_ <= bytes_most) {
     if (work <= 0) return false;
-    std::optional<Row> row = take_row(work, may_wait, findings_.rows.size() >= skipped);
+    COTERIE_TRY(row, take_row(work, may_wait, findings_.rows.size() >= skipped));
     if (!row) return false;
     if (request_.highlights && !highlight(request_, *row, setting_.bytes_max, work))
       return refusal(too_many_results_error(setting_.bytes_max));

@@ -62,7 +62,7 @@ class Scan {
   Result<bool> match(int64_t& work, bool may_wait);
   Result<bool> load(int64_t& work, bool may_wait);
   Result<bool> add_nearest(int64_t& work, bool may_wait);
-  std::optional<Row> take_row(int64_t& work, bool may_wait, bool is_shown);
+  Result<std::optional<Row>> take_row(int64_t& work, bool may_wait, bool is_shown);
   const Value& value_of(const Hit& hit) const;
   bool fetch_values();
   BestHits::WholeRank whole_rank();

@@ -39,13 +39,16 @@ bool Unindexed::has_added_fields(const Record& record, size_t first, int64_t& wo
   return has;
 }
 
-bool Unindexed::fails_by_added_field(const NumberedDocument& document, int64_t& work) const {
+bool Unindexed::fails_by_added_field(const NumberedDocument& document, bool omits_misfits,
+                                     int64_t& work) const {
   if (widens_ || index_.widening.added == 0) return false;
   const KeyPlace place(document.key());
   const Record& record = *keys_.find(0, place, INT64_MIN);
   const size_t first =
       index_.fields_of(keys_.slot_of(place), RecordTraits::place_of_hash(place.hash));
-  return has_added_fields(record, first, work) && !document_of(record, work).failure().empty();
+  if (!has_added_fields(record, first, work)) return false;
+  const Document whole = document_of(record, work);
+  return !whole.failure().empty() && (omits_misfits || !whole.is_misfit());
 }
 
 bool Unindexed::advance(int64_t& work, const Visit& visit) {

@@ -31,7 +31,8 @@ class Unindexed {
   // Visits each key once, and takes what that costs from `work`. True: it is done.
   bool advance(int64_t& work, const Visit& visit);
   // For a query that does without the added fields: whether one of them leaves this key out.
-  bool fails_by_added_field(const NumberedDocument& document, int64_t& work) const;
+  bool fails_by_added_field(const NumberedDocument& document, bool omits_misfits,
+                            int64_t& work) const;
 
  private:
   bool has_added_fields(const Record& record, size_t first, int64_t& work) const;
