@@ -359,6 +359,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.hostile = given.limits == "hostile";
   plan.quotas = given.quotas;
   plan.search = given.search;
+  plan.defers_indexing = given.search && !given.everything;
   plan.documents = given.documents;
   plan.members = given.members;
   plan.faults = given.faults != "none";

@@ -8,9 +8,10 @@
 namespace coterie::trial {
 namespace {
 
-bool is_found_with(const std::string& bug, uint32_t shards) {
+bool is_found_with(const std::string& bug, uint32_t shards, bool defers = false) {
   PlanOptions options;
   options.search = true;
+  options.defers_indexing = defers;
   options.shards = shards;
   options.duration = seconds(3);
   std::vector<uint64_t> seeds(300);
@@ -25,6 +26,12 @@ INSTANTIATE_TEST_SUITE_P(All, SearchMutants,
                                            "ignores-backlog", "keeps-old-frequency",
                                            "keeps-old-number", "keeps-overwritten-key",
                                            "trusts-sketch", "union-drops-negation"));
+
+class DeferralMutants : public ::testing::TestWithParam<std::string> {};
+TEST_P(DeferralMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 0, true)); }
+INSTANTIATE_TEST_SUITE_P(All, DeferralMutants,
+                         ::testing::Values("deferred-slot-keeps-documents", "defers-nothing",
+                                           "forgets-deferred-slot"));
 
 class ShardedSearchMutants : public ::testing::TestWithParam<std::string> {};
 TEST_P(ShardedSearchMutants, IsFound) { EXPECT_TRUE(is_found_with(GetParam(), 3)); }

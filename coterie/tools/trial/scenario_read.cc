@@ -318,10 +318,11 @@ class Reader {
       return bad(
           "at most 10000 for `round-trip-ms`, 1073741824 for `link-kib` and 32768 for `large-kib`");
     if (std::max({plan.knobs.link_delay_us, plan.knobs.sync_delay_us, plan.knobs.local_delay_us,
-                  plan.knobs.distant_us, plan.knobs.cold_keys, plan.knobs.healing_ms}) > 50'000)
+                  plan.knobs.distant_us, plan.knobs.cold_keys, plan.knobs.ceiling_kib,
+                  plan.knobs.healing_ms}) > 50'000)
       return bad(
-          "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys` and "
-          "`healing-ms`");
+          "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys`, "
+          "`ceiling-kib` and `healing-ms`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))
       return bad("`witness` needs three nodes or more, and no zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

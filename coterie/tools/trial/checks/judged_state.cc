@@ -166,7 +166,10 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   fail(miscounted_quota(state_, false));
   fail(wrong_reservations(state_));
   constexpr uint64_t recount_period = 16;  // a wrong sum stays wrong
-  if (state_.applied().value % recount_period == 0) fail(miscounted_memory(state_));
+  if (state_.applied().value % recount_period == 0) {
+    fail(miscounted_memory(state_));
+    fail(misindexed(state_));
+  }
   std::vector<model::Message> messages;
   messages.reserve(effects_.published.size());
   for (const state::Published& one : effects_.published)

@@ -10,6 +10,7 @@
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
 
 namespace coterie::trial {
@@ -43,7 +44,8 @@ uint64_t limit_bytes(const state::State& state) {
 uint64_t planned_ceiling(const Plan& plan, NodeId node) {
   const bool limited = std::ranges::any_of(
       plan.clients, [](const auto& one) { return one.second.kind == workload::Kind::memory; });
-  return limited ? (8 + (plan.seed + node.value) % plan.nodes) * mebibyte : 0;
+  return limited ? (8 + (plan.seed + node.value) % plan.nodes) * mebibyte
+                 : plan.knobs.ceiling_kib << 10;
 }
 
 std::optional<std::string> wrong_ceiling(const Plan& plan, const std::vector<NodeId>& voters,
@@ -79,6 +81,28 @@ std::optional<std::string> miscounted_memory(const state::State& state) {
   }
   if (!(all - keys.footprint()).is_zero())
     return "the estimate of memory is not the sum of the databases";
+  return {};
+}
+
+std::optional<std::string> misindexed(const state::State& state) {
+  const state::Keyspace& keys = state.data().keyspace;
+  const uint64_t ceiling = state.settings().memory_ceiling;
+  if (ceiling > 0 && keys.dictionary_bytes() > ceiling + ceiling / 4)
+    return fmt::format("the words of indexes take {} bytes, and the ceiling is {}",
+                       keys.dictionary_bytes(), ceiling);
+  for (const auto& index : keys.indexes()) {
+    for (uint16_t slot = 0; slot < state::slots; slot = keys.next_used_slot(0, slot)) {
+      const state::Keyspace::SlotTable* table = keys.slot_table(0, slot);
+      for (uint64_t rank = 0; table != nullptr && rank < table->size(); ++rank) {
+        const state::Record& record = **table->at(rank);
+        const bool waits = index->backlog.has(slot, table->place_at(rank));
+        if (index->is_about(record) && waits == (index->postings.find(record.key()) != nullptr))
+          return fmt::format("{} is {} the backlog of {}", record.key(),
+                             waits ? "both indexed and in" : "neither indexed nor in",
+                             index->schema->name());
+      }
+    }
+  }
   return {};
 }
 

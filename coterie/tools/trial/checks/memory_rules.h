@@ -14,7 +14,7 @@
 
 namespace coterie::trial {
 
-// In plans with clients of the kind `memory`, each node has another ceiling. 0: it has none.
+// In plans with clients of the kind `memory`, each node has another ceiling. Otherwise it is Knobs::ceiling_kib.
 uint64_t planned_ceiling(const Plan& plan, NodeId node);
 // Both for a cluster at rest, in which all nodes vote.
 std::optional<std::string> wrong_ceiling(const Plan& plan, const std::vector<NodeId>& voters,
@@ -30,5 +30,7 @@ std::optional<std::string> wrongly_refused(const state::State& state, std::strin
 
 // Compares the running sums of both estimates with a count of all keys.
 std::optional<std::string> miscounted_memory(const state::State& state);
+// Each key of an index has a document or waits in the backlog, and the words keep to the hard limit.
+std::optional<std::string> misindexed(const state::State& state);
 
 }  // namespace coterie::trial

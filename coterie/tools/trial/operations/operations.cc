@@ -20,6 +20,7 @@ Operations::Operations(TalkSetting setting, const GroupReplicas& groups, Watched
   if (plan.chores) workloads_.push_back(chores_workload(groups));
   if (plan.erasures) workloads_.push_back(erasures_workload(setting_.simulation));
   if (plan.backups) workloads_.push_back(backups_workload(watched));
+  if (plan.knobs.ceiling_kib > 0) workloads_.push_back(deferrals_workload());
   uint32_t number = first_operating_client;
   for (const auto& workload : workloads_)
     runners.push_back(std::make_unique<Talk>(setting_, ++number, workload.get()));

@@ -11,7 +11,8 @@ namespace coterie::trial {
 class Operations {
  public:
   static bool are_in(const Plan& plan) {
-    return plan.backups || plan.chores || plan.erasures || plan.imports || plan.knobs.cold_keys > 0;
+    return plan.backups || plan.chores || plan.erasures || plan.imports ||
+           plan.knobs.cold_keys > 0 || plan.knobs.ceiling_kib > 0;
   }
 
   // Adds its clients to `runners`. All that it refers to outlives it.

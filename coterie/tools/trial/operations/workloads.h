@@ -19,5 +19,7 @@ std::unique_ptr<Workload> erasures_workload(sim::Simulation& simulation);
 std::unique_ptr<Workload> imports_workload();
 // Writes Knobs::cold_keys keys of all types, a few with large elements, and then uses one now and then.
 std::unique_ptr<Workload> cold_keys_workload();
+// Lets a key enter an index that has no room for it below Knobs::ceiling_kib, and searches meanwhile.
+std::unique_ptr<Workload> deferrals_workload();
 
 }  // namespace coterie::trial

@@ -312,6 +312,7 @@ Plan draw_plan(const PlanOptions& options) {
     plan.knobs.segment_kib = plan.knobs.snapshot_log_kib = 16;
     plan.knobs.keep_log_kib = 4;
   }
+  if (options.defers_indexing) draw_low_ceiling(plan);
   if (!options.faults) return plan;
   for (const Shape& shape : shapes) {
     const bool drawn = random.chance(share_of_kinds);

@@ -50,8 +50,9 @@ struct Knobs {
   uint64_t sync_delay_us = 0;   // at least; some syncs and reads take far longer, and are overtaken
   uint64_t local_delay_us = 0;  // at most, between a node and its own groups
   uint64_t distant_us = 0;      // NodeOptions::distant_from; 0: nodes measure no round trips
-  uint64_t cold_keys = 0;   // written before the faults, and rarely used: operations/workloads.h
-  uint64_t healing_ms = 0;  // all requests must end so soon after the faults
+  uint64_t cold_keys = 0;    // written before the faults, and rarely used: operations/workloads.h
+  uint64_t ceiling_kib = 0;  // of each node, which an index keeps outgrowing; the same
+  uint64_t healing_ms = 0;   // all requests must end so soon after the faults
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
   uint64_t link_kib = 0;       // a second, in each direction
@@ -88,6 +89,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("local-delay-us", knobs.local_delay_us);
   visit("distant-us", knobs.distant_us);
   visit("cold-keys", knobs.cold_keys);
+  visit("ceiling-kib", knobs.ceiling_kib);
   visit("healing-ms", knobs.healing_ms);
   visit("round-trip-ms", knobs.round_trip_ms);
   visit("link-kib", knobs.link_kib);
@@ -178,9 +180,10 @@ struct PlanOptions {
   bool hostile = true;       // narrow limits now and then
   std::set<FaultKind> only;  // empty: a random half of all kinds
   bool faults = true;
-  bool quotas = false;     // the commands are generated, and some clients set memory quotas
-  bool documents = false;  // the commands are generated, and half of the clients use JSON
-  bool search = false;     // likewise with indexes
+  bool quotas = false;           // the commands are generated, and some clients set memory quotas
+  bool documents = false;        // the commands are generated, and half of the clients use JSON
+  bool search = false;           // likewise with indexes
+  bool defers_indexing = false;  // some seeds get Knobs::ceiling_kib
   bool encryption = false;
   uint32_t eventual = 0;
   uint32_t recipes = 0;

@@ -34,6 +34,17 @@ void draw_generated_clients(Plan& plan, const PlanOptions& options) {
   }
 }
 
+void draw_low_ceiling(Plan& plan) {
+  const bool evicts = std::ranges::any_of(
+      plan.clients, [](const auto& one) { return one.second.kind == workload::Kind::memory; });
+  if (evicts || mix_seed(plan.seed, 4'124) % 3 != 0) return;
+  Knobs& knobs = plan.knobs;
+  knobs.ceiling_kib = 512;
+  // These are drawn for a state of a few KiB.
+  knobs.catch_up_log_kib = knobs.snapshot_chunk_bytes = knobs.snapshot_step_bytes =
+      knobs.queue_kib = 0;
+}
+
 bool has_generated_clients(const Plan& plan) {
   return std::ranges::any_of(
       plan.clients, [](const auto& client) { return workload::is_generated(client.second.kind); });

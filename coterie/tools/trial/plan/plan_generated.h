@@ -10,6 +10,8 @@ namespace coterie::trial {
 // Turns a third of the plans into such runs.
 // With the option `quotas` or `documents` it is every run, and some clients are of that kind.
 void draw_generated_clients(Plan& plan, const PlanOptions& options);
+// For a third of the plans without eviction. It comes after the other knobs.
+void draw_low_ceiling(Plan& plan);
 bool has_generated_clients(const Plan& plan);
 
 }  // namespace coterie::trial
