@@ -133,7 +133,13 @@ class Drivers(FaultTest):
         def change_input():
             self.data = self.write("in", self.data.replace(b"w1", b"x1"))
 
-        for change, message in [(change_input, "the input has changed"), (lambda: self.write("mapper.sh", b":\n"), "the programs or their settings")]:
+        def change_only_its_middle():
+            before = (self.folder / "in").stat()
+            self.data = self.write("in", self.data[:4096] + self.data[4096:-4096].replace(b"x1", b"y1") + self.data[-4096:])
+            os.utime(self.folder / "in", ns=(before.st_atime_ns, before.st_mtime_ns))
+
+        for change, message in [(change_input, "the input has changed"), (change_only_its_middle, "input has changed"),
+                                (lambda: self.write("mapper.sh", b":\n"), "the programs or their settings")]:
             self.write("hold", b"")
             self.interrupt(self.start_until_held())
             change()

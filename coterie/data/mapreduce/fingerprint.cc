@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include "coterie/base/digest.h"
 #include "coterie/data/mapreduce/file.h"
@@ -66,6 +67,11 @@ std::string fingerprint_of_input(std::span<const Split> splits,
   for (const std::string& name : source) digest.add(name);
   for (const Split& split : splits) {
     digest.add(split.path);
+    // Unlike the time of modification, this one cannot be set back.
+    if (struct stat status{};
+        split.path.starts_with('/') && ::stat(split.path.c_str(), &status) == 0)
+      digest.add(
+          static_cast<uint64_t>(status.st_ctim.tv_sec * 1'000'000'000 + status.st_ctim.tv_nsec));
     for (const uint64_t number : {split.end, static_cast<uint64_t>(split.form), split.file_bytes,
                                   static_cast<uint64_t>(split.modified_ns), split.sample})
       digest.add(number);
