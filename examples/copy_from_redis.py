@@ -1,9 +1,9 @@
-"""Copies all keys of a Redis or Valkey server to a Coterie cluster, with their times to live.
+"""Copies all keys of a Redis or Valkey server to a Coterie cluster, with their times to live, and its function libraries.
 
     python3 examples/copy_from_redis.py 127.0.0.1:6379 127.0.0.1:7379
 
 A key is copied by DUMP and RESTORE, and replaces one of its name. If the target finds its payload too large or too new, it is copied in parts.
-Keys that cannot be copied are named, and the exit code is 1. Stop the writers first: later changes are not copied.
+What cannot be copied is named, and the exit code is 1. Stop the writers first: later changes are not copied.
 """
 
 import itertools
@@ -127,8 +127,21 @@ def copy(source: Any, target: Any, key: bytes) -> None:
     copy_in_parts(source, target, key, payload, left_ms)
 
 
+def copy_functions(source: Any, target: Any) -> int:
+    """Returns how many libraries were left out."""
+    left = 0
+    if source.info("memory").get("number_of_libraries"):
+        for library in source.execute_command("FUNCTION", "LIST", "WITHCODE"):
+            try:
+                target.execute_command("FUNCTION", "LOAD", "REPLACE", library[-1])
+            except redis.ResponseError as error:
+                print(f"left out: the library {library[1]!r}: {error}", file=sys.stderr)
+                left += 1
+    return left
+
+
 def main(source_address: str, target_address: str) -> int:
-    copied, left = 0, 0
+    copied, left = 0, copy_functions(*(redis.Redis.from_url(f"redis://{address}") for address in (source_address, target_address)))
     for database in redis.Redis.from_url(f"redis://{source_address}").info("keyspace") or ["db0"]:  # a proxy may leave the section out
         number = database.removeprefix("db")
         source, target = (redis.Redis.from_url(f"redis://{address}/{number}") for address in (source_address, target_address))

@@ -71,13 +71,14 @@ class Examples(ClusterTest):
         cluster = self.cluster(1)
         target = redis.Redis(port=cluster[1].resp_port, db=3)
         target.rpush("list", "older")
+        source.execute_command("FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('answer', function() return 42 end)")
 
         def copy():
             return subprocess.run(["/usr/bin/python3", str(COPY), f"127.0.0.1:{server.port}",
                                    f"127.0.0.1:{cluster[1].resp_port}"], capture_output=True, text=True, timeout=PATIENCE_S)
 
         self.assertEqual((copy().stdout, copy().returncode), ("6 keys copied, 0 left out\n", 0))
-        self.assertEqual(target.get("text"), b"\x00\xff")
+        self.assertEqual((target.get("text"), target.execute_command("FCALL", "answer", 0)), (b"\x00\xff", 42))
         self.assertEqual(target.lrange("list", 0, -1), source.lrange("list", 0, -1))
         self.assertEqual(target.hgetall("hash"), source.hgetall("hash"))
         self.assertEqual(target.smembers("set"), source.smembers("set"))
