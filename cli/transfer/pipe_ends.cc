@@ -162,8 +162,10 @@ Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& settin
   if (given.from == From::stream)
     return pipe::make_stream_source(std::move(client), given.stream, std::move(reading));
   reading.accepts_gaps |= for_mirror;
-  pipe::FeedSourceOptions options{
-      .feed = origin.feed, .prefixes = given.prefixes, .for_mirror = for_mirror};
+  pipe::FeedSourceOptions options{.feed = origin.feed,
+                                  .prefixes = given.prefixes,
+                                  .for_mirror = for_mirror,
+                                  .accepts_loss = given.accept_loss};
   if (given.to == To::keys)
     options.groups = given.command.empty() ? pipe::Groups::dumped : pipe::Groups::lost;
   if (given.feed_mebibytes > 0) options.feed_bytes = given.feed_mebibytes << 20;

@@ -3,6 +3,7 @@ import json
 import signal
 import unittest
 
+from harness import wait_until
 from test_pipe import MIRROR, USERS, PipeTest, records_in
 
 FAR = 4_000_000_000_000
@@ -32,10 +33,41 @@ class WholeValues(PipeTest):
                     self.write(prefix)
                     self.pipe(*MIRROR, "--once")
                     self.assert_copied()
-                self.client.xack("user:old:x", "workers", "1-1")  # which no feed records
+                self.client.xack("user:old:x", "workers", "1-1")
                 self.client.hset("user:old:h", "name", "tim")
                 self.pipe(*MIRROR, "--once")
                 self.assert_copied()
+
+    def test_a_mirror_follows_what_consumers_do(self):
+        def groups(key):
+            return self.client.exists(key) and [(one["name"], one["last-delivered-id"], one["pending"]) for one in self.client.xinfo_groups(key)]
+
+        for options in {}, {"shards": 2}:
+            node = self.cluster(1, **options)[1]
+            self.url, self.client = node.url(), node.client(decode_responses=False)
+            self.client.xadd("user:small", {"n": 1}, "1-1")
+            self.client.xadd("user:large", {"n": "x" * 50_000}, "1-1")
+            process = self.following(*MIRROR, "--interval", 0)
+            for key in "user:small", "user:large":
+                for words in "XGROUP CREATE {} g 0", "XREADGROUP GROUP g ann STREAMS {} >", "XACK {} g 1-1", "XGROUP DESTROY {} g":
+                    self.client.execute_command(*words.format(key).split())
+                    wait_until(lambda: groups("copy:" + key) == groups(key), words)
+            process.kill()
+
+    def test_a_source_below_level_19_is_refused_and_copied_again_after_its_upgrade(self):
+        servers = self.cluster(1, ["--feature-level-max", "18"])
+        self.url, self.client = servers[1].url(), servers[1].client(decode_responses=False)
+        for how in "--snapshot", "--once":
+            self.assertIn("--accept-loss", self.pipe(*MIRROR, how, "--restart", code=1))
+        self.assertEqual(self.client.execute_command("FEED", "LIST"), [])
+        self.pipe(*MIRROR, "--once", "--accept-loss")
+        self.write("user:")
+        self.pipe(*MIRROR, "--once", "--accept-loss")
+        self.client.execute_command("CONFIG", "SET", "feature-level-max", 19)
+        wait_until(lambda: servers[1].status()["feature_level"] == 19, "the level to rise")
+        self.assertIn("backfilling again", self.pipe(*MIRROR, "--once"))
+        self.assert_copied()
+        self.assertNotIn("backfilling", self.pipe(*MIRROR, "--once"))
 
     def test_the_deadlines_of_a_hash_that_comes_in_pieces(self):
         fields = [b"\xff%d" % i for i in range(3000)]

@@ -10,7 +10,7 @@ import sys
 import tarfile
 import unittest
 
-from harness import BINARY, Cluster
+from harness import BINARY, Cluster, wait_until
 from pipe_postgres import ENVIRONMENT, PipeTest, shared_server
 from postgres import PROGRAMS, skip_without_postgres
 
@@ -65,9 +65,11 @@ class ReleasedTest(PipeTest):
         client = cluster[1].client()
         feeds = client.execute_command("FEED", "LIST")
         add(cluster, 4)
+        wait_until(lambda: cluster[1].status()["feature_level"] >= 19, "the level to rise")
         for words in PIPES:
             report, _ = run(cluster, self.to, words)
-            self.assertEqual((report["run_records"], report["records"], report["rejected"]), (2, 4, 0), words)
+            copies_again = words.startswith("--from user:* --to-prefix")  # for the groups and deadlines that it may lack
+            self.assertEqual((report["run_records"], report["records"], report["rejected"]), (4, 6, 0) if copies_again else (2, 4, 0), words)
         for name in SOURCES:
             lines = (cluster.directory / "pipes" / name / "part-0000000001.jsonl").read_text().splitlines()
             self.assertEqual([len(set(lines)), self.count(name), client.xlen(f"log:{name}"), len(client.keys(f"copy:{name}:*"))], [4] * 4, name)

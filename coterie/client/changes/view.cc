@@ -27,6 +27,7 @@ Result<ViewInfo> view_info_in(const resp::Value& reply) {
     if (name == "time") info.time_ms = field.integer;
     if (name == "ttl") info.ttl = milliseconds(std::clamp<int64_t>(field.integer, 0, INT32_MAX));
     if (name == "position") info.position = field.text;
+    if (name == "detailed") info.is_detailed = field.integer != 0;
   }
   if (info.id.empty() || info.ttl.ns <= 0)
     return unexpected_reply("the description of a view", reply);

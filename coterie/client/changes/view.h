@@ -30,6 +30,8 @@ struct ViewInfo {
   int64_t time_ms = 0;  // log time, since 1970
   Duration ttl;
   std::string position;  // of the feed, whose next entry is the first change that the view lacks
+  // Records and later entries show the deadlines of fields and what they omit of a stream.
+  bool is_detailed = false;
 };
 
 // Part `index` (from 0) of `count` disjoint parts that cover a view.

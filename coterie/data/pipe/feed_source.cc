@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/losses.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/changes/view.h"
@@ -31,8 +32,7 @@ struct FeedPlace {
   std::string view = {};    // empty: the backfill is done
   std::string cursor = {};  // of the view
   uint64_t skip = 0;
-  std::string streams =
-      {};  // makes the position differ after streams were fetched again; never read
+  bool is_detailed = false;  // so was the view of the backfill; only noted if groups are wanted
 };
 
 std::string encode_place(const FeedPlace& place) {
@@ -42,7 +42,7 @@ std::string encode_place(const FeedPlace& place) {
     append_json_bytes(json += R"(,"view":)", place.view);
     append_json_bytes(json += R"(,"cursor":)", place.cursor);
   }
-  if (!place.streams.empty()) append_json_bytes(json += R"(,"streams":)", place.streams);
+  if (place.is_detailed) json += R"(,"detailed":true)";
   return json + fmt::format(R"(,"skip":{}}})", place.skip);
 }
 
@@ -51,7 +51,8 @@ Result<FeedPlace> decode_place(const std::string& position) {
   const auto text = [&](std::string_view name) { return text_of(member_named(members, name)); };
   const auto skip = number_of<uint64_t>(member_named(members, "skip"));
   if (skip && !text("feed").empty())
-    return FeedPlace{text("feed"), text("view"), text("cursor"), *skip};
+    return FeedPlace{text("feed"), text("view"), text("cursor"), *skip,
+                     member_named(members, "detailed") == "true"};
   return fail(
       Fault::corrupt,
       fmt::format("'{}' is no position in a feed: start over with --restart", readable(position)));
@@ -86,6 +87,7 @@ class FeedSource final : public Source {
     if (view_ && view_->info().id != place.view) close_view();
     go_to(std::move(place));
     lossy_.clear();
+    lacks_details_ = wants_details() && !place_.is_detailed;
     if (is_snapshot() || (position.empty() && !options_.prefixes.empty())) return {};
     // A missing feed is not created again here: with a wrong --url, that would empty the mirror.
     const Result<changes::FeedInfo> info = changes::feed_info(client_, options_.feed, limit());
@@ -100,10 +102,8 @@ class FeedSource final : public Source {
   Result<Batch> read(Duration wait) override {
     batch_ = {};
     batch_bytes_ = 0;
-    const Result<void> filled = place_.feed.empty()   ? begin_backfill()
-                                : place_.view.empty() ? follow(wait)
-                                                      : backfill();
-    if (!filled) COTERIE_CHECK(recover_from(filled.error()));
+    if (const Result<void> filled = fill(wait); !filled)
+      COTERIE_CHECK(recover_from(filled.error()));
     FeedPlace place = place_;
     place.skip += unskipped_;
     batch_.position = encode_place(place);
@@ -118,6 +118,29 @@ class FeedSource final : public Source {
  private:
   client::Limit limit() const { return {.stop = reading_.stop}; }
   bool is_snapshot() const { return options_.feed.empty(); }
+  bool wants_details() const { return options_.groups != Groups::unwanted; }
+
+  Result<void> fill(Duration wait) {
+    if (std::exchange(lacks_details_, false)) {
+      COTERIE_TRY(has_details, ask_for_details());
+      if (has_details && !place_.feed.empty())
+        return backfill_again("the copy may lack consumer groups and the deadlines of fields");
+    }
+    if (place_.feed.empty()) return begin_backfill();
+    return place_.view.empty() ? follow(wait) : backfill();
+  }
+
+  // With a view, because a restricted user may not send INFO.
+  Result<bool> ask_for_details() const {
+    const changes::ViewOptions options{.prefixes = options_.prefixes,
+                                       .feed = options_.prefixes.empty() ? options_.feed : "",
+                                       .ttl = fetch_view_ttl};
+    COTERIE_TRY(view, changes::View::open(client_, options, limit()));
+    if (view.info().is_detailed || options_.accepts_loss) return view.info().is_detailed;
+    return fail(Fault::refused,
+                refusal_of_loss("the source is below feature level 19. Upgrade it, or the copy "
+                                "lacks consumer groups and the deadlines of fields"));
+  }
 
   tl::unexpected<Error> explained(const Error& error) const {
     if (!changes::is_no_feed(error)) return tl::unexpected(error);
@@ -139,7 +162,6 @@ class FeedSource final : public Source {
     fetch_view_.reset();
     reader_.emplace(client_, options_.feed, place_.feed);
     until_.clear();
-    streams_.clear();
     is_between_transactions_ = true;
   }
 
@@ -174,10 +196,10 @@ class FeedSource final : public Source {
                 changes::View::attach(client_, opened.info().id, limit(), record_bytes_max));
     go_to({.feed = is_snapshot() ? position_without_feed : opened.info().position,
            .view = opened.info().id,
-           .cursor = "0"});
+           .cursor = "0",
+           .is_detailed = wants_details() && opened.info().is_detailed});
     opened.detach();
     view_ = std::move(attached);
-    has_backfilled_ = true;
     batch_ = {.records = {{.op = Op::mark}}, .backfills = true};
     return {};
   }
@@ -225,7 +247,7 @@ class FeedSource final : public Source {
         if (unskipped_ == 0) COTERIE_CHECK(add(unread_.front(), view_));
         pop();
       } else if (scanner_->is_done()) {
-        go_to({.feed = place_.feed});
+        go_to({.feed = place_.feed, .is_detailed = place_.is_detailed});
         batch_.records.push_back({.op = Op::sweep});
         break;
       } else {
@@ -244,8 +266,6 @@ class FeedSource final : public Source {
     if (reading_.once && until_.empty()) {
       COTERIE_TRY(info, changes::feed_info(client_, options_.feed, limit()));
       until_ = std::move(info.position);
-      if (options_.groups == Groups::dumped && !has_backfilled_)
-        COTERIE_CHECK(find_streams(info.prefixes));
     }
     for (bool has_read = false; !is_full(1) && !(is_full(2) && is_consistent());) {
       if (unread_.empty()) {
@@ -278,10 +298,6 @@ class FeedSource final : public Source {
       queue(std::move(entries.changes), reader_->position());
       if (!unread_.empty()) return true;
     }
-    if (!streams_.empty()) {
-      COTERIE_CHECK(retried_without_view(fetch_next_stream()));
-      return true;
-    }
     fetch_view_.reset();
     is_between_transactions_ = true;
     batch_.is_last = reading_.once;
@@ -309,38 +325,6 @@ class FeedSource final : public Source {
     fetched_.clear();
     fetched_bytes_ = 0;
     return {};
-  }
-
-  Result<void> find_streams(const std::vector<std::string>& prefixes) {
-    std::string cursor = "0";
-    do {
-      COTERIE_TRY(page,
-                  client_.read({"SCAN", cursor, "COUNT", "10000", "TYPE", "stream"}, limit()));
-      if (page.elements.size() != 2) {
-        batch_.rejected.push_back(
-            make_rejected("consumer groups", "SCAN cannot find their streams: " + page.text, ""));
-        place_.streams = "unknown";
-        break;
-      }
-      cursor = page.elements[0].text;
-      for (const resp::Value& key : page.elements[1].elements) {
-        const auto covers = [&](const std::string& prefix) { return key.text.starts_with(prefix); };
-        if (key.text != options_.feed && std::ranges::any_of(prefixes, covers))
-          streams_.push_back(key.text);
-      }
-    } while (cursor != "0");
-    return streams_.empty() ? Result<void>() : open_fetch_view();
-  }
-
-  // REQUIRES: the feed has reached the view
-  Result<void> fetch_next_stream() {
-    const std::string key = std::move(streams_.back());
-    streams_.pop_back();
-    if (fetched_.contains(key)) return {};
-    COTERIE_TRY(found, fetch_view_->get(key, limit()));
-    if (!found || !needs_dump(*found)) return {};
-    place_.streams = fmt::format("{} {}", fetch_view_->info().id, streams_.size());
-    return add(*found, fetch_view_);
   }
 
   // The view is ahead of `change`. The entries in between follow, and the last one for the key decides.
@@ -450,8 +434,7 @@ class FeedSource final : public Source {
   std::optional<changes::View> fetch_view_;
   std::unordered_set<std::string> fetched_;  // keys whose last record has the value in that view
   size_t fetched_bytes_ = 0;
-  bool has_backfilled_ = false;            // in this process, so the groups are fresh
-  std::vector<std::string> streams_;       // to be fetched again before `once` ends
+  bool lacks_details_ = false;  // and the source has not been asked for them since seek()
   std::unordered_set<std::string> lossy_;  // streams whose loss has been set aside
 };
 

@@ -2,8 +2,7 @@
 //
 // The position names the view and its cursor during the backfill, so a restart continues there for as long as
 // the view lives. A value that the feed has only as a delta is fetched from a new view, and the transaction
-// then lasts until the feed has reached that view. So is a value that travels as a dump. A feed does not record
-// what consumers do, so a run that ends by itself fetches the streams with groups again.
+// then lasts until the feed has reached that view. So is a value that travels as a dump.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +43,10 @@ struct FeedSourceOptions {
   std::vector<std::string> prefixes = {};
   std::optional<uint64_t> feed_bytes = {};  // its MAXBYTES
   bool for_mirror = false;                  // a key whose value is set aside is also removed
+  // Unless they are unwanted, a cluster below Feature::detailed_feeds is refused, and what was copied from
+  // such a cluster is backfilled again.
   Groups groups = Groups::unwanted;
+  bool accepts_loss = false;  // instead of that refusal
 };
 
 std::unique_ptr<Source> make_feed_source(client::Client client, FeedSourceOptions options,

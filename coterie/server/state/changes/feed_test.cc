@@ -45,6 +45,25 @@ TEST_F(ChangeFeed, RecordsEachTypeWholeAndOnlyUnderItsPrefix) {
                           "event=del op=delete end=1 key=u:t"));
 }
 
+TEST_F(ChangeFeed, RecordsWhatConsumersDoButNotThatTheyPoll) {
+  const Words read{"xreadgroup", "group", "g", "c", "streams", "u:x", ">"};
+  ask({"xadd", "u:x", "1-1", "a", "b"});
+  entries();
+  for (const Words& words :
+       {Words{"xgroup", "create", "u:x", "g", "0"}, read,
+        Words{"xclaim", "u:x", "g", "d", "0", "1-1"}, Words{"xack", "u:x", "g", "1-1"}}) {
+    ask(words);
+    EXPECT_THAT(shown(), ElementsAre(HasSubstr("+1-1 a=b omits=1"))) << words[0];
+  }
+  ask(read);
+  ask({"xreadgroup", "group", "g", "c", "streams", "u:x", "0"});
+  ask({"xtrim", "u:x", "maxlen", "9"});
+  EXPECT_THAT(shown(), IsEmpty());
+  ask({"xgroup", "destroy", "u:x", "g"});
+  EXPECT_THAT(shown(),
+              ElementsAre("event=xgroup-destroy op=put end=1 key=u:x type=stream +1-1 a=b"));
+}
+
 TEST_F(ChangeFeed, AnEntryHasTheRevisionOfItsChangeAndTakesNone) {
   const std::string token = ask({"set", "u:a", "1", "token"}).text;
   EXPECT_EQ(entries().at(0)["revision"], token);

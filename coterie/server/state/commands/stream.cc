@@ -221,7 +221,7 @@ Result<void> xadd(Execution& x) {
     }
     const auto known = before.producers.find(request.producer, request.message, x.now_ms());
     if (known) {
-      ++edit.change_unwatched().stream().change().producers.duplicates;
+      ++edit.change_unwatched(false).stream().change().producers.duplicates;
       write_id(x.reply(), *known);
       return {};
     }
@@ -307,7 +307,7 @@ Result<void> xtrim(Execution& x) {
   if (found != nullptr) {
     Edit edit = x.edit(x.arg(0));
     removed =
-        trim_stream(x, edit.change_unwatched().stream().change(), *trim, options.references());
+        trim_stream(x, edit.change_unwatched(false).stream().change(), *trim, options.references());
     if (removed > 0) edit.change();
   }
   if (removed > 0) x.notify(EventClass::stream, "xtrim", x.arg(0));

@@ -117,19 +117,22 @@ Result<const StreamGroup*> require_group(const Execution& x) {
   return refuse(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", x.arg(0), x.arg(1)));
 }
 
-GroupEdit::GroupEdit(Execution& execution, std::string_view key, std::string_view group)
+GroupEdit::GroupEdit(Execution& execution, std::string_view key, std::string_view group,
+                     bool is_recorded)
     : execution_(execution),
       key_(key),
       edit_(execution.edit(key)),
-      stream_(edit_.change_unwatched().stream().change()),
+      stream_(edit_.change_unwatched(is_recorded).stream().change()),
       group_(stream_.groups, group) {}
 
 StreamConsumer& GroupEdit::see_consumer(std::string_view name) {
   const uint64_t consumers_before = group_->consumers().size();
   StreamConsumer& consumer = group_->consumer(name);
   consumer.seen_ms = execution_.now_ms();
-  if (group_->consumers().size() > consumers_before)
+  if (group_->consumers().size() > consumers_before) {
+    record_in_feeds();
     execution_.notify(EventClass::stream, "xgroup-createconsumer", key_);
+  }
   return consumer;
 }
 

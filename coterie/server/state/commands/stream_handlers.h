@@ -73,8 +73,11 @@ Result<const StreamGroup*> require_group(const Execution& execution);
 // does not notice it. REQUIRES: stream and group exist
 class GroupEdit {
  public:
-  GroupEdit(Execution& execution, std::string_view key, std::string_view group);
+  // `is_recorded`: as for Edit::change_unwatched(). A new consumer always is.
+  GroupEdit(Execution& execution, std::string_view key, std::string_view group,
+            bool is_recorded = true);
 
+  void record_in_feeds() const { edit_.record_in_feeds(); }
   const Stream& stream() const { return stream_; }
   StreamGroup& group() const { return *group_; }
   // The consumer, made if it is new, which has been seen now. REQUIRES: check_name() passes

@@ -379,7 +379,7 @@ Result<void> xreadgroup(Execution& x) {
   ReplyBuilder parts(64, x.has(Feature::memory_limits) ? x.reply().bytes_max() : reply_bytes_max);
   size_t served = 0;
   for (size_t i = 0; i < ids.size() && !parts.too_large(); ++i) {
-    GroupEdit edit(x, request.keys[i], *request.group);
+    GroupEdit edit(x, request.keys[i], *request.group, false);  // idle consumers poll
     StreamConsumer& consumer = edit.see_consumer(request.consumer);
     const auto unread = StreamRange::after(edit.group().last_delivered);
     const bool wants_new = ids[i] == undelivered;
@@ -390,6 +390,7 @@ Result<void> xreadgroup(Execution& x) {
     const uint64_t count =
         wants_new ? edit.stream().entries.count(unread, request.count - idle.size()) : 0;
     if (wants_new && idle.empty() && count == 0) continue;
+    if (wants_new || !consumer.pending.empty()) edit.record_in_feeds();
     ++served;
     parts.nested_pair();
     parts.bulk(request.keys[i]);

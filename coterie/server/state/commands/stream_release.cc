@@ -80,7 +80,8 @@ Result<void> delete_entries(Execution& x, std::optional<std::string_view> group)
   }
   COTERIE_TRY(ids, parse_ids(deletion.ids));
   Edit edit = x.edit(x.arg(0));
-  Stream& stream = edit.change_unwatched().stream().change();
+  const bool has_groups = !found->groups.all().empty();
+  Stream& stream = edit.change_unwatched(has_groups).stream().change();
   const uint64_t size_before = stream.entries.size();
   x.reply().array(ids.size());
   for (const StreamId id : ids) {

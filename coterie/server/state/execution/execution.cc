@@ -83,13 +83,19 @@ void Edit::notify(std::string_view event) const {
   if (changed_) execution_->notify(event_class_of(type()), event, place_.key);
 }
 
-Value& Edit::change_unwatched() {
+Value& Edit::change_unwatched(bool is_recorded) {
   COTERIE_ASSERT(record_ != nullptr);
   if (created_) return change();
   if (key_witness != nullptr) [[unlikely]]
     key_witness(*execution_, place_.key, KeyTouch::changed);
   execution_->take_revision();
+  if (is_recorded) record_in_feeds();
   return record_->value;
+}
+
+void Edit::record_in_feeds() const {
+  ChangeNote* note = change_note(*execution_, place_.key);
+  if (note != nullptr && execution_->has(Feature::detailed_feeds)) note->changed = true;
 }
 
 Edit::~Edit() {

@@ -57,7 +57,9 @@ class Edit {
   bool is(ValueType type) const { return record_ != nullptr && record_->value.is(type); }
   Value& change();  // the value, to be changed: the key takes this command's revision
   // The same for what WATCH does not notice: a key that was there before keeps its revision.
-  Value& change_unwatched();
+  // Feeds record it, unless the command may well change nothing. Then it calls record_in_feeds() if it has.
+  Value& change_unwatched(bool is_recorded = true);
+  void record_in_feeds() const;
   // Execution::notify in the class of its type, if the key is there and was changed.
   void notify(std::string_view event) const;
 

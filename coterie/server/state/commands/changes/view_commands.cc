@@ -85,14 +85,17 @@ Result<int64_t> parse_ttl(std::string_view text) {
 }
 
 // `further`: the number of pairs that the caller adds.
-void describe_lease(const ViewLease& lease, size_t further, ReplyBuilder& reply) {
-  reply.map(5 + further);
+void describe_lease(Execution& x, const ViewLease& lease, size_t further) {
+  const bool is_detailed = x.has(Feature::detailed_feeds);
+  ReplyBuilder& reply = x.reply();
+  reply.map((is_detailed ? 6 : 5) + further);
   reply.bulk("id"), reply.bulk(lease.id);
   reply.bulk("revision"), reply.integer(static_cast<int64_t>(lease.revision.value));
   reply.bulk("time"), reply.integer(lease.time_ms);
   reply.bulk("ttl"), reply.integer(lease.ttl_ms);
   reply.bulk("position");
   lease.position.empty() ? reply.null() : reply.bulk(lease.position);
+  if (is_detailed) reply.bulk("detailed"), reply.integer(1);
 }
 
 Result<void> join_feed(Execution& x, std::string_view name, ViewLease& lease) {
@@ -145,7 +148,7 @@ Result<void> view_open(Execution& x) {
   lease.revision = state.revision;
   lease.time_ms = x.now_ms();
   lease.deadline_ms = x.now_ms() + lease.ttl_ms;
-  describe_lease(lease, 0, x.reply());
+  describe_lease(x, lease, 0);
   if (!is_rehearsal) watch_for_views(state).add(state, lease);
   store_view(state, std::move(lease));
   return {};
@@ -187,7 +190,7 @@ Result<void> view_info(Execution& x) {
   const Users& users = x.state().users != nullptr ? *x.state().users : Users::initial();
   const Account* owner = users.find(lease->user);
   ReplyBuilder& reply = x.reply();
-  describe_lease(*lease, 4, reply);
+  describe_lease(x, *lease, 4);
   reply.bulk("expires"), reply.integer(lease->deadline_ms);
   reply.bulk("db"), reply.integer(lease->db);
   reply.bulk("user");
