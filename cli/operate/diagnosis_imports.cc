@@ -13,12 +13,14 @@ Finding finding_of_import(Duration silence) {
   if (silence <= milliseconds(node::import_silence_ms_tolerated))
     return {Severity::ok, "import", "an import is under way"};
   const bool has_lapsed = silence >= milliseconds(state::ImportRecord::silence_ms_max);
-  return {Severity::warning, "import",
-          fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(silence),
-                      has_lapsed
-                          ? "it cannot be resumed, and the data may be incomplete"
-                          : "expired keys are not removed or announced, and writes may be refused"),
-          "Run `coterie import` again, or give it up with COTERIE IMPORT END"};
+  return {
+      Severity::warning, "import",
+      fmt::format(
+          "an unfinished import has been silent for {}, so {}", time_in_words(silence),
+          has_lapsed
+              ? "the data may be incomplete, and it cannot be resumed unless clients get LOADING"
+              : "expired keys are not removed or announced, and clients may be refused"),
+      "Run `coterie import` again, or give it up with COTERIE IMPORT END"};
 }
 
 Finding finding_of_standby(Duration lag) {

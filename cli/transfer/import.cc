@@ -81,7 +81,7 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.on(
       "--accept-loss,--force", force,
       "leave out what cannot be imported, and go on when a command fails, the data may not fit, "
-      "or the source is still being written");
+      "or the source may still be written");
   flags.on("--accept-torn-end", accepts_torn_end,
            "leave out the incomplete last command of an append-only file, as Redis does");
   flags.choice("--compare", {"end", "early", "never"}, compare,

@@ -65,6 +65,8 @@ class Importer:
     """`coterie import --json`. Standard error goes to a file."""
 
     def __init__(self, test, source, node, *flags, started_by=()):
+        self.test = test
+        test.stop_writers()
         self.log = test.folder / f"import-{len(list(test.folder.glob('import-*')))}.log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen([*started_by, BINARY, "import", "--from", str(source), "--url", f"redis://127.0.0.1:{node.resp_port}",
@@ -86,6 +88,7 @@ class Importer:
         return self.process.returncode, json.loads(printed)
 
     def switch(self):
+        self.test.stop_writers()
         self.process.send_signal(signal.SIGINT)
         return self.result()
 
@@ -97,6 +100,7 @@ class Importer:
 
 class ImportTest(ClusterTest):
     program = "redis-server"
+    source_clients = ()
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-import-test-")))
@@ -108,10 +112,24 @@ class ImportTest(ClusterTest):
         server.url = f"redis://127.0.0.1:{server.port}"
         wait_until(redis.Redis(port=server.port, **options).ping, "redis-server to answer")
         server.client = raw(self.enterContext(redis.Redis(port=server.port, single_connection_client=True, **options)))
+        self.source_clients += (server.client,)
         return server
 
+    def stop_writers(self):
+        """An import takes a client for a writer as long as its last command is a write."""
+        for client in self.source_clients:
+            with contextlib.suppress(redis.RedisError):
+                client.ping()
+
     def target(self, node, **options):
-        return raw(self.enterContext(node.client(decode_responses=False, single_connection_client=True, **options)))
+        """A client that also reads during an import."""
+        def connect(connection):
+            connection.on_connect()
+            connection.send_command("COTERIE", "IMPORT", "READ")
+            with contextlib.suppress(redis.ResponseError):
+                connection.read_response()
+
+        return raw(self.enterContext(node.client(decode_responses=False, single_connection_client=True, redis_connect_func=connect, **options)))
 
     def saved(self, server):
         server.client.execute_command("SAVE")

@@ -123,10 +123,13 @@ class Drill(ClusterTest):
         with Background(self.history.load(source)):
             self.history.wait_for_more()
             importer = self.in_background("import", "--from", f"redis://127.0.0.1:{server.port}", "--url", self.entry.url(), "--follow")
-            wait_until(lambda: self.entry.client().exists("user:1"), "the first copy")
+            target = self.enterContext(self.entry.client(single_connection_client=True))
+            target.execute_command("COTERIE IMPORT READ")
+            wait_until(lambda: target.exists("user:1"), "the first copy")
             source.set("written-later", 1)
-            wait_until(lambda: self.entry.client().exists("written-later"), "the import to follow Redis")
+            wait_until(lambda: target.exists("written-later"), "the import to follow Redis")
             self.history.wait_for_more()
+        source.config_set("min-replicas-to-write", 99)
         self.finish(importer)
 
     def grow_to_five(self):

@@ -1,6 +1,7 @@
 """An import that is left running or run twice, or whose surroundings change: docs/operate/migration.md."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import pty
@@ -19,6 +20,7 @@ from harness import BINARY, PATIENCE_S, Background, free_ports, long_test, wait_
 from importing import LIBRARY, Importer, ImportTest, contents, fill, run
 
 PERSISTENT = ("--appendonly", "yes", "--appendfsync", "always")
+HALF_AN_IMPORT = "COTERIE IMPORT BEGIN me source RESTART ALONE", "COTERIE IMPORT STEP me 1 at 0 3 SET a 1"
 
 
 def restart(server, *flags):
@@ -64,8 +66,10 @@ class EarlySwitch(ImportTest):
 
     def test_an_import_does_not_end_while_its_source_is_written(self):
         def write(stop):
-            while not stop.wait(0.005):
-                run(self.source.client, "INCR orders")
+            with redis.Redis(port=self.source.port) as writer:
+                while not stop.wait(0.005):
+                    writer.incr("orders")
+                writer.connection_pool.disconnect()
 
         with Background(write):
             following = Importer(self, self.source.url, self.node, "--follow", "--compare", "early").wait_following()
@@ -73,6 +77,86 @@ class EarlySwitch(ImportTest):
                 self.assertEqual((code, report["result"]), (1, "unfinished"), report)
         self.assertTrue(self.imported(Importer(self, self.source.url, self.node).result())["resumed"])
         self.assertEqual(contents(self.client), contents(self.source.client))
+
+    def send_and_leave(self, *words):
+        connection = redis.Connection(port=self.source.port)
+        connection.send_command(*words)
+        connection.read_response()
+        connection.disconnect()
+
+    def test_a_writer_that_only_deletes_is_told_from_expiry(self):
+        def delete(stop):
+            for key in itertools.takewhile(lambda _: not stop.wait(0.01), itertools.count()):
+                self.send_and_leave("DEL", key)
+
+        run(self.source.client, ("EVAL", "for i = 0, 3000 do redis.call('SET', i, 1, 'PX', 2000 + i * 10) end", 0))
+        with Background(delete):
+            for flags in ["--compare", "never"], ["--compare", "never", "--scan"]:
+                self.assertIn("still being written", Importer(self, self.source.url, self.node, *flags).result()[1]["unfinished"])
+        self.imported(Importer(self, self.source.url, self.node).result())
+
+    def test_a_writer_that_pauses_must_leave_or_be_locked_out(self):
+        writer = self.enterContext(redis.Redis(port=self.source.port, single_connection_client=True))
+        address = writer.client_info()["addr"]
+        writer.set("order", 1)
+        for flags in [], ["--scan"]:
+            self.assertIn(address, Importer(self, self.source.url, self.node, *flags).result()[1]["unfinished"])
+        run(self.source.client, "ACL SETUSER default -client")
+        self.assertIn("refuses CLIENT LIST", Importer(self, self.source.url, self.node).result()[1]["unfinished"])
+        run(self.source.client, "CONFIG SET min-replicas-to-write 99")
+        self.imported(Importer(self, self.source.url, self.node).result())
+
+    @long_test
+    def test_a_writer_that_connects_for_each_write_is_awaited_by_its_rhythm(self):
+        def write(stop):
+            while not stop.wait(2):
+                self.send_and_leave("INCR", "orders")
+
+        importer = Importer(self, self.source.url, self.node, "--follow").wait_following()
+        with Background(write):
+            wait_until(lambda: int(run(self.client, "GET orders")[0] or 0) >= 2, "two writes")
+            self.assertIn("still being written", importer.switch()[1]["unfinished"])
+
+    def test_clients_read_during_an_import_only_if_they_ask_for_it(self):
+        for cluster in self.cluster(1), self.cluster(1, shards=2):
+            node, place = cluster[1], self.folder / f"backup-{cluster[1].resp_port}"
+            self.assertEqual(run(self.target(node), *HALF_AN_IMPORT, "GET a")[2], b"1")
+            client = node.client()
+            for read in "GET a", "DBSIZE", "XREAD BLOCK 1 STREAMS s 0", "VIEW OPEN", "FT.SEARCH i *", ("EVAL", "return redis.call('GET', 'a')", 0):
+                self.assertRaisesRegex(redis.BusyLoadingError, "COTERIE IMPORT END", run, client, read)
+            self.assertEqual((client.ping(), client.publish("news", "x"), client.info()["loading"]), (True, 0, 1))
+            self.assertIn("LOADING", self.export(node).stderr)
+            restored = self.cluster(1, start=False)
+            for words in ["backup", "--url", node.url(), "--to", place], ["restore", "--from", place, "--data", restored[1].data]:
+                subprocess.run([BINARY, *words], check=True, capture_output=True, timeout=PATIENCE_S)
+            for one in client, restored.start()[1].client():
+                self.assertRaisesRegex(redis.BusyLoadingError, "an import", one.get, "a")
+                self.assertEqual(run(one, "COTERIE IMPORT END", "GET a", "INCR a")[1:], ["1", 2])
+
+    def test_a_node_that_is_behind_neither_shows_an_import_nor_misses_its_end(self):
+        cluster = self.cluster(3)
+        importer, behind = self.target(cluster.leader()), cluster.followers()[0]
+        reader = redis.Connection(port=behind.resp_port)
+        self.addCleanup(reader.disconnect)
+
+        def read_after(*commands):
+            reader.connect()
+            behind.pause()
+            run(importer, *commands)
+            reader.send_command("GET", "a")
+            behind.resume()
+            return reader.read_response()
+
+        self.assertRaises(redis.BusyLoadingError, read_after, *HALF_AN_IMPORT)
+        self.assertEqual(read_after("COTERIE IMPORT END"), b"1")
+
+    def test_a_merge_shows_no_half_of_a_key(self):
+        run(self.source.client, ("RPUSH", "list", *(os.urandom(3_000) for _ in range(1_000))))
+        run(self.client, "FEED CREATE changes PREFIX list")
+        self.imported(Importer(self, self.source.url, self.node, "--merge").result())
+        self.assertEqual(run(self.client, "XLEN changes"), [1])
+        run(self.source.client, "SETRANGE huge 9000000 end")
+        self.assertRegex(Importer(self, self.source.url, self.node, "--merge").result()[1]["refusals"][0], "'huge'.*--accept-loss")
 
 
 class LeftRunning(ImportTest):
@@ -82,7 +166,7 @@ class LeftRunning(ImportTest):
         super().setUp()
         self.node, self.source = self.cluster(1, ["--feature-level-max", "18"])[1], self.redis(*PERSISTENT)
         self.client = self.target(self.node)
-        run(self.source.client, "MSET a old b old c old")
+        run(self.source.client, "MSET a old b old c old", "PING")
 
     def follow(self, *flags):
         return Importer(self, self.source.url, self.node, "--follow", *flags).wait_following()
@@ -297,7 +381,7 @@ class Sources(ImportTest):
 
     def test_the_first_node_that_answers_is_used(self):
         node, source = self.cluster(1)[1], self.redis()
-        run(source.client, "SET k v")
+        run(source.client, "SET k v", "PING")
         subprocess.run([BINARY, "import", "--from", source.url, "--url", f"redis://127.0.0.1:{free_ports(1)[0]},{node.url()}"], check=True,
                        capture_output=True, timeout=PATIENCE_S)
         self.assertEqual(node.client().get("k"), "v")

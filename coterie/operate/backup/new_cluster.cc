@@ -61,7 +61,9 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
   data.settings.drains = {};
   data.settings.pause_mode = data.settings.pause_until_ms = 0;
   data.settings.backups = {};
-  data.current_import = nullptr;
+  // Half an import is no more complete for having been restored.
+  if (data.current_import != nullptr && !data.current_import->is_alone)
+    data.current_import = nullptr;
   data.views = nullptr;
   data.view_copies = nullptr;
   return state::State(std::move(data));

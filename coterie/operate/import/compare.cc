@@ -40,8 +40,9 @@ Result<void> write_sample(uint64_t db, const Sample& sample, Target& target) {
     return {};
   // The stream cannot be resumed on half a value, so steps that end within one store no position.
   const auto position = target.position;
+  const CommandSink add = target.sink_of_key(db);
   Result<void> written = write_key(item, [&](Words words) {
-    Result<void> added = target.add(db, words);
+    Result<void> added = add(words);
     target.position = [] { return std::string(); };
     return added;
   });

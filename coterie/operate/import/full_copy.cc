@@ -103,6 +103,7 @@ void add_to_report(std::span<const FullCopy> copies, Report& report) {
       0;
   report.left_out.clear();
   std::set<std::string> modules;
+  Finding divided;
   for (const FullCopy& copy : copies) {
     const Survey& survey = copy.survey;
     report.keys += survey.keys;
@@ -110,8 +111,14 @@ void add_to_report(std::span<const FullCopy> copies, Report& report) {
     report.expired += survey.expired;
     report.estimated_bytes += survey.bytes;
     report.storable_bytes += survey.storable_bytes;
+    divided.add(survey.divided);
     modules.insert(survey.modules.begin(), survey.modules.end());
     for (const auto& [what, found] : survey.obstacles) report.left_out[what].add(found);
+  }
+  if (divided.count > 0) {
+    report.refusals.push_back(
+        refusal_of_loss("with --merge, clients could read half of " +
+                        describe({"keys that are too large for one step", divided})));
   }
   if (modules.empty() || report.full_copies > 0) return;
   report.notes.push_back(fmt::format(
@@ -168,15 +175,17 @@ Result<void> write_full_copy(const FullCopy& copy, uint64_t& offset, Target& tar
   const std::string_view file = copy.file.bytes();
   COTERIE_TRY(reader, RdbReader::open(file));
   RdbItem item;
+  CommandSink add;
   const CommandSink sink = [&](Words words) {
     options.progress(
         [&] { return fmt::format("copied {} of {}", mebibytes(offset), mebibytes(file.size())); });
-    return target.add(item.db, words);
+    return add(words);
   };
   while (true) {
     COTERIE_TRY(found, reader.next(item));
     if (!found) return {};
     if (item.offset < offset || !copy.survey.takes(item)) continue;
+    add = target.sink_of_key(item.db);
     const std::string_view library[] = {"FUNCTION", "LOAD", "REPLACE", item.name};
     const std::string_view script[] = {"SCRIPT", "LOAD", item.name};
     if (item.kind == RdbItem::Kind::key) {

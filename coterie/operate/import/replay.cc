@@ -167,6 +167,11 @@ Result<void> Replay::pass_on(Words words) {
                                        is_about_slots ? "concerns the slots of one primary"
                                                       : "is too large for one request"));
   }
+  if (role_.merges && !role_.force && is_long_string(words)) {
+    return fail(Fault::refused,
+                refusal_of_loss("with --merge, clients could read half of the string " +
+                                readable(words[1]) + ", which is too large for one step"));
+  }
   ++report_.commands;
   if (removal_by(words) != Removal::named && !is_one_of(name, {"publish", "spublish"})) ++writes_;
   if (is_long_string(words)) return pass_on_long_string(words);

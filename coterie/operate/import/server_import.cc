@@ -16,10 +16,15 @@
 #include "coterie/operate/import/replication.h"
 #include "coterie/operate/import/settings.h"
 #include "coterie/operate/import/users.h"
+#include "coterie/operate/import/writers.h"
 
 namespace coterie::importer {
 
 namespace {
+
+// A comparison of few keys is over before a writer would show.
+constexpr Duration watch_time_least = milliseconds(200), watch_time_after_writes = seconds(1);
+constexpr Duration watched_pause_max = seconds(10);
 
 struct Bookmark {
   StreamPlace place;
@@ -68,6 +73,7 @@ class ServerImport {
   Result<void> compare_configuration(bool may_write);
   Result<void> copy_configuration();
   Result<void> follow_and_compare();
+  Result<void> look_for_writers(Instant quiet_until, uint64_t writes_before);
   void note_loss(const std::string& what);
   uint64_t writes() const;
 
@@ -89,6 +95,10 @@ class ServerImport {
   std::vector<std::unique_ptr<Replication>> replications_;
   std::vector<Bookmark> marks_;  // where their streams begin
   std::vector<Replay> replays_;
+  WriterWatch watch_;
+  // While it followed: when the last write came, and the longest time between two.
+  std::optional<Instant> written_at_;
+  Duration longest_pause_;
   std::vector<char> buffer_ = std::vector<char>(256u << 10);
 };
 
@@ -141,6 +151,7 @@ Result<void> ServerImport::attempt() {
   COTERIE_CHECK(discover());
   COTERIE_TRY(replicates, options_.scan ? Result<bool>(false) : open_replications());
   report_.method = replicates ? "psync" : "scan";
+  if (!replicates) COTERIE_CHECK(watch_.begin(source_));
   if (!replicates || replications_[0]->has_full_copy()) {
     COTERIE_TRY(written, write_copies());
     if (!written) return options_.dry_run ? compare_configuration(false) : Result<void>();
@@ -150,6 +161,7 @@ Result<void> ServerImport::attempt() {
     COTERIE_CHECK(follow_and_compare());
   } else {
     COTERIE_CHECK(compare());
+    COTERIE_CHECK(look_for_writers(client::after(watch_time_least), 0));
   }
   COTERIE_CHECK(source_.check_layout());
   // Last, so that the copy raises no notifications.
@@ -351,10 +363,15 @@ Result<void> ServerImport::follow() {
   bool busy = false;
   while (!*options_.switch_over) {
     const Duration wait = busy ? Duration() : milliseconds(20) / std::ssize(replays_);
+    const uint64_t writes_before = writes();
     busy = false;
     for (size_t i = 0; i < replays_.size(); ++i) {
       COTERIE_TRY(more, advance(i, INT64_MAX, wait));
       busy |= more;
+    }
+    if (const Instant now = client::Stream::now(); writes() > writes_before) {
+      longest_pause_ = std::max(longest_pause_, now - written_at_.value_or(now));
+      written_at_ = now;
     }
     const bool looks = client::Stream::now() >= look_at;
     if (!busy || looks) COTERIE_CHECK(commit());
@@ -421,14 +438,24 @@ Result<void> ServerImport::follow_and_compare() {
     if (!*options_.switch_over) COTERIE_CHECK(follow());
     COTERIE_CHECK(catch_up());
   }
+  COTERIE_CHECK(watch_.begin(source_));
   const uint64_t writes_before = writes();
-  // A comparison of few keys is over before a writer would show.
-  const Instant quiet_until = client::after(milliseconds(writes_before > 0 ? 1'000 : 200));
+  Instant quiet_until =
+      client::after(report_.commands > 0 ? watch_time_after_writes : watch_time_least);
+  // A writer that connects for each write shows only by its rhythm.
+  if (written_at_)
+    quiet_until =
+        std::max(quiet_until, *written_at_ + std::min(longest_pause_ * 2, watched_pause_max));
   if (!early) COTERIE_CHECK(compare());
+  return look_for_writers(quiet_until, writes_before);
+}
+
+Result<void> ServerImport::look_for_writers(Instant quiet_until, uint64_t writes_before) {
   pause_for(std::max(quiet_until - client::Stream::now(), Duration()));
   COTERIE_CHECK(catch_up());
-  if (writes() > writes_before)
-    note_loss("the source is still being written, and its later writes are not copied");
+  COTERIE_TRY(finding, watch_.finding(source_));
+  if (writes() > writes_before) finding = still_written;  // also by commands that Coterie lacks
+  if (!finding.empty()) note_loss(finding);
   return {};
 }
 

@@ -35,6 +35,16 @@ bool survey_key(const RdbItem& item, const Examination& found, int64_t expired_m
   return true;
 }
 
+bool takes_several_steps(const RdbItem& item) {
+  size_t bytes = 0, commands = 0;
+  const Result<void> counted = write_key(item, [&](Words words) {
+    bytes += request_bytes(words);
+    ++commands;
+    return Result<void>();
+  });
+  return counted && commands > 1 && bytes > whole_key_bytes_max;
+}
+
 }  // namespace
 
 std::string mebibytes(uint64_t bytes) {
@@ -58,6 +68,9 @@ Result<Survey> survey_rdb(std::string_view file, int64_t expired_ms, bool is_tru
       const Examination examination = examine_key(item);
       if (examination.malformed && !first_malformed) first_malformed = item.offset;
       taken = survey_key(item, examination, expired_ms, survey);
+      if (taken && options.existing == Options::Existing::merge && !options.force &&
+          takes_several_steps(item))
+        survey.divided.add(item.name, item.db);
     } else if (item.kind == RdbItem::Kind::library) {
       taken = survey_library(item, survey);
     } else if (item.kind == RdbItem::Kind::script) {

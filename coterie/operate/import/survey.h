@@ -17,6 +17,7 @@ struct Survey {
   uint64_t expired = 0;
   uint64_t bytes = 0, storable_bytes = 0;  // as in Examination
   Findings obstacles;
+  Finding divided;  // keys above whole_key_bytes_max, if they stand in the way of --merge
   std::set<std::string> modules;  // that have data of their own beside the keys
   uint64_t checksum = 0;
   uint64_t stream_db = 0;

@@ -176,6 +176,15 @@ Result<void> Target::add(uint64_t db, Words words, bool joined) {
   return {};
 }
 
+CommandSink Target::sink_of_key(uint64_t db) {
+  return [this, db, bytes = size_t{0}](Words words) mutable {
+    const bool is_first = bytes == 0;
+    bytes += request_bytes(words);
+    const bool merges = options_.existing == Options::Existing::merge;
+    return add(db, words, merges && !is_first && bytes <= whole_key_bytes_max);
+  };
+}
+
 Result<void> Target::flush(bool spares_others) {
   const std::string_view functions[] = {"FUNCTION", "FLUSH"}, keys[] = {"FLUSHALL"};
   COTERIE_CHECK(add(0, functions));

@@ -41,7 +41,7 @@ class Target {
   Result<TargetStatus> status();
   // None: it has no tiering, or does not let this user ask.
   Result<std::optional<TieredRoom>> tiered_room(const TargetStatus& status);
-  // From now on only this run's steps are taken, and unless it merges, no write of a client.
+  // From now on only this run's steps are taken, and unless it merges, clients are refused.
   // `resumes`: a position of the same source is kept.
   Result<TargetStatus> begin(const std::string& source, bool resumes);
   // Commits, and sends no further step. The import can be resumed with begin().
@@ -58,6 +58,9 @@ class Target {
   // `joined`: it belongs into the same step as the command before, if that is possible.
   // REQUIRES: fits_a_step(words)
   Result<void> add(uint64_t db, Words words, bool joined = false);
+  // Adds the commands of one key. With --merge clients read meanwhile, so up to whole_key_bytes_max of
+  // them share a step.
+  CommandSink sink_of_key(uint64_t db);
   // Returns when all commands and the position are stored. Without Options::force, a command that has
   // failed is an error, here or in an earlier add().
   Result<void> commit();

@@ -41,6 +41,8 @@ Result<void> TargetLink::open(client::RouteId route) {
                                        std::min(options_.patience, reply_patience_max)));
   connection_.emplace(std::move(opened));
   COTERIE_CHECK(check_cluster());
+  // An earlier version answers with an error, and lets everybody read.
+  COTERIE_CHECK(connection_->ask({"COTERIE", "IMPORT", "READ"}));
   return learn_members();
 }
 

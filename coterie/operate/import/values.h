@@ -19,6 +19,8 @@ using CommandSink = std::function<Result<void>(Words words)>;
 
 // Of all commands of a step, as a request. The server takes 40 MiB.
 inline constexpr size_t step_bytes_max = 39u << 20;
+// Of the commands of one key that share a step. Other clients wait while it is applied.
+inline constexpr size_t whole_key_bytes_max = 8u << 20;
 size_t request_bytes(Words words);  // at most
 bool fits_a_step(Words words);
 

@@ -13,6 +13,7 @@
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
@@ -227,6 +228,17 @@ std::optional<Admission> admit_beside_script(Services& services, Client& client,
   return rejected(services, client, command, state::busy_error(script.is_function()));
 }
 
+// None: the request may go on in spite of the import.
+std::optional<Admission> admit_beside_import(Services& services, Client& client,
+                                             const CommandDefinition& command) {
+  const bool shows = command.has(flag_runs_transaction) ? client.transaction().has_state_commands()
+                                                        : shows_data(command);
+  if (!shows || client.info().reads_import) return std::nullopt;
+  // It may just have ended through another node.
+  if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
+  return rejected(services, client, command, importing_error);
+}
+
 // The checks of a well-formed request: whether this client may use this command now.
 Admission admit_command(Services& services, Client& client, const CommandDefinition& command,
                         Words words) {
@@ -252,6 +264,9 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     return held_for(client, Wait::pause);
   if (const state::LongScript* script = services.scheduler().long_scripts().obstacle()) {
     if (const auto stop = admit_beside_script(services, client, command, *script)) return *stop;
+  }
+  if (is_loading_import(services.view().catalog())) [[unlikely]] {
+    if (const auto stop = admit_beside_import(services, client, command)) return *stop;
   }
   Admission admission{Verdict::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))

@@ -7,6 +7,7 @@
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/client_limits.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/client_commands.h"
 #include "coterie/server/connection/commands/migration.h"
@@ -102,6 +103,7 @@ void Hub::on_reply(node::Ticket ticket, Reply reply) {
 // The replies of a pipeline follow each other: their client is looked after once for all.
 void Hub::on_replies(std::span<std::pair<node::Ticket, node::Response>> replies) {
   measurements().response_times.set_time(process().monotonic());
+  const bool is_loading = is_loading_import(view().catalog());
   Client* answered = nullptr;
   const auto end_answers = [&] {
     if (answered != nullptr) std::exchange(answered, nullptr)->end_answers();
@@ -111,6 +113,9 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, node::Response>> replies)
       const auto [client, sequence] = *found;
       requests().forget(ticket);
       if (client != answered) end_answers();
+      // A node that was behind has admitted the read before it knew of the import.
+      if (is_loading && client->pipeline().is_kept_from_import(sequence)) [[unlikely]]
+        reply = reply_error(importing_error);
       if (client->pipeline().take_answer(sequence, std::move(reply))) answered = client;
     } else {  // the node itself has asked, or the client is gone
       subscription_reports().on_reply(ticket, reply);

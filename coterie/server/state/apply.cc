@@ -89,7 +89,7 @@ class Application {
     // First, because no snapshot holds this number, and every check of memory depends on it.
     if (keeps_names && state_.shard->map == nullptr)
       state_.groups_with_names = std::max<uint64_t>(state_.shard->data_groups, 1);
-    if (disown_lapsed_import(state_) && state_.shard != nullptr)
+    if (state_.shard != nullptr && disown_lapsed_import(state_))
       ++shard_for_write(state_).catalog_version;
     if (state_.views != nullptr) remove_expired_views(state_);
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);

@@ -85,23 +85,19 @@ TEST_F(Imports, AnAbandonedOneLapses) {
   EXPECT_EQ(record().position, "");
 }
 
-TEST_F(Imports, OneThatIsAloneBarsWritersUntilItEndsOrLapses) {
-  for (const bool lapses : {false, true}) {
-    ask({"BLPOP", "jobs", "0"});
-    control({"BEGIN", "me", "source", "RESTART", "ALONE"});
-    EXPECT_EQ(step({{"DEL", "jobs"}, {"RPUSH", "jobs", "a"}}), none_failed);
-    for (const Words& write : {Words{"LPOP", "jobs"}, Words{"ONCE", "c", "1", "LPOP", "jobs"},
-                               Words{"EVAL", "return redis.call('LPOP', 'jobs')", "0"}})
-      EXPECT_NE(ask(write).find("READONLY an import"), std::string::npos) << write[0];
-    EXPECT_EQ(ask({"FT.CREATE", lapses ? "i" : "j", "SCHEMA", "f", "TAG"}), "+OK\r\n");
-    Random random(1);
-    EXPECT_EQ(load(snapshot_of(log.state, random), random).value().digest(), log.state.digest());
-    const int64_t lapse_ms = record().heard_ms + ImportRecord::silence_ms_max;
-    EXPECT_LE(log.state.next_deadline_ms(), lapse_ms);
-    if (lapses) log.stamp(lapse_ms);
-    if (!lapses) control({"END"});
-    EXPECT_EQ(ask({"LPOP", "jobs"}), bulk("a"));
-  }
+TEST_F(Imports, OneThatIsAloneBarsWritersUntilItEndsAndDoesNotLapse) {
+  ask({"BLPOP", "jobs", "0"});
+  control({"BEGIN", "me", "source", "RESTART", "ALONE"});
+  log.stamp(log.now_ms + ImportRecord::silence_ms_max);
+  EXPECT_EQ(step({{"DEL", "jobs"}, {"RPUSH", "jobs", "a"}}), none_failed);
+  for (const Words& write : {Words{"LPOP", "jobs"}, Words{"ONCE", "c", "1", "LPOP", "jobs"},
+                             Words{"EVAL", "return redis.call('LPOP', 'jobs')", "0"}})
+    EXPECT_NE(ask(write).find("READONLY an import"), std::string::npos) << write[0];
+  EXPECT_EQ(ask({"FT.CREATE", "i", "SCHEMA", "f", "TAG"}), "+OK\r\n");
+  Random random(1);
+  EXPECT_EQ(load(snapshot_of(log.state, random), random).value().digest(), log.state.digest());
+  control({"END"});
+  EXPECT_EQ(ask({"LPOP", "jobs"}), bulk("a"));
 }
 
 TEST_F(Imports, WritesOfOthersAndFailedCommandsAreRemembered) {

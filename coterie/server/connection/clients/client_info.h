@@ -58,6 +58,7 @@ struct ClientInfo {
   bool no_evict = false;
   bool no_touch = false;
   bool reads_backup = false;   // it has sent COTERIE BACKUP
+  bool reads_import = false;   // it has sent COTERIE IMPORT READ; see loading.h
   bool follows = false;        // its PSYNC was accepted
   bool tracking = false;       // tracking.h
   bool caching_given = false;  // CLIENT CACHING, for the next command

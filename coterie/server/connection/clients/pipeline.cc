@@ -6,6 +6,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/clients/audit.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/replies.h"
@@ -247,6 +248,14 @@ bool Pipeline::ask_next_read_of_exec(uint64_t sequence, Reply& answer) {
       read.db(), args, false, shared_.known_users.caller(owner_.info()));
   shared_.requests.expect(pending.ticket, client_, sequence, false);
   return true;
+}
+
+bool Pipeline::is_kept_from_import(uint64_t sequence) {
+  const PendingReply& pending = replies_.at(sequence);
+  const state::CommandDefinition* command = pending.timed;
+  if (command == nullptr || owner_.info().reads_import || !shows_data(*command)) return false;
+  // A script in the log may have written before the import began.
+  return pending.route == Route::read || command->has(state::flag_readonly);
 }
 
 bool Pipeline::take_answer(uint64_t sequence, node::Response&& reply) {

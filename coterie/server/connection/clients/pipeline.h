@@ -162,6 +162,8 @@ class Pipeline {
   // Ends the command that waits for others, with `reply`. False: none waits.
   bool unblock(Reply reply);
   void decide_reads(Route route);
+  // Whether the node's answer may show the data of an import to a client that has not asked for that.
+  bool is_kept_from_import(uint64_t sequence);
   // The node has answered. If this returns true, Client::end_answers() is due.
   bool take_answer(uint64_t sequence, node::Response&& reply);
   // Moves the replies that are ready to the outbox.

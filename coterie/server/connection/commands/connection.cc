@@ -77,6 +77,7 @@ Outcome run_reset(LocalCall& call) {
   info.protocol = resp::Protocol::resp2;
   info.name.clear();
   info.stale_reads = false;
+  info.reads_import = false;
   info.no_evict = false;
   info.no_touch = false;
   info.order = ClientInfo::Order::of_user;

@@ -107,7 +107,8 @@ bool is_audited_shard(Words args) {
 
 // A busy import takes hundreds of steps a second.
 bool is_audited_import(Words args) {
-  return !args.empty() && !same_word(args[0], "step") && !same_word(args[0], "status");
+  return !args.empty() && !same_word(args[0], "step") && !same_word(args[0], "status") &&
+         !same_word(args[0], "read");
 }
 
 constexpr auto local_backup = LocalCommand(run_coterie_backup).audited_by({is_audited_backup});
@@ -243,8 +244,9 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
-     .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.",
-     .arguments = "STATUS | END | BEGIN ... | STEP ...",
+     .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.\n"
+                "READ lets this connection read its incomplete data.",
+     .arguments = "STATUS | READ | END | BEGIN ... | STEP ...",
      .local = &local_import},
     {.name = "coterie|followers",
      .arity = -2,

@@ -5,6 +5,7 @@
 
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/followers/followers.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
@@ -53,6 +54,7 @@ Outcome run_psync(LocalCall& call) {
   const auto next_byte = state::parse_integer(call.words[2]);
   if (!next_byte) return call.refuse(state::errors::not_an_integer);
   if (call.client.pipeline().waiting()) return Outcome::held;
+  if (is_loading_import(call.services.view().catalog())) return call.refuse(importing_error);
   const auto offset = static_cast<uint64_t>(std::clamp<int64_t>(*next_byte, 1, INT64_MAX / 2) - 1);
   const std::string error = followers.add(call.client, call.words[1], offset);
   return error.empty() ? Outcome::done : call.refuse(error);

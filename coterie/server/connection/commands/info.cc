@@ -11,6 +11,7 @@
 
 #include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/audit.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/hotkeys.h"
 #include "coterie/server/connection/commands/limits.h"
@@ -247,7 +248,9 @@ std::string memory_section(const Facts& facts) {
 std::string persistence_section(const Facts& facts) {
   const node::SaveStatus& saves = facts.status.saves;
   Fields out("Persistence");
-  out.add("loading", facts.status.role == "starting" || facts.status.loads_snapshot ? 1 : 0);
+  const bool imports = is_loading_import(facts.services.view().catalog());
+  out.add("loading",
+          facts.status.role == "starting" || facts.status.loads_snapshot || imports ? 1 : 0);
   out.add("async_loading", 0);
   out.add("rdb_changes_since_last_save", saves.changes);
   out.add("rdb_bgsave_in_progress", saves.running_for ? 1 : 0);

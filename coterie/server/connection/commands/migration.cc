@@ -7,6 +7,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
 #include "coterie/server/connection/commands/backup.h"
 #include "coterie/server/connection/commands/following.h"
@@ -96,6 +97,10 @@ void tend_export(Services& services) {
 }
 
 Outcome run_coterie_import(LocalCall& call) {
+  if (call.words.size() == 3 && same_word(call.words[2], "read")) {
+    call.client.info().reads_import = true;
+    return call.ok();
+  }
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
   pipeline.ask_log(*state::command_by_number(state::import_number), 0, call.words.subspan(2),
@@ -145,6 +150,7 @@ Outcome run_sync(LocalCall& call) {
     return refuse_replication(call);
   if (client.pipeline().waiting()) return Outcome::held;
   FunctionPlan plan{[&services = call.services, &client](Reply answer) {
+    if (is_loading_import(services.view().catalog())) answer = reply_error(importing_error);
     if (!is_error(answer)) answer = begin_export(services, client);
     if (answer.empty()) return reply_ok();
     client.deliver(answer);

@@ -37,10 +37,13 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
       import == nullptr || import->is_standby ? 0 : state.now_ms() - import->heard_ms;
   if (is_warning_due(silent_ms > import_silence_ms_tolerated, import_at_, now)) {
     lines.push_back(fmt::format(
-        "an unfinished import has been silent for {} s. For its first hour of silence, expired "
-        "keys are not removed or announced. Run `coterie import` again, or give it up with COTERIE "
+        "an unfinished import has been silent for {} s. {}. Run `coterie import` again, or give it "
+        "up with COTERIE "
         "IMPORT END",
-        silent_ms / 1'000));
+        silent_ms / 1'000,
+        import->is_alone
+            ? "Clients get LOADING and READONLY"
+            : "For its first hour of silence, expired keys are not removed or announced"));
   }
   return lines;
 }

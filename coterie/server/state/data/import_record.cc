@@ -75,12 +75,10 @@ void set_import_shared(StateData& state, bool shared) {
 
 bool disown_lapsed_import(StateData& state) {
   if (state.current_import == nullptr || import_holds_expiry(state) ||
-      state.current_import->owner.empty() ||
-      (state.shard == nullptr && !state.current_import->is_alone))
+      state.current_import->owner.empty())
     return false;
   ImportRecord record = import_record_now(state);
   record.owner.clear();
-  record.is_alone = false;
   state.current_import = std::make_shared<const ImportRecord>(std::move(record));
   return true;
 }
@@ -89,7 +87,7 @@ bool disown_lapsed_import(StateData& state) {
 int64_t next_deadline_during_import(const StateData& state) {
   constexpr int64_t step_ms = 100;
   int64_t first_ms = state.keyspace.next_deadline_ms();
-  if ((state.shard != nullptr || bars_writers(state)) && state.current_import->can_lapse())
+  if (state.shard != nullptr && state.current_import->can_lapse())
     first_ms = std::min(first_ms, state.current_import->heard_ms + ImportRecord::silence_ms_max);
   return first_ms > state.now_ms ? first_ms : state.now_ms + step_ms;
 }

@@ -44,9 +44,9 @@ struct ImportRecord {
   uint64_t failed = 0;      // commands that were answered with an error
   std::string failure;      // the first of them
   bool is_standby = false;  // from feature level 18 on: see standby.h
-  bool is_alone = false;  // clients may not write until it ends or lapses: Feature::guarded_imports
+  bool is_alone = false;  // clients neither write nor read until it ends: Feature::guarded_imports
 
-  bool can_lapse() const { return step != step_of_copy && !is_standby; }
+  bool can_lapse() const { return step != step_of_copy && !is_standby && !is_alone; }
   bool has_lapsed(int64_t now_ms) const {
     return can_lapse() && now_ms - heard_ms >= silence_ms_max;
   }
@@ -75,7 +75,7 @@ struct ImportTarget {
 };
 void reply_import_status(const StateData& state, const ImportTarget& target, ReplyBuilder& reply);
 
-// True once after an import has lapsed that is alone or sharded. Data groups must then get a new catalog.
+// True once after an import has lapsed. Data groups must then get a new catalog.
 bool disown_lapsed_import(StateData& state);
 
 // The next two are for sharded clusters, where a revision also rises without a write.
