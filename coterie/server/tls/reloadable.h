@@ -1,5 +1,5 @@
 // Credentials and their contexts that follow their files. A new set replaces the old one only if it
-// is valid as a whole. Sessions that exist are not affected. For one thread.
+// is valid as a whole, but an authority that has left its file is not trusted either way. Sessions that exist are not affected. For one thread.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,7 @@ class Reloadable {
   // Why the files as they are now are not in use, once that was reported. Empty: they are.
   const std::string& problem() const { return problem_; }
 
-  // Reads the files now. After an error the old set stays.
+  // Reads the files now. After an error the old certificate and key stay.
   Result<void> reload(WallTime now);
   // To be called at intervals. Costs one stat() for each file, which follows symbolic links. Files
   // that have changed are read when two polls in a row find them the same.
@@ -62,6 +62,8 @@ class Reloadable {
 
   Reloadable() = default;
   Result<void> load(WallTime now);
+  Result<Set> set_of(Credentials credentials) const;
+  void keep_after(const Error& error, WallTime now);
 
   Files files_;
   Policy policy_;

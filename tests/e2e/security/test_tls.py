@@ -321,7 +321,12 @@ class TlsTest(ClusterTest):
         node.send(signal.SIGHUP)
         self.logged(node, "keeps its old certificates, because the key file")
         self.assertEqual(client.info("tls")["tls_last_reload_status"], "err")
-        self.assertEqual(served(bob)["subject"], ((("commonName", "renewed"),),))
+        self.assertEqual(served(self.ann)["subject"], ((("commonName", "renewed"),),))
+        self.assertRaises(ssl.SSLError, served, bob)  # its authority has left the file
+        self.file("third/ca", b"")
+        node.send(signal.SIGHUP)
+        wait_until(lambda: "tls_ca_cert_expires_at" not in client.info("tls"), "the empty file to be read")
+        self.assertRaises(ssl.SSLError, served, self.ann)
 
         publish("fourth", self.server, self.stranger)
         wait_until(lambda: client.info("tls")["tls_last_reload_status"] == "ok", "the repaired files to be read")
