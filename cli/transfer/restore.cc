@@ -62,7 +62,8 @@ struct Restored {
   std::vector<backup::ChangedUser> changed_users;
   std::vector<std::string> warnings;  // the losses that were accepted
   std::vector<uint64_t> groups;       // in this directory, with --nodes
-  bool tiering = false, demands_password = false;
+  uint32_t safeguards = 0;            // that the node needs
+  bool tiering = false;
 };
 
 // --requirepass guards the default user only on its own node, and is in no backup.
@@ -89,7 +90,7 @@ class Restore {
   Result<void> accept(const std::vector<std::string>& losses);
   Result<state::State> with_later_users(const state::State& state,
                                         const backup::Replayed& replayed);
-  Result<void> demand_password(const backup::Replayed& replayed, const state::State& control);
+  Result<void> demand_safeguards(const backup::Replayed& replayed, const state::State& control);
   void summarize(const backup::Replayed& replayed, const state::State& control);
 
   const RestoreWishes& wishes_;
@@ -147,15 +148,18 @@ Result<state::State> Restore::with_later_users(const state::State& state,
   return state::State(std::move(data));
 }
 
-// The node then starts only with a password, as the old ones would have.
-Result<void> Restore::demand_password(const backup::Replayed& replayed,
-                                      const state::State& control) {
+// The node then starts only with what the old ones had. Encryption is up to this command's flags.
+Result<void> Restore::demand_safeguards(const backup::Replayed& replayed,
+                                        const state::State& control) {
   const backup::PartHeader& last = chains_.empty() ? replayed.snapshot : chains_.front()->head;
-  restored_.demands_password = last.had_password && needs_no_password(control.users());
-  if (!restored_.demands_password) return {};
+  using enum server::Safeguard;
+  restored_.safeguards = last.safeguards & ~bit_of(encryption);
+  if (!needs_no_password(control.users()))
+    restored_.safeguards &= ~(bit_of(login) | bit_of(http_login));
+  if (restored_.safeguards == 0) return {};
   server::ServeOptions node;
   node.data = wishes_.data;
-  return server::save_protection(node, {server::bit_of(server::Safeguard::login)});
+  return server::save_protection(node, {restored_.safeguards});
 }
 
 void Restore::summarize(const backup::Replayed& replayed, const state::State& control) {
@@ -207,7 +211,7 @@ Result<Restored> Restore::run() {
               groups ? Result<state::State>(groups->control())
                      : backup::for_new_cluster(replayed.state, std::max(now, WallTime{end_ms})));
   COTERIE_TRY(control, with_later_users(renewed, replayed));
-  COTERIE_CHECK(demand_password(replayed, control));
+  COTERIE_CHECK(demand_safeguards(replayed, control));
   if (wishes_.has_control_group()) {
     COTERIE_TRY(cluster, directory.fill(replayed.snapshot.cluster, control, node,
                                         wishes_.directory_keys, show));
@@ -329,11 +333,13 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes) {
       "a backup does not hold the flags that protect a node. Add those that the old nodes had, "
       "such as --requirepass-file, --tls-dir, {}--audit-log, --http-auth and --jwt-keys-file\n",
       wishes.encrypts() ? "" : "--encryption-key-file, ");
-  if (needs_no_password(restored.users)) {
-    fmt::print("without --requirepass-file, this node {}\n",
-               restored.demands_password ? "does not start, because the old nodes had a password"
-                                         : "serves clients that give no password");
+  if (restored.safeguards != 0) {
+    fmt::print("{}\n", server::lack_text("this node does not start while it", restored.safeguards,
+                                         "the old nodes had"));
   }
+  if (needs_no_password(restored.users) &&
+      (restored.safeguards & bit_of(server::Safeguard::login)) == 0)
+    fmt::print("without --requirepass-file, this node serves clients that give no password\n");
   if (restored.shards == nullptr || !wishes.nodes.empty()) return;
   fmt::print(
       "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",

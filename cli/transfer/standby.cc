@@ -189,7 +189,7 @@ Result<ClusterSafeguards> safeguards_at(ClusterLink& cluster) {
   COTERIE_TRY(node, cluster.connect());
   const std::string_view words[] = {"COTERIE", "STATUS"};
   const Result<resp::Value> reply = node->ask(words);
-  if (!reply) return cluster.named(reply.error());
+  if (!reply) return cluster.disconnect(), cluster.named(reply.error());
   boost::json::error_code error;
   const boost::json::value status = boost::json::parse(reply->text, error);
   const boost::json::value* members = status.find_pointer("/members", error);
@@ -209,27 +209,55 @@ Result<ClusterSafeguards> safeguards_at(ClusterLink& cluster) {
   return found;
 }
 
-Result<void> check_safeguards(StandbyRun& run, uint32_t dropped) {
-  COTERIE_TRY(of_primary, safeguards_at(*run.primary));
-  COTERIE_TRY(of_standby, safeguards_at(*run.standby));
-  const uint32_t lacked = of_primary.has & of_standby.lacks & ~dropped;
-  if (lacked == 0) return {};
-  return fail(Fault::refused, server::lack_text("the standby", lacked, "the primary has"));
-}
+// The flag --drop-safeguards, and the comparison that it relaxes.
+class SafeguardCheck {
+ public:
+  explicit SafeguardCheck(StandbyRun& run) : run_(run) {
+    run.flags.text("--drop-safeguards", "NAME,...", given_,
+                   "safeguards of the primary that it may lack, such as audit_log; all: every one");
+  }
+
+  Result<uint32_t> dropped() const { return server::parse_safeguards(given_); }
+
+  // REQUIRES: dropped()
+  Result<uint32_t> lacked() {
+    COTERIE_TRY(of_primary, safeguards_at(*run_.primary));
+    COTERIE_TRY(of_standby, safeguards_at(*run_.standby));
+    return of_primary.has & of_standby.lacks & ~*dropped();
+  }
+  static Error refusal(uint32_t gap) {
+    return {Fault::refused, server::lack_text("the standby", gap, "the primary has")};
+  }
+
+  // A gap must outlast the patience, because users protect the standby only once they are copied.
+  Result<void> watch() {
+    const Instant now = run_.primary->source().now();
+    if (now < compare_at_) return {};
+    compare_at_ = now + std::min(seconds(5), run_.primary->patience());
+    const Result<uint32_t> gap = lacked();
+    if (!gap) return {};  // the next round deals with a cluster that does not answer
+    if (*gap != 0 && now >= end_at_) return tl::unexpected(refusal(*gap));
+    end_at_ = *gap == 0 ? Instant::never() : std::min(end_at_, now + run_.primary->patience());
+    return {};
+  }
+
+ private:
+  StandbyRun& run_;
+  std::string given_;
+  Instant compare_at_{INT64_MIN}, end_at_ = Instant::never();
+};
 
 int create_standby(Arguments arguments) {
   StandbyRun run("create", "Makes a cluster a standby of another. From then on it refuses writers.",
                  true);
   bool replaces = false;
   run.flags.on("--replace", replaces, "also if it has data, which the follower will delete");
-  std::string dropped_text;
-  run.flags.text("--drop-safeguards", "NAME,...", dropped_text,
-                 "safeguards of the primary that it may lack, such as audit_log; all: every one");
+  SafeguardCheck safeguards(run);
   if (const auto code = run.open(arguments)) return *code;
-  const Result<uint32_t> dropped = server::parse_safeguards(dropped_text);
-  if (!dropped) return run.wrong(dropped.error().message);
-  if (const Result<void> fit = check_safeguards(run, *dropped); !fit)
-    return run.failed(fit.error());
+  if (const auto dropped = safeguards.dropped(); !dropped)
+    return run.wrong(dropped.error().message);
+  if (const Result<uint32_t> gap = safeguards.lacked(); !gap || *gap != 0)
+    return run.failed(gap ? SafeguardCheck::refusal(*gap) : gap.error());
   const Result<bool> created = standby::create_standby(*run.primary, *run.standby, replaces);
   if (!created) return run.failed(created.error());
   return run.report(
@@ -247,11 +275,15 @@ int follow_primary(Arguments arguments) {
                  true);
   std::string interval_text = "250ms";
   run.flags.text("--interval", "DURATION", interval_text, "between two rounds");
+  SafeguardCheck safeguards(run);
   if (const auto code = run.open(arguments)) return *code;
+  if (const auto dropped = safeguards.dropped(); !dropped)
+    return run.wrong(dropped.error().message);
   const Result<Duration> interval = positive_duration("--interval", interval_text);
   if (!interval) return run.wrong(interval.error().message);
   Progress progress(run.who());
   standby::FollowOptions options{.interval = *interval};
+  options.check = [&] { return safeguards.watch(); };
   options.note = [&](const std::string& text) {
     progress.clear();
     std::fputs(fmt::format("{}: {}\n", run.who(), text).c_str(), stderr);

@@ -103,7 +103,7 @@ Result<NodeProtection> NodeReader::protection() {
   COTERIE_TRY(any, any_reply(piece_patience));
   if (any.is_error() && any.text.starts_with("ERR syntax")) return NodeProtection();
   COTERIE_TRY(value, unless_error(std::move(any)));
-  return NodeProtection{(value.integer & 1) != 0, (value.integer & 2) != 0};
+  return NodeProtection{(value.integer & 1) != 0, static_cast<uint32_t>(value.integer / 2)};
 }
 
 Result<resp::Value> NodeReader::ask(std::span<const std::string_view> words) {

@@ -49,8 +49,8 @@ struct Piece {
 };
 
 struct NodeProtection {
-  bool encrypts = false;      // its disk
-  bool has_password = false;  // by --requirepass
+  bool encrypts = false;    // its disk
+  uint32_t safeguards = 0;  // as in docs/formats/safeguards.md
 };
 
 // Errors name the node. Fault::not_found: its log does not have the entry. Fault::refused: the user

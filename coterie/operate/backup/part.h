@@ -46,7 +46,7 @@ struct PartHeader {
   GroupId group = {};                  // of a data group's segment
   std::vector<GroupId> left_out = {};  // groups that the snapshot lacks
 
-  bool had_password = false;  // the node that was read, by --requirepass
+  uint32_t safeguards = 0;  // of the node that was read
 
   static constexpr size_t wire_fields_min = 11;
 };

@@ -146,8 +146,8 @@ Result<void> Shipper::work() {
     protection_ = protection;
   }
   COTERIE_CHECK(check_plaintext(*reader_, *protection_, options_));
-  had_password_ = protection_->has_password;
-  if (chain_) chain_->head.had_password = had_password_;
+  safeguards_ = protection_->safeguards;
+  if (chain_) chain_->head.safeguards = safeguards_;
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   COTERIE_CHECK(connect());
@@ -407,7 +407,7 @@ Result<void> Shipper::begin_chain() {
   has_points_ = first->about.has_points;
   const bool is_last = takes_only_snapshots();
   PartHeader header = header_of_snapshot(first->about, source_, options_, earlier);
-  header.had_password = had_password_;
+  header.safeguards = safeguards_;
   const BackupOptions options = options_;  // the keys may be read again during the copy
   const std::string reason = reason_;
   COTERIE_TRY(out, store_.create(part_name(header.chain, PartKind::snapshot)));
@@ -496,7 +496,7 @@ Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& 
   COTERIE_TRY(first, reader.snapshot(options.left_out));
   BackupReport report;
   report.head = header_of_snapshot(first.about, source, options);
-  report.head.had_password = protection.has_password;
+  report.head.safeguards = protection.safeguards;
   COTERIE_TRY(bytes,
               copy_snapshot(source, reader, std::move(first), report.head, out, options, {}));
   report.encrypted = current_key(options.keys.get()) != 0;

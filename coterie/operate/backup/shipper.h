@@ -132,7 +132,7 @@ class Shipper {
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
   bool sharded_ = false, has_points_ = false;
   bool has_last_snapshot_ = false;            // of a cluster that is sharded and has no points
-  bool had_password_ = false;                 // the node that was asked last
+  uint32_t safeguards_ = 0;                   // of the node that was asked last
   bool lacks_point_ = false;                  // the last one could not be taken
   std::optional<NodeProtection> protection_;  // of the reader's node
   bool linked_ = false;  // the reader's node is known to have the chain's history

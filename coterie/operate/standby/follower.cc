@@ -193,6 +193,7 @@ Result<Follower::End> Follower::run() {
     if (done) {
       if (std::exchange(failure, std::nullopt))
         options_.note("the standby is up to date, and follows");
+      COTERIE_CHECK(options_.check());
       pause = first_pause;
       clock.wait(began + options_.interval - clock.now());
       continue;

@@ -18,6 +18,8 @@ struct FollowOptions {
   Duration interval = milliseconds(250);
   size_t step_bytes_max = 8u << 20;  // of a round that takes one step
   std::function<void(const std::string&)> note = [](const std::string&) {};
+  // After each round that has succeeded. An error ends run().
+  std::function<Result<void>()> check = [] { return Result<void>(); };
   // Of long work, such as ("read", 1000, "the primary").
   std::function<void(std::string_view, uint64_t, std::string_view)> progress =
       [](std::string_view, uint64_t, std::string_view) {};

@@ -62,7 +62,12 @@ bool is_lone_stand_in(const ServeOptions& options) {
 Result<void> check_none_is_lost(const ServeOptions& options, uint32_t had) {
   const uint32_t lacked = had & safeguards_lacked_by(options);
   if (lacked == 0 || is_lone_stand_in(options)) return {};
-  return fail(Fault::invalid, lack_text("this node", lacked, "it had at its last start"));
+  const bool lacks_peers =
+      (lacked & bit_of(Safeguard::peer_tls)) != 0 && options.cluster.empty() && !options.join;
+  return fail(Fault::invalid,
+              lack_text(lacks_peers ? "this node has neither --cluster nor --peer-listen, and"
+                                    : "this node",
+                        lacked, "it had at its last start"));
 }
 
 // Keys whose master key is gone are forgotten: the password gives the newest one again.

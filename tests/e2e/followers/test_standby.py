@@ -187,6 +187,8 @@ class Following(StandbyTest):
         self.assertIn("the standby lacks a password, which the primary has", self.standby("create", code=1))
         self.assertTrue(self.west[1].client().set("still", "no standby"))
         self.standby("create", "--replace", "--drop-safeguards", "login")
+        self.assertIn("the standby lacks a password", self.standby("follow", "--patience", "1s", code=1))
+        self.follow("--drop-safeguards", "login")
 
     def test_users_keep_their_retries_and_nobody_keeps_a_login_under_another_name(self):
         east, west = self.pair()

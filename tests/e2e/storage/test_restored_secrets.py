@@ -93,9 +93,9 @@ class RestoredSecrets(ClusterTest):
             self.assertEqual(self.back_up(standby, place)["snapshots"], 0)
             self.assertEqual(self.restored(place, "--at", moment).client().acl_users(), ["default"])
 
-    def test_a_restored_node_needs_a_password_if_the_old_one_had_one(self):
+    def test_a_restored_node_needs_the_safeguards_of_the_old_one(self):
         old = self.cluster(1)
-        node, place, flags = old[1], old.directory / "backup", ["--requirepass", "secret"]
+        node, place, flags = old[1], old.directory / "backup", ["--requirepass", "secret", "--allow-clients", "127.0.0.1"]
         self.back_up(node, place)
         node.terminate()
         old.flags, old.client_options = flags, {"password": "secret"}
@@ -105,7 +105,9 @@ class RestoredSecrets(ClusterTest):
         for source in place, "-":
             new = self.cluster(1, start=False)
             self.coterie("restore", "--from", source, "--data", new[1].data, input=self.coterie(*backup, "-"), says="does not start")
-            self.assertEqual(new[1].start().wait_exit(), 78)
+            for fewer, lacked in ([], "login,client_allow_list"), (flags[:2], "client_allow_list"):
+                self.assertEqual(new[1].start(*fewer).wait_exit(), 78)
+                self.assertTrue(new[1].log_text().endswith(f"--drop-safeguards {lacked}\n"))
             new.flags, new.client_options = flags, old.client_options
             self.assertEqual(new.start()[1].client().get("orders"), "secret")
 

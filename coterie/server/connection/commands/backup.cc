@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/access/protection.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
@@ -43,6 +44,16 @@ std::optional<node::BackupRequest> parse_backup_request(Words args) {
            .group = GroupId(numbers[0])}};
 }
 
+uint32_t own_safeguards(Services& services) {
+  const Settings& settings = services.settings();
+  uint32_t set = settings.password.empty() ? 0 : bit_of(Safeguard::login);
+  if (settings.protections == nullptr) return set;
+  const auto own = settings.protections->all().find(services.node());
+  if (own == settings.protections->all().end()) return set;
+  for (const auto& [safeguard, has] : own->second) set |= has ? bit_of(safeguard) : 0;
+  return set;
+}
+
 Outcome record_backup_time(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
@@ -77,8 +88,8 @@ Outcome run_coterie_backup(LocalCall& call) {
     return call.ok();
   }
   if (args.size() == 1 && same_word(args[0], "protection")) {
-    call.reply.integer((encrypts_its_disk(call.services) ? 1 : 0) |
-                       (call.services.settings().password.empty() ? 0 : 2));
+    call.reply.integer(int64_t{own_safeguards(call.services)} * 2 +
+                       (encrypts_its_disk(call.services) ? 1 : 0));
     return Outcome::done;
   }
   const auto request = parse_backup_request(args);
