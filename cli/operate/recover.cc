@@ -251,18 +251,20 @@ int recover_groups(RecoverOrder order, std::string_view list, const std::set<Gro
                  ? "recover these groups on no other node. Start all nodes as usual, with this "
                    "version, and keep their data directories: they replace only these groups"
                  : "nothing was changed; with --group and --accept-loss a group goes on from this "
-                   "replica alone");
+                   "replica alone. If that is group 1, a login whose revocation it has missed "
+                   "works again");
   return exit_done;
 }
 
 int recover_cluster(const RecoverOrder& order) {
   if (const int code = recover_replica(order); code != exit_done) return code;
-  fmt::print(
-      "{}\n",
-      order.accept
-          ? "empty the data directories of all former members before they start again: a "
-            "majority of them would go on as a second cluster"
-          : "nothing was changed; with --accept-loss this replica alone becomes a new cluster");
+  fmt::print("{}\n",
+             order.accept
+                 ? "empty the data directories of all former members before they start again: a "
+                   "majority of them would go on as a second cluster"
+                 : "nothing was changed; with --accept-loss this replica alone becomes a new "
+                   "cluster. The writes that it has missed are then lost, and a login whose "
+                   "revocation it has missed works again");
   return exit_done;
 }
 

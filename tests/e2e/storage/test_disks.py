@@ -97,7 +97,7 @@ class Disks(ClusterTest):
         self.assertEqual(logs, {name: digest for name, digest in before.items() if name.endswith((".snap",))})
         said = subprocess.run([BINARY, "recover", "--data", str(survivor.data)], capture_output=True, text=True)
         self.assertEqual(said.returncode, 0, said.stderr)
-        self.assertIn("nothing was changed", said.stdout)
+        self.assertRegex(said.stdout, "nothing was changed; with --accept-loss .* a login whose revocation it has missed works again")
         said = subprocess.run([BINARY, "recover", "--data", str(survivor.data), "--accept-loss"],
                               capture_output=True, text=True)
         self.assertEqual(said.returncode, 0, said.stderr)
