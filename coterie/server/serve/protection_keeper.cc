@@ -25,6 +25,7 @@ ProtectionKeeper::ProtectionKeeper(const ServeOptions& options, ProtectionRecord
   if (keys.size() > world::peer_keys_max)
     keys.erase(keys.begin() + (world::peer_keys_max - 1), keys.end() - 1);
   secret_->is_demanded = demands_secret_;
+  secret_->trusts_network = options.peers_may_be_remote;
 }
 
 node::NodeSafeguards ProtectionKeeper::safeguards() const {

@@ -85,6 +85,30 @@ class Safeguards(ClusterTest):
         cluster[1].start()
         self.assertEqual(wait_until(lambda: answer_to_stranger(cluster[1]), "an answer"), [WRONG_SECRET])
 
+    @unittest.skipIf(os.geteuid() != 0, "only root can run a node as somebody else")
+    def test_on_loopback_another_account_is_a_peer_only_with_the_password(self):
+        cluster = self.cluster()
+        cluster[1].client().execute_command("ACL", "SETUSER", "default", ">first")
+        cluster.client_options = {"password": "first"}
+        cluster[1].client().set("card", MARKER)
+        other = cluster[3]
+        other.kill()
+        other.wipe()
+        other.data.mkdir(exist_ok=True)
+        other.data.chmod(0o777)
+        cluster.directory.chmod(0o755)
+        other.started_by = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+        other.start("--insecure-network")
+        for node in cluster.nodes[:2]:
+            for refusal in "closed", other.peer_address():
+                wait_until(lambda: f"{refusal}: the two nodes are not known to run under one account" in node.log_text(), "both links to be refused")
+        self.assertFalse(any(MARKER.encode() in content for content in files_below(other.data).values()))
+        other.terminate()
+        for node in cluster.nodes[:2]:
+            self.restart(node, "--requirepass", "first")
+        cluster.wait_ready([other.start("--requirepass", "first")])
+        self.assertEqual(other.client().get("card"), MARKER)
+
     def test_the_password_changes_node_by_node_and_the_old_one_ends(self):
         cluster = self.secured()
         wait_secret_demanded(cluster)

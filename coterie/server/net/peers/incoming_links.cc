@@ -194,6 +194,14 @@ void IncomingLinks::on_preamble(const ConnectionPtr& connection) {
   const Result<Preamble> preamble = decode_preamble(received.substr(0, preamble_bytes));
   COTERIE_ASSERT(preamble.has_value());
   if (awaits_response(connection, *preamble)) return;
+  if (options_.secret && connection->proof == PeerSecret::Proof::none) {
+    const LocalOwner owner = owner_of_other_end(connection->socket.fd());
+    if (!options_.secret->trusts(owner)) {
+      if (owner == LocalOwner::nobody) return close(connection, "it has not waited for an answer");
+      answer(connection, Verdict::other_account);
+      return close(connection, std::string(other_account_text));
+    }
+  }
   const Verdict verdict = judge(*preamble, *connection);
   answer(connection, verdict);
   const NodeId from = preamble->from;

@@ -261,12 +261,14 @@ void OutgoingLink::on_answer() {
   } else if (answer->verdict == Verdict::challenge && options_.secret && !session_) {
     return respond();
   }
+  const bool is_trusted = !options_.secret || session_ || is_confirmed_ ||
+                          options_.secret->trusts(owner_of_other_end(socket_.fd()));
   if (answer->verdict != Verdict::welcome) {
     const std::string reason =
         fmt::format("refused by node {}: {}", answer->from, verdict_text(answer->verdict));
     if (session_ && answer->verdict == Verdict::wrong_certificate) return tls_failed(reason);
     // A node without the secret is not believed, but it must hear that this cluster expects it.
-    const bool is_believed = !lacks_proof();
+    const bool is_believed = is_trusted && !lacks_proof();
     if (notices_follow(answer->verdict) && answer->from == peer_) {
       loop_.notices->exchange(socket_.release(), std::move(session_),
                               is_believed ? peer_ : NodeId());
@@ -282,6 +284,7 @@ void OutgoingLink::on_answer() {
     return give_up(fmt::format("node {} answers at that address", answer->from));
   }
   if (lacks_proof()) return give_up("it lacks the cluster's password");
+  if (!is_trusted) return give_up(std::string(other_account_text));
   come_up();
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "coterie/base/ids.h"
+#include "coterie/server/net/peers/local_owner.h"
 
 namespace coterie::world {
 
@@ -34,6 +35,14 @@ struct PeerSecret {
   bool is_demanded = false;   // no link without a proof is made or kept
   std::map<NodeId, Proof>
       proofs;  // of the peers that are connected to this node; the links write it
+
+  // Whether the node believes a peer that has given no proof.
+  bool trusts(LocalOwner owner) const {
+    return trusts_network || owner == LocalOwner::this_account ||
+           (owner == LocalOwner::unknown && !guards_users);
+  }
+  bool trusts_network = true;  // false: only this account of the machine
+  bool guards_users = false;   // the cluster has some
 };
 
 // One end of one exchange. The functions of each end are called in their order.

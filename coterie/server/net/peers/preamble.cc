@@ -82,6 +82,8 @@ std::string_view verdict_text(Verdict verdict) {
     case Verdict::wrong_secret:
       return "this node lacks the cluster's password: give it the --requirepass-file of the "
              "members";
+    case Verdict::other_account:
+      return other_account_text;
   }
   return "for a reason this version does not know";
 }

@@ -33,6 +33,7 @@ enum class Verdict : uint16_t {
   wrong_certificate,  // the dialler's certificate does not name the node that it claims to be
   challenge,          // no verdict yet: the dialler is to prove the secret
   wrong_secret,       // it has not
+  other_account,      // it has proved nothing, and is not known to run under this node's account
 };
 
 struct Preamble {
@@ -63,6 +64,10 @@ Result<Answer> decode_answer(std::string_view bytes);
 inline bool notices_follow(Verdict verdict) {
   return verdict == Verdict::unknown_node || verdict == Verdict::taken;
 }
+
+inline constexpr std::string_view other_account_text =
+    "the two nodes are not known to run under one account of this machine. Give them the same "
+    "--requirepass-file or TLS, or trust all who reach their ports with --insecure-network";
 
 // Why a connection was refused, for the log of the one that dialled.
 std::string_view verdict_text(Verdict verdict);
