@@ -111,7 +111,8 @@ TEST(Serve, AnEmptyFileIsTold) {
   const Typed typed = type({"serve", "--config", path, "--check-config"});
   EXPECT_EQ(typed.code, exit_config);
   EXPECT_THAT(typed.error, HasSubstr("empty.toml sets nothing, expected settings such as"));
-  EXPECT_THAT(type({"serve", "--config", path, "--node", "0"}).error, HasSubstr("give --data"));
+  EXPECT_THAT(type({"serve", "--config", path, "--data", "unused", "--node", "0"}).error,
+              testing::EndsWith("or leave out --config\n"));
   std::ofstream{path} << "node = 1\n[cluster]\n#1 = '127.0.0.1:7579'\n";
   const Typed cut_short = type({"serve", "--config", path, "--check-config"});
   EXPECT_EQ(cut_short.code, exit_config);

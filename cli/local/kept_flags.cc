@@ -26,19 +26,21 @@ namespace {
 constexpr size_t kept_flags_bytes_max = 1u << 20;
 
 // They weaken the cluster, or belong to a repair or a transition.
-constexpr std::string_view flags_of_one_start[] = {"check-config",
+constexpr std::string_view flags_of_one_start[] = {"accept-differing-replicas",
+                                                   "audit-accept-loss",
+                                                   "check-config",
                                                    "drop-safeguards",
                                                    "enable-debug-command",
                                                    "encryption-previous-key-file",
                                                    "eventual-accept-loss",
-
                                                    "fsync",
                                                    "help",
                                                    "insecure-network",
                                                    "read-leases",
                                                    "reset-default-user",
                                                    "tls-mode",
-                                                   "tls-peer-mode"};
+                                                   "tls-peer-mode",
+                                                   "users-from"};
 
 // Ways to say the same: the first of a pair replaces an earlier second one.
 constexpr std::pair<std::string_view, std::string_view> alternative_flags[] = {

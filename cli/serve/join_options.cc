@@ -178,6 +178,10 @@ Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& opt
   const bool joins = !urls.empty();
   COTERIE_CHECK(check_set_aside(settings.set_aside_when_removed, joins));
   if (joins) options.join = std::make_shared<JoinByClientPort>(std::move(urls));
+  // Nothing else on its machine tells the first node of a grown cluster that it has lost its disk.
+  options.awaits_cluster = !joins && without_blanks(settings.cluster).empty() &&
+                           !options.cluster.empty() &&
+                           !world::is_loopback(options.cluster.begin()->second.host);
   options.peers_may_be_remote = settings.insecure_network == "true" ||
                                 (options.peer_credentials && !options.peer_tls_optional);
   // A single node opens a port that nobody has asked for only on loopback, and never one that is

@@ -130,16 +130,8 @@ int serve(Arguments arguments) {
     Result<Settings> config = read_config_file(config_path);
     if (!config) return refuse_to_serve(config.error(), exit_config);
     from_file = *std::move(config);
-    if (const auto whole = check_not_empty(from_file, config_path); !whole) {
-      // Flags may say everything, and CONFIG REWRITE fills an empty file. But a node that has lost its
-      // settings must not begin anew in the default folder.
-      if (check_only) return refuse_to_serve(whole.error(), exit_config);
-      if (!flags.given("--data")) {
-        const std::string advice = ". To start with this file all the same, give --data";
-        return refuse_to_serve({Fault::invalid, whole.error().message + advice}, exit_config);
-      }
-      fmt::print(stderr, "coterie serve: warning: {}\n", whole.error().message);
-    }
+    if (const auto whole = check_not_empty(from_file, config_path); !whole)
+      return refuse_to_serve(whole.error(), exit_config);
     apply_config(from_file, settings);
   }
   apply_flags(flags, given, settings, from_file);

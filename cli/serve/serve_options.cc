@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <iterator>
 #include <optional>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -115,13 +116,13 @@ ServeSettings without_slips(ServeSettings settings) {
         &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
         &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
-        &ServeSettings::eventual_accept_loss, &ServeSettings::set_aside_when_removed})
+        &ServeSettings::set_aside_when_removed})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
         &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
-        &ServeSettings::eventual_accept_loss, &ServeSettings::set_aside_when_removed})
+        &ServeSettings::set_aside_when_removed})
     settings.*word = in_lower_case(settings.*word);
   return settings;
 }
@@ -132,9 +133,16 @@ Result<void> parse_accepted_risks(const ServeSettings& settings, server::ServeOp
   static_cast<void>(insecure);
   COTERIE_TRY(dropped, server::parse_safeguards(settings.drop_safeguards));
   options.dropped_safeguards = dropped;
-  COTERIE_TRY(accepts_loss, one_of<bool>("--eventual-accept-loss", settings.eventual_accept_loss,
-                                         {{"true", true}, {"false", false}}));
-  options.accepts_damaged_backlog = accepts_loss;
+  for (const auto& [flag, text, accepts] :
+       {std::tuple{"--eventual-accept-loss", &settings.eventual_accept_loss,
+                   &options.accepts_damaged_backlog},
+        std::tuple{"--audit-accept-loss", &settings.audit_accept_loss, &options.accepts_audit_loss},
+        std::tuple{"--accept-differing-replicas", &settings.accept_differing_replicas,
+                   &options.accepts_differences}}) {
+    const std::string word = in_lower_case(without_blanks(*text));
+    COTERIE_TRY(is_given, one_of<bool>(flag, word, {{"true", true}, {"false", false}}));
+    *accepts = is_given;
+  }
   return {};
 }
 
@@ -428,7 +436,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_CHECK(parse_zone_options(settings, options));
   COTERIE_CHECK(parse_login_options(settings, options));
   COTERIE_CHECK(check_parameters(settings, options));
-  COTERIE_CHECK(parse_user_options(settings, options.node_parameters));
+  COTERIE_CHECK(parse_user_options(settings, options));
   COTERIE_CHECK(check_exposure(settings, options));
   COTERIE_CHECK(parse_encryption(settings, options));
   return options;

@@ -93,6 +93,7 @@ struct ServeSettings {
   std::string requirepass;
   std::string requirepass_file;
   std::string aclfile;
+  std::string users_from = "auto";
   std::string reset_default_user;
   std::string jwt_keys_file;
   std::string jwt_issuer;
@@ -103,6 +104,7 @@ struct ServeSettings {
   std::string http_auth = "auto";
   std::string key_browser = "no";
   std::string audit_log;
+  std::string audit_accept_loss = "false";
   std::string personality = "any";
   std::string sentinel_name = "mymaster";
   std::string log_level = "info";
@@ -110,6 +112,7 @@ struct ServeSettings {
   std::string enable_debug_command = "no";
   std::string insecure_network = "false";
   std::string drop_safeguards;
+  std::string accept_differing_replicas = "false";
 };
 
 // A name, the member it sets, and what the help says of it.

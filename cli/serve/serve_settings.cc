@@ -74,10 +74,12 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"allow-peers", &ServeSettings::allow_peers, "NETWORKS",
      "the same for the other nodes [any address]"},
     {"insecure-network", &ServeSettings::insecure_network, "",
-     "let --cluster and --http be reached from other machines without TLS. Anyone who reaches "
-     "them can then read and change everything"},
+     "let other machines reach --cluster and --http without TLS, and other accounts be peers. "
+     "Anyone who reaches them can then read and change everything"},
     {"drop-safeguards", &ServeSettings::drop_safeguards, "NAME,...",
      "start without these safeguards, although this node or its cluster had them"},
+    {"accept-differing-replicas", &ServeSettings::accept_differing_replicas, "",
+     "serve although this node's data differ from a peer's, and no majority says which are right"},
 
     {"fsync", &ServeSettings::fsync, "always|interval|never",
      "when the log is synced; any mode other than always may lose acknowledged writes", "Disk"},
@@ -137,6 +139,8 @@ constexpr ServeSetting serve_setting_rows[] = {
      "a file whose first line is that password"},
     {"aclfile", &ServeSettings::aclfile, "FILE",
      "the file of ACL LOAD and ACL SAVE; it also gives a cluster its first users"},
+    {"users-from", &ServeSettings::users_from, "auto|file|cluster",
+     "whose users count if the cluster does not know this node's --aclfile yet"},
     {"reset-default-user", &ServeSettings::reset_default_user, "LABEL",
      "when everybody is locked out: let the default user do everything again, once for each label"},
     {"jwt-keys-file", &ServeSettings::jwt_keys_file, "FILE",
@@ -196,6 +200,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"log-format", &ServeSettings::log_format, "text|json", "the format of log lines"},
     {"audit-log", &ServeSettings::audit_log, "FILE",
      "where logins, denials and administrative changes are recorded, as JSON lines"},
+    {"audit-accept-loss", &ServeSettings::audit_accept_loss, "",
+     "execute administrative commands even if the audit log cannot record them"},
 };
 constinit const std::span<const ServeSetting> serve_settings = serve_setting_rows;
 

@@ -9,6 +9,6 @@ inline constexpr size_t acl_file_bytes_max = 16u << 20;
 inline constexpr size_t reset_label_bytes_max = 64;
 
 // Reads and checks the ACL file. Fault::not_found: it cannot be read.
-Result<void> parse_user_options(const ServeSettings& settings, server::Settings& node);
+Result<void> parse_user_options(const ServeSettings& settings, server::ServeOptions& options);
 
 }  // namespace coterie::cli

@@ -126,7 +126,7 @@ class StandInNode {
     const bool has_users = !users.path.empty();
     const std::filesystem::path marker = folder.path() / users_marker;
     if (!has_users && is_there(marker)) users = acl_file_of_directives("");
-    users.replaces_users = is_alone();
+    users.replaces_users = users.replaces_users || is_alone();
     options_.each_second = [this] { daemon_.follow_log_rotation(); };
     options_.on_ready = [&](world::World& world) {
       if (has_users) std::ofstream(marker).close();

@@ -47,6 +47,7 @@ struct AuditLog::Shared {
       lock.lock();
       written += count - lines.size();
       waiting_bytes -= bytes - bytes_left;
+      is_stuck = !appended;
       problem = !appended ? appended.error().message : !followed ? followed.error().message : "";
       changed.wait_for(lock, write_interval, [&] { return closing; });
     }
@@ -61,6 +62,7 @@ struct AuditLog::Shared {
   size_t waiting_bytes = 0;  // in the queue and with the writer
   uint64_t written = 0;
   std::string problem;
+  bool is_stuck = false;  // the last attempt to append has failed
   bool reopen = false;
   bool closing = false;
   bool closed = false;
@@ -116,6 +118,12 @@ void AuditLog::add(const Record& record, WallTime now, size_t bytes_max) {
   if (!enqueue(unchained_line(record, now, node_), bytes_max)) ++lost_;
 }
 
+bool AuditLog::has_room(bool in_reserve) const {
+  const std::lock_guard lock(shared_->mutex);
+  if (in_reserve) return shared_->waiting_bytes < limits_.bytes_max + limits_.reserved_bytes / 2;
+  return !shared_->is_stuck && shared_->waiting_bytes < limits_.bytes_max / 2;
+}
+
 void AuditLog::write(const Record& record, WallTime now) { add(record, now, limits_.bytes_max); }
 
 void AuditLog::write_reserved(const Record& record, WallTime now) {
@@ -123,12 +131,14 @@ void AuditLog::write_reserved(const Record& record, WallTime now) {
 }
 
 void AuditLog::write_frequent(const Record& record, WallTime now) {
-  if (summaries_.admit(record)) add(record, now, limits_.frequent_bytes_max);
+  if (summaries_.admit(record) &&
+      !enqueue(unchained_line(record, now, node_), limits_.frequent_bytes_max))
+    summaries_.count_unwritten(record);
 }
 
-void AuditLog::summarize(WallTime now) {
-  for (const Record& summary : summaries_.end_period())
-    add(summary, now, limits_.frequent_bytes_max);
+void AuditLog::summarize(WallTime now, bool is_last) {
+  if (!is_last && !has_room(false)) return;
+  for (const Record& summary : summaries_.end_period()) write(summary, now);
 }
 
 // Only when much room is free, so that these records do not take what little there is.

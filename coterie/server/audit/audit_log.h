@@ -1,6 +1,7 @@
 // The audit log of one node. Its caller only queues records, and a thread of its own writes them, so
 // a slow or full disk never holds up the event loop. Records wait in memory while they cannot be
-// written. Beyond a limit they are lost, which a later record says. Changes have the higher limit.
+// written. The caller asks has_room() before it does what needs a record, and frequent ones are only
+// counted meanwhile. What exceeds a limit all the same is lost, which a later record says.
 //
 // All calls come from one thread.
 #pragma once
@@ -17,8 +18,8 @@
 namespace coterie::audit {
 
 struct QueueLimits {
-  size_t frequent_bytes_max = 1u << 20;  // frequent records are lost while more than this waits
-  size_t bytes_max = 8u << 20;           // and ordinary records beyond this
+  size_t frequent_bytes_max = 1u << 20;  // frequent records are counted while more than this waits
+  size_t bytes_max = 8u << 20;           // ordinary records are lost beyond this
   size_t reserved_bytes = 4u << 20;      // further room, for write_reserved() alone
 };
 
@@ -32,13 +33,17 @@ class AuditLog {
   // no record there says so. REQUIRES: this is the last call
   Result<void> close();
 
+  // Whether to begin something that will need write(), or write_reserved(). Half of their room is left
+  // for what is under way. The reserve also takes records while the file cannot be written.
+  bool has_room(bool in_reserve) const;
   void write(const Record& record, WallTime now);
   // For changes of users, settings and members, which a flood of other records must not push out.
   void write_reserved(const Record& record, WallTime now);
   // For what anybody can cause at will: see summaries.h.
   void write_frequent(const Record& record, WallTime now);
-  // Writes the summaries, and begins a new period. Due every Summaries::period, and before the end.
-  void summarize(WallTime now);
+  // Writes the summaries, and begins a new period. Due every Summaries::period. Without room it
+  // goes on counting, unless this `is_last`.
+  void summarize(WallTime now, bool is_last = false);
   // Due about once a second: writes how many records were lost, when there is room again.
   void report_losses(WallTime now);
   // Looks at once whether the file was moved. Otherwise that is done before each write.

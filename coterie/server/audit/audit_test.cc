@@ -149,7 +149,7 @@ TEST_F(AuditFile, KeepsRoomForChangesOfUsers) {
   EXPECT_THAT(text_of(path_), HasSubstr(R"("user":"admin")"));
 }
 
-TEST_F(AuditFile, LosesFrequentRecordsBeforeChangesAndSaysHowMany) {
+TEST_F(AuditFile, CountsFrequentRecordsWithoutRoomAndSaysHowManyOthersAreLost) {
   ASSERT_EQ(::mkfifo(path_.c_str(), 0600), 0);
   const world::Descriptor reader(::open(path_.c_str(), O_RDWR));
   ASSERT_GT(::fcntl(reader.fd(), F_SETPIPE_SZ, 4'096), 0);
@@ -157,16 +157,21 @@ TEST_F(AuditFile, LosesFrequentRecordsBeforeChangesAndSaysHowMany) {
   for (int i = 0; i < 1'000; ++i) log->write({.event = "command"}, {});  // more than a pipe takes
   for (int i = 0; i < 7; ++i) log->write_frequent({.event = "denial"}, {});
   log->write({.event = "members"}, {});
-  EXPECT_EQ(log->lost(), 7u);
-  ASSERT_GT(::fcntl(reader.fd(), F_SETPIPE_SZ, 512 << 10), 0);
-  while (log->written() < 1'001) std::this_thread::yield();
-  log->report_losses({});
+  EXPECT_EQ(log->lost(), 0u);
+  uint64_t kept = 1'001 - 3;
+  for (; log->lost() < 3; ++kept) log->write({.event = "command"}, {});
+  EXPECT_FALSE(log->has_room(false));
+  EXPECT_TRUE(log->has_room(true));
+  ASSERT_GT(::fcntl(reader.fd(), F_SETPIPE_SZ, 1 << 20), 0);
+  while (log->written() < kept) std::this_thread::yield();
+  log->summarize({}, true);
   log.reset();
-  std::string text(512 << 10, '\0');
+  std::string text(1 << 20, '\0');
   text.resize(static_cast<size_t>(::read(reader.fd(), text.data(), text.size())));
-  EXPECT_EQ(verify_text(text)->lines, 1'002u);
+  EXPECT_EQ(verify_text(text)->lines, kept + 2);
   EXPECT_THAT(text, HasSubstr(R"("event":"members")"));
-  EXPECT_THAT(text, HasSubstr(R"("event":"lost","outcome":"failed","count":7,)"));
+  EXPECT_THAT(text, HasSubstr(R"("event":"lost","outcome":"failed","count":3,)"));
+  EXPECT_THAT(text, HasSubstr(R"("event":"denial","outcome":"ok","count":7,)"));
 }
 
 }  // namespace

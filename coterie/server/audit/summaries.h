@@ -24,12 +24,17 @@ class Summaries {
 
   // False: it has been counted, and is not to be written.
   bool admit(const Record& record);
-  // Returns a record with a "count" for each source that was over its limit.
+  // Counts a record after all. REQUIRES: the last call has admitted it
+  void count_unwritten(const Record& record);
+  // Returns a record with a "count" for each source that has unwritten ones.
   std::vector<Record> end_period();
 
  private:
+  struct Counts {
+    uint64_t admitted = 0, unwritten = 0;
+  };
   struct Table {
-    std::map<std::pair<std::string, std::string>, uint64_t> by_user_and_host;
+    std::map<std::pair<std::string, std::string>, Counts> by_user_and_host;
     uint64_t others = 0;
   };
   std::map<std::pair<std::string_view, Outcome>, Table> tables_;

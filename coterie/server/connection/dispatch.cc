@@ -161,7 +161,8 @@ Outcome dispatch(Services& services, Client& client, const CommandDefinition& co
 Outcome dispatch_audited(Services& services, Client& client, const CommandDefinition& command,
                          Words words) {
   Audit& audit = *services.settings().audit;
-  audit.dispatching(client, command, words);
+  if (const std::string_view error = audit.dispatching(client, command, words); !error.empty())
+    return refuse_request(client, error), Outcome::done;
   const Outcome outcome = dispatch(services, client, command, words);
   audit.dispatched(client, outcome == Outcome::held);
   return outcome;

@@ -53,15 +53,21 @@ ClaimWatch::ClaimWatch(world::NetWorld& world, const node::Group& control, const
                        const ServeOptions& options)
     : world_(world), control_(control), logins_(logins), options_(options) {
   if (options.cluster.empty() && !options.join) look();
+  if (!options.awaits_cluster || control.belongs_to()) return;
+  world.log(world::LogLevel::warning,
+            fmt::format("this node is empty and set up for peers, so it may be a member that has "
+                        "lost its disk. It waits for its cluster. To create a new one instead, "
+                        "start it once with --cluster {}={}",
+                        options.node, options.cluster.at(options.node).text()));
 }
 
 void ClaimWatch::look() {
   const Result<world::HostPort> own = own_peer_address(options_);
   if (!own || !control_.may_be_claimed()) return;
-  // Without a password nobody can prove a claim, and the port would be a way around the users.
+  // A port that believes everybody would be a way around the users.
   const bool may_have_users = logins_.has_users() || (control_.is_enrolled() && logins_.starting());
-  if ((!may_have_users || !options_.password.empty()) &&
-      world::is_awaited(options_.node, own->port) &&
+  const bool is_guarded = !options_.password.empty() || !options_.peers_may_be_remote;
+  if ((!may_have_users || is_guarded) && world::is_awaited(options_.node, own->port) &&
       world_.network().listen_at(options_.default_peer_address))
     return;
   timer_ = world_.call_at(world_.now().monotonic + claim_look_interval, [this] { look(); });

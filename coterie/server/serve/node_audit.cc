@@ -19,6 +19,10 @@ namespace coterie::server {
 
 namespace {
 
+constexpr std::string_view unrecordable_error =
+    "ERR not executed: the audit log cannot record it now. Make room on its disk, or restart the "
+    "node with --audit-accept-loss";
+
 NodeAudit::Actor actor_of(const Client& client) {
   const ClientInfo& info = client.info();
   return {info.authenticated ? info.user : "", info.remote, info.id};
@@ -46,18 +50,22 @@ void skip_protocol_marks(std::string_view& replies) {
 }  // namespace
 
 Result<std::unique_ptr<NodeAudit>> NodeAudit::open(world::NetWorld& world,
-                                                   const ServeOptions& options) {
+                                                   const ServeOptions& options, bool& has_lost) {
   COTERIE_TRY(log, audit::AuditLog::open(options.audit_log, options.node));
   audit::Record start{.event = "start"};
   start.fields.text("aclfile", options.node_parameters.acl_file.path);
   start.fields.text("reset_default_user", options.node_parameters.reset_default_user);
   log->write(start, world.now().wall);
-  return std::unique_ptr<NodeAudit>(new NodeAudit(world, std::move(log)));
+  return std::unique_ptr<NodeAudit>(
+      new NodeAudit(world, std::move(log), options.accepts_audit_loss, has_lost));
 }
 
-NodeAudit::NodeAudit(world::NetWorld& world, std::unique_ptr<audit::AuditLog> log)
+NodeAudit::NodeAudit(world::NetWorld& world, std::unique_ptr<audit::AuditLog> log,
+                     bool accepts_loss, bool& has_lost)
     : world_(world),
       log_(std::move(log)),
+      accepts_loss_(accepts_loss),
+      has_lost_(has_lost),
       summaries_due_(world.now().monotonic + audit::Summaries::period) {
   world_.on_hangup([this] { log_->reopen(); });
   tick();
@@ -65,10 +73,12 @@ NodeAudit::NodeAudit(world::NetWorld& world, std::unique_ptr<audit::AuditLog> lo
 
 NodeAudit::~NodeAudit() {
   world_.cancel(timer_);
-  log_->summarize(world_.now().wall);
+  log_->summarize(world_.now().wall, true);
   log_->write_reserved({.event = "stop"}, world_.now().wall);
-  if (const Result<void> closed = log_->close(); !closed)
-    world_.log(world::LogLevel::error, closed.error().message);
+  const Result<void> closed = log_->close();
+  if (closed) return;
+  world_.log(world::LogLevel::error, closed.error().message);
+  has_lost_ = !accepts_loss_;
 }
 
 void NodeAudit::tick() {
@@ -83,7 +93,12 @@ void NodeAudit::tick() {
   if (problem == problem_) return;
   problem_ = std::move(problem);
   if (problem_.empty()) return world_.log(world::LogLevel::info, "the audit log is written again");
-  world_.log(world::LogLevel::error, problem_ + "; the node goes on, and may lose audit records");
+  world_.log(world::LogLevel::error,
+             problem_ + "; records wait in memory, and are lost if the node stops");
+}
+
+bool NodeAudit::may_run(const Command& command) const {
+  return accepts_loss_ || log_->has_room(command.definition->has(state::flag_audit_reserve));
 }
 
 void NodeAudit::watch_members(const node::ControlGroup& node) {
@@ -218,6 +233,7 @@ std::string_view NodeAudit::queueing(const Client& client, const state::CommandD
   if (transaction.commands() == 0) queued_.erase(client.info().id);
   std::optional<Command> audited = command_of(client, command, words);
   if (!audited || transaction.broken()) return {};
+  if (!may_run(*audited)) return unrecordable_error;
   std::vector<Command>& queued = queued_[client.info().id];
   static_assert(commands_per_transaction_max == 1'000);
   if (queued.size() == commands_per_transaction_max)
@@ -229,16 +245,18 @@ std::string_view NodeAudit::queueing(const Client& client, const state::CommandD
   return {};
 }
 
-void NodeAudit::dispatching(const Client& client, const state::CommandDefinition& command,
-                            Words words) {
+std::string_view NodeAudit::dispatching(const Client& client,
+                                        const state::CommandDefinition& command, Words words) {
   const std::pair key(client.info().id, client.pipeline().replies().end_sequence());
   if (!command.has(state::flag_runs_transaction)) {
-    if (auto audited = command_of(client, command, words))
-      unanswered_[key].push_back(*std::move(audited));
+    std::optional<Command> audited = command_of(client, command, words);
+    if (audited && !may_run(*audited)) return unrecordable_error;
+    if (audited) unanswered_[key].push_back(*std::move(audited));
   } else if (const auto queued = queued_.find(key.first);
              queued != queued_.end() && client.transaction().commands() > 0) {
     unanswered_[key] = queued->second;
   }
+  return {};
 }
 
 void NodeAudit::dispatched(const Client& client, bool held) {

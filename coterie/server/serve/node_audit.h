@@ -35,9 +35,9 @@ class NodeAudit final : public Audit {
   };
 
   // Records the node's start. Errors as AuditLog::open. `world` outlives it, and runs no turn
-  // after it.
+  // after it. Its end sets `has_lost` if records are missing, and the options do not accept that.
   static Result<std::unique_ptr<NodeAudit>> open(world::NetWorld& world,
-                                                 const ServeOptions& options);
+                                                 const ServeOptions& options, bool& has_lost);
   // Records the node's stop.
   ~NodeAudit();
 
@@ -58,8 +58,8 @@ class NodeAudit final : public Audit {
   // Audit
   void logged_in(const Client& client, const Login& login) override;
   void denied(const Client* client, std::string_view user, const Denial& denial) override;
-  void dispatching(const Client& client, const state::CommandDefinition& command,
-                   std::span<const std::string_view> words) override;
+  std::string_view dispatching(const Client& client, const state::CommandDefinition& command,
+                               std::span<const std::string_view> words) override;
   void dispatched(const Client& client, bool held) override;
   std::string_view queueing(const Client& client, const state::CommandDefinition& command,
                             std::span<const std::string_view> words) override;
@@ -82,7 +82,9 @@ class NodeAudit final : public Audit {
     size_t place = 0;              // in its transaction
   };
 
-  NodeAudit(world::NetWorld& world, std::unique_ptr<audit::AuditLog> log);
+  NodeAudit(world::NetWorld& world, std::unique_ptr<audit::AuditLog> log, bool accepts_loss,
+            bool& has_lost);
+  bool may_run(const Command& command) const;
   std::optional<Command> command_of(const Client& client, const state::CommandDefinition& command,
                                     std::span<const std::string_view> words) const;
   void record(const Command& command, audit::Outcome outcome, std::string_view reply);
@@ -92,6 +94,8 @@ class NodeAudit final : public Audit {
 
   world::NetWorld& world_;
   std::unique_ptr<audit::AuditLog> log_;
+  const bool accepts_loss_;
+  bool& has_lost_;
   const NodeContext* context_ = nullptr;
   const Logins* logins_ = nullptr;
   std::map<ClientId, std::vector<Command>> queued_;  // of the client's newest transaction

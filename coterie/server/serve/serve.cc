@@ -115,7 +115,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   if (options.cluster.empty()) node.named[options.node] = "";
   node.peer_address = node.named[options.node];
   node.default_peer_address = options.default_peer_address;
-  node.joins = options.join != nullptr;
+  node.joins = options.join != nullptr || options.awaits_cluster;
   node.claim_patience = claim_patience_of(options);
   node.process_id = getpid();
   node.zone = options.zone;
@@ -145,6 +145,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.replica.scrub_pause = seconds(60);
   node.replica.raft.witness = options.witness;
   node.accepts_damaged_backlog = options.accepts_damaged_backlog;
+  node.accepts_differences = options.accepts_differences;
   node.replica.request_timeout = options.request_timeout;
   node.replica.raft.tolerated_silence = options.tolerated_silence;
   node::set_election_timeout(node.replica.raft, options.election_timeout);
@@ -155,10 +156,11 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
 class Server {
  public:
   Server(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard,
-         ProtectionRecord protection)
+         ProtectionRecord protection, bool& has_lost_records)
       : options_(std::move(options)),
         shares_(shares),
         guard_(guard),
+        has_lost_records_(has_lost_records),
         keeper_(options_, std::move(protection)) {}
 
   // `was_claimed`: it has yielded, and founds no cluster again.
@@ -252,13 +254,14 @@ class Server {
   }
 
   void tend_protection(Instant now) {
+    keeper_.secret()->guards_users = hub_->logins().has_users();
     keeper_.tend(*world_, node_->control(), now, hub_->settings().allowed_clients.empty());
   }
 
   // With what its clients' logins need.
   Result<void> open_hub() {
     if (!options_.audit_log.empty()) {
-      COTERIE_TRY(opened, NodeAudit::open(*world_, options_));
+      COTERIE_TRY(opened, NodeAudit::open(*world_, options_, has_lost_records_));
       audit_ = std::move(opened);
       tls_->record_reloads(*audit_);
     }
@@ -463,6 +466,7 @@ class Server {
   ServeOptions options_;
   const world::DescriptorShares shares_;
   MemoryGuard& guard_;
+  bool& has_lost_records_;  // of the audit log, which is known only when this is destroyed
   ProtectionKeeper keeper_;
   PortFilters filters_{options_};
   ProtectionBoard protections_{options_.node};
@@ -498,16 +502,20 @@ int refuse_start(const Error& error, int exit_code) {
 
 // Starts the node again for as long as it asks for that.
 int run_node(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard) {
-  for (bool was_claimed = false;;) {
+  for (bool was_claimed = false, has_lost_records = false;;) {
     if (const auto fits = encryption::check_directory_keys(options.data, options.keys.get()); !fits)
       return refuse_start(fits.error(), exit_code_of(fits.error().fault));
     const Result<ProtectionRecord> protection = check_protection(options);
     if (!protection) return refuse_start(protection.error(), exit_config);
-    std::optional<Server> server(std::in_place, options, shares, guard, *protection);
+    std::optional<Server> server(std::in_place, options, shares, guard, *protection,
+                                 has_lost_records);
     if (const auto opened = server->open(was_claimed); !opened)
       return refuse_start(opened.error(), exit_code_of(opened.error().fault));
     const int exit_code = server->run();
-    if (!server->starts_again()) return exit_code;
+    if (!server->starts_again()) {
+      server.reset();
+      return exit_code == 0 && has_lost_records ? exit_input_output : exit_code;
+    }
     options.keys = server->keys();
     if (!server->yields()) continue;
     server.reset();

@@ -50,9 +50,11 @@ struct ServeOptions {
   std::string default_peer_address;               // empty: there is none
   bool peers_may_be_remote = false;               // such an address need not be on loopback
   std::shared_ptr<JoinTarget> join;               // null: no --join
-  bool read_replica = false;                      // as which it adds itself
+  bool awaits_cluster = false;  // without `join`, too: if it is empty, it founds none alone
+  bool read_replica = false;    // as which it adds itself
   bool witness = false;
   bool accepts_damaged_backlog = false;
+  bool accepts_differences = false;                   // as in node::NodeOptions
   std::optional<world::HostPort> peer_listen;         // none: at this node's address in `cluster`
   std::shared_ptr<tls::Reloadable> peer_credentials;  // null: no TLS between the nodes
   bool peer_tls_optional = false;                     // as in world::PeerTls
@@ -94,7 +96,8 @@ struct ServeOptions {
   TokenOptions tokens;
   bool http_auth = false;  // /status.json needs a login even if the default user is unrestricted
   KeyBrowserAccess key_browser = KeyBrowserAccess::no;
-  std::string audit_log;  // its path; empty: there is none
+  std::string audit_log;            // its path; empty: there is none
+  bool accepts_audit_loss = false;  // commands run although they cannot be recorded
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
   // Both may be empty. The node's thread calls the first when the node can take writes, and has the

@@ -67,6 +67,25 @@ class Claims(ClusterTest):
         rescue.flags, rescue.client_options = self.nodes.flags, self.nodes.client_options
         self.assertEqual(rescue.start()[1].client().get("written alone"), "yes")
 
+    def test_a_node_that_is_set_up_for_other_machines_founds_a_cluster_only_when_it_is_told_to(self):
+        outer = f"192.0.2.1:{self.first.peer_port}"  # the others have a route, so nobody dials this
+        self.first.flags = ["--peer-listen", self.first.peer_address(), "--announce-peer", outer]
+        self.nodes.flags = ["--insecure-network", "--peer-routes", f"1={self.first.peer_address()}"]
+        self.nodes.wait_ready([self.first.start("--cluster", f"1={outer}")])
+        self.others = [self.nodes.join(), self.nodes.join()]
+        self.first.client().set("lock", "held")
+        self.nodes.wait_same_state()
+        for node in self.nodes.nodes:
+            node.kill()
+        self.first.wipe()
+        self.first.start()
+        wait_until(lambda: "A new cluster needs --cluster" in self.first.status()["not_ready_reason"], "node 1 to wait")
+        self.assertIn(f"start it once with --cluster 1={outer}", self.first.log_text())
+        for node in self.others:
+            node.start()
+        wait_until(lambda: self.first.client().get("lock") == "held", "node 1 to rejoin")
+        self.assertEqual(self.first.log_text().count("bootstrapping"), 1)
+
     def test_a_recovered_node_keeps_serving_when_the_old_members_return(self):
         self.grow()
         for node in self.nodes.nodes:

@@ -221,13 +221,24 @@ class Audit(ClusterTest):
         broken = coterie("audit", "verify", old)
         self.assertEqual((broken.returncode, "line 2 does not follow line 1" in broken.stderr), (1, True))
 
+    def test_what_cannot_be_recorded_is_not_executed(self):
+        node = self.cluster(1, start=False)[1]
+        node.start("--audit-log", "/dev/full").cluster.wait_ready()
+        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        wire = Wire(self, node)
+        wire.send(["SET", "k", "v"], ["FLUSHALL"], ["MULTI"], ["FLUSHALL"], ["EXEC"], ["ACL", "DELUSER", "ann"], ["DBSIZE"])
+        replies = [wire.read() for _ in range(7)]
+        self.assertEqual([i for i, reply in enumerate(replies) if "--audit-accept-loss" in reply], [1, 3])
+        self.assertEqual(replies[-2:], [":0", ":1"])
+        self.assertEqual(node.terminate(), 74)
+
     @long_test
-    def test_a_log_that_cannot_be_written_holds_up_nothing(self):
+    def test_a_log_that_cannot_be_written_holds_up_nothing_if_that_is_accepted(self):
         node = self.cluster(1, start=False)[1]
         pipe = node.cluster.directory / "audit.pipe"
         os.mkfifo(pipe)
         self.addCleanup(os.close, os.open(pipe, os.O_RDWR))  # a reader that never reads
-        node.start("--audit-log", str(pipe)).cluster.wait_ready()
+        node.start("--audit-log", str(pipe), "--audit-accept-loss").cluster.wait_ready()
         client, wire = node.client(), Wire(self, node)
         wire.send(*[["CLIENT", "KILL", *["ADDR", "\\" * 1_000] * 5]] * 450)  # 9 MB of records, once it is escaped
         self.assertEqual({wire.read() for _ in range(450)}, {":0"})

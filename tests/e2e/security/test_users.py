@@ -230,6 +230,25 @@ class Users(ClusterTest):
         self.assertRegex(restart("--reset-default-user", "first"), "^-NOAUTH")
         self.assertEqual(node.log_text().count("the default user is reset"), 1)
 
+    def test_an_edit_from_before_the_cluster_knew_the_file_is_not_ignored(self):
+        for source, users in ("file", ["admin", "default"]), ("cluster", ["admin", "ann", "default"]):
+            cluster = self.cluster(count=1, start=False)
+            node, file, admin = cluster[1], cluster.directory / "users.acl", "user admin on >the-admin-password ~* &* +@all\n"
+            file.write_text(admin + "user ann on >revoked +ping\n")
+            cluster.flags, cluster.client_options = ["--aclfile", str(file)], ADMIN
+            cluster.wait_ready([node.start("--feature-level-max", "18")])
+            acl(node, "SETUSER ann +echo")
+            node.terminate()
+            cluster.wait_ready([node.start("--feature-level-max", "18")])  # the file is older than the node
+            file.write_text(admin)
+            for _ in range(2):
+                node.terminate()
+                node.start("--feature-level-max", "19")
+                wait_until(lambda: listens(node) and "--users-from" in Line(self, node).ask("AUTH", "ann", "revoked"), "the refusal")
+            node.terminate()
+            cluster.wait_ready([node.start("--feature-level-max", "19", "--users-from", source)])
+            self.assertEqual(acl(node, "USERS"), users)
+
     def test_a_changed_configuration_is_applied_once_and_undoes_no_revocation(self):
         cluster = self.cluster(start=False, shards=1)
         file, password = cluster.directory / "users.acl", cluster.directory / "password"

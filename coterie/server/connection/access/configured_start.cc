@@ -65,13 +65,25 @@ bool ConfiguredStart::replaces_password() const {
          !known_users_.all().default_user()->rules.nopass;
 }
 
+bool ConfiguredStart::file_is_unknown_and_differs() const {
+  return has_file() && known_users_.any() &&
+         known_users_.all().configured().of(context_.node().value) == nullptr &&
+         !state::is_standby(context_.view().catalog()->data()) &&
+         !are_the_users(pairs_, known_users_.all());
+}
+
+bool ConfiguredStart::is_in_doubt() const {
+  const Settings& settings = context_.settings();
+  return settings.acl_file.may_be_edited && !settings.acl_file.replaces_users &&
+         !settings.witness && file_is_unknown_and_differs();
+}
+
 bool ConfiguredStart::is_awaited() const {
   if (!known_users_.any()) return has_file();
   const auto* known = known_users_.all().configured().of(context_.node().value);
   if (known == nullptr) {
-    return has_file() && context_.settings().acl_file.replaces_users &&
-           !state::is_standby(context_.view().catalog()->data()) &&
-           !are_the_users(pairs_, known_users_.all());
+    return context_.settings().acl_file.replaces_users ? file_is_unknown_and_differs()
+                                                       : is_in_doubt();
   }
   return can_record() && ((has_file() && known->file != file_digest_) ||
                           (known->password != password_digest_ && replaces_password()));
@@ -118,7 +130,10 @@ void ConfiguredStart::turn(bool starting) {
   const bool resets = !label.empty() && !users.was_reset_by(label);
   done_ = recorded_ && !resets;
   if (context_.now().monotonic < ask_at_) return;
-  if (!recorded_ && (has_file() || known_users_.any()) && can_record()) {
+  if (starting && is_in_doubt()) {
+    if (!std::exchange(told_doubt_, true)) context_.warn(std::string(doubt_text));
+    ask_at_ = context_.now().monotonic + announce_users_interval;
+  } else if (!recorded_ && (has_file() || known_users_.any()) && can_record()) {
     record(starting && settings.acl_file.replaces_users);
   } else if (has_file() && !known_users_.any()) {
     ask({state::user_change::seed}, true);

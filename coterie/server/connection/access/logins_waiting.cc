@@ -44,6 +44,8 @@ bool Logins::is_catching_up() const {
 }
 
 std::string Logins::users_unknown_error() const {
+  if (configured_.is_in_doubt())
+    return fmt::format("LOADING not executed: {}", ConfiguredStart::doubt_text);
   if (configured_.is_awaited()) {
     const std::string& refusal = configured_.refusal();
     return fmt::format(

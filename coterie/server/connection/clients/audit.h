@@ -32,9 +32,11 @@ class Audit {
   // `client` is null if it has left. `user` is empty if it is not logged in.
   virtual void denied(const Client* client, std::string_view user, const Denial& denial) = 0;
 
-  // Before an admitted request is dispatched. `words`: its name first.
-  virtual void dispatching(const Client& client, const state::CommandDefinition& command,
-                           std::span<const std::string_view> words) = 0;
+  // Before an admitted request is dispatched. `words`: its name first. Returns the error if it must
+  // be refused, or nothing.
+  virtual std::string_view dispatching(const Client& client,
+                                       const state::CommandDefinition& command,
+                                       std::span<const std::string_view> words) = 0;
   // After it. `held`: nothing was done, and it will be dispatched again.
   virtual void dispatched(const Client& client, bool held) = 0;
   // Before a request is queued after MULTI. Returns the error if it must be refused, or nothing.

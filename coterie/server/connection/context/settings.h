@@ -122,6 +122,7 @@ struct AclFile {
   std::string path;             // empty: there is none
   std::string text_at_start;    // see access/configured_start.h
   bool replaces_users = false;  // all of them, if the cluster does not know the node's last start
+  bool may_be_edited = false;   // since the node has joined: see ConfiguredStart::is_in_doubt()
   std::function<Result<std::string>()> read;
   std::function<Result<void>(std::string_view text)> write;
 };

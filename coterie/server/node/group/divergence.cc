@@ -25,7 +25,24 @@ Divergence::Member& Divergence::start_anew_if_replaced(NodeId node, ReplicaId re
   member = {};
   member.replica = replica;
   if (node == options_.node) refusal_.clear();
+  update_dispute();
   return member;
+}
+
+void Divergence::forget(NodeId peer) {
+  members_.erase(peer);
+  update_dispute();
+}
+
+void Divergence::update_dispute() {
+  dispute_.clear();
+  for (const auto& [node, member] : members_) {
+    if (!member.differs_at || member.diverged_at || options_.accepts_differences) continue;
+    dispute_ = fmt::format(
+        "this node's data differ from those of node {}, and no majority has said which are right: "
+        "start the missing nodes, or restart this one with --accept-differing-replicas",
+        node);
+  }
 }
 
 void Divergence::on_own_digest(const StateDigest& digest) {
@@ -65,6 +82,7 @@ void Divergence::remember(Member& member, const StateDigest& digest) {
   member.digests.push_back(digest);
   if (member.digests.size() > digests_kept) member.digests.pop_front();
   compare(digest);
+  update_dispute();
 }
 
 void Divergence::compare(const StateDigest& wanted) {
@@ -77,6 +95,14 @@ void Divergence::compare(const StateDigest& wanted) {
     values[node] = found->value;
     nodes_with[found->value].push_back(node.value);
   }
+  const auto own = values.find(options_.node);
+  // The keys that differed may have been overwritten or deleted.
+  for (const auto& [node, value] : values) {
+    Member& member = members_[node];
+    if (own != values.end() && value == own->second && wanted.parts == member.differing_parts &&
+        wanted.index > member.differs_at)
+      member.differs_at = {};
+  }
   for (const auto& [right, majority] : nodes_with) {
     if (majority.size() <= options_.nodes / 2) continue;
     for (const auto& [node, value] : values) {
@@ -88,12 +114,12 @@ void Divergence::compare(const StateDigest& wanted) {
     }
     return;
   }
-  const auto own = values.find(options_.node);
   if (own == values.end() || !refusal_.empty()) return;
   for (const auto& [node, value] : values) {
     Member& member = members_[node];
     if (value == own->second || member.differs_at || member.diverged_at) continue;
     member.differs_at = wanted.index;
+    member.differing_parts = wanted.parts;
     io_.log(world::LogLevel::error,
             fmt::format("the data of node {} and node {} differ at index {}, and no majority has "
                         "said yet which is right: see \"Replicas that differ\" in the manual",
@@ -105,6 +131,7 @@ void Divergence::mark_diverged(NodeId node, Index index, const std::string& othe
   Member& member = members_[node];
   if (member.diverged_at || !index) return;
   member.diverged_at = index;
+  update_dispute();
   io_.log(world::LogLevel::error,
           fmt::format("the data of node {0} differ at index {1} from those of {2}. It serves no "
                       "clients: stop node {0}, move its data directory away and start it again",

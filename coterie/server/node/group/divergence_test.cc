@@ -79,17 +79,33 @@ TEST(Divergence, ADifferenceOutsideOfTheKeysIsFoundToo) {
   EXPECT_TRUE(cluster.reports(3, "node 3 diverged"));
 }
 
-TEST(Divergence, WithoutAMajorityItIsReportedAndAllGoOn) {
+TEST(Divergence, WithoutAMajorityNeitherSideServesUntilOneDecides) {
   Planted cluster(3);
   cluster.simulation.crash(NodeId(3));
   cluster.spoil(2);
   ASSERT_TRUE(cluster.reports(1, "node 2 differs from node 1 at index"));
   ASSERT_TRUE(cluster.reports(2, "node 1 differs from node 2 at index"));
   EXPECT_THAT(cluster.errors(), HasSubstr("no majority has said yet which is right"));
-  EXPECT_TRUE(cluster.set(1, "a", "1"));
-  EXPECT_TRUE(cluster.set(2, "b", "2"));
+  for (uint64_t id = 1; id <= 2; ++id) {
+    EXPECT_THAT(cluster.stale_get(id), HasSubstr("--accept-differing-replicas"));
+    EXPECT_FALSE(cluster.status(id).ready);
+  }
   cluster.simulation.start(NodeId(3));
   EXPECT_TRUE(cluster.reports(1, "node 2 diverged"));
+  EXPECT_EQ(cluster.stale_get(1), "$5\r\nright\r\n");
+}
+
+TEST(Divergence, AnAcceptedDifferenceCanBeOverwritten) {
+  Planted cluster(2);
+  cluster.options.accepts_differences = true;
+  cluster.simulation.crash(NodeId(1));
+  cluster.simulation.start(NodeId(1));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.agree(); }));
+  cluster.spoil(2);
+  ASSERT_TRUE(cluster.reports(1, "differs") && cluster.reports(2, "differs"));
+  EXPECT_TRUE(cluster.set(1, "key", "again"));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.status(2).ready; }, two_passes));
+  EXPECT_EQ(cluster.stale_get(2), "$5\r\nagain\r\n");
 }
 
 TEST(Divergence, ABuildWithAnotherFingerprintIsNamedWhenTheNodesMeet) {

@@ -192,7 +192,8 @@ std::string Enrollment::waiting_for() const {
   if (phase_ == Phase::given_up || (known.version == 0 && may_found))
     return bootstrap_->waiting_for();
   if (known.find(options_.node) != nullptr) return "waiting to be taken in by the leader";
-  return "waiting to be added to the cluster, by --join or `coterie member add`";
+  return "waiting to be added to the cluster, by --join or `coterie member add`. A new cluster "
+         "needs --cluster";
 }
 
 std::vector<NodeId> Enrollment::founders() const {

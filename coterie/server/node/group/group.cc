@@ -164,6 +164,7 @@ Ticket Group::refuse(Ticket ticket, std::string_view error) {
 std::string Group::refusal() const {
   if (is_witness()) return std::string(witness_error);
   if (has_diverged()) return "CLUSTERDOWN not executed: " + divergence_.refusal();
+  if (doubts_data()) return "CLUSTERDOWN not executed: " + divergence_.dispute();
   if (claims_.cluster()) return "CLUSTERDOWN not executed: " + claims_.reason();
   return removed_ ? std::string(refusal_of_removed) : std::string();
 }

@@ -150,6 +150,7 @@ class Group : public GroupPort {
   bool rests() const { return replica_ && replica_->raft().rests(); }
   NodeId witness() const { return replica_ ? replica_->raft().membership().witness() : NodeId(); }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
+  bool doubts_data() const { return has_diverged() || !divergence_.dispute().empty(); }
   bool disk_is_full() const { return disks_.space().full; }
   Duration recent_sync() const { return log_.recent_sync(); }
   // It has stopped the process because its files belong to another cluster than the others', or hold
@@ -200,7 +201,7 @@ class Group : public GroupPort {
   Ticket refuse(std::string_view error) { return refuse(tickets_.take(), error); }
   Ticket refuse(Ticket ticket, std::string_view error);
   bool serves_clients() const {
-    return !is_witness() && !has_diverged() && !removed_ && !claims_.cluster();
+    return !is_witness() && !doubts_data() && !removed_ && !claims_.cluster();
   }
   // Empty: it is sure enough to be a member. `outcome` says what has not happened.
   std::string refusal_in_doubt(const std::string& outcome) const;
@@ -288,7 +289,8 @@ class Group : public GroupPort {
                          {.node = options_.node,
                           .nodes = options_.named.size(),
                           .feature_level = options_.replica.feature_level,
-                          .fingerprint = options_.fingerprint}};
+                          .fingerprint = options_.fingerprint,
+                          .accepts_differences = options_.accepts_differences}};
   Answers refused_;          // in this turn
   Instant hand_over_at_{0};  // the next attempt of a diverged leader
   Instant hello_at_{0};

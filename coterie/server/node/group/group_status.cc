@@ -75,6 +75,7 @@ std::string Group::own_trouble() const {
     return "waiting to hear whether a cluster expects this node";
   if (!replica_) return enrollment_->waiting_for();
   if (has_diverged()) return divergence_.refusal();
+  if (doubts_data()) return divergence_.dispute();
   if (replica_->state().keys_dropped()) return "it is loading a snapshot from the leader";
   if (!disks_.recovery_refusal().empty())
     return "the disk is full, and the log needs room to recover from an unclean stop: make room";

@@ -39,6 +39,7 @@ struct NodeOptions {
   std::optional<Duration> claim_patience;
   NodeSafeguards safeguards;
   bool accepts_damaged_backlog = false;  // of EVENTUAL; otherwise that stops the start
+  bool accepts_differences = false;      // see Divergence::dispute()
   // Is to call shut_down(). Empty: the node does that itself, and then stops its world.
   std::function<void()> on_removed;
   std::string resp_address;  // where this node serves clients, as others should know it

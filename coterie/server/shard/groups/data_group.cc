@@ -33,6 +33,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.may_found = is_founder && !record->identity;
   options.hello_interval = control.hello_interval;
   options.zone = control.zone;
+  options.accepts_differences = control.accepts_differences;
   options.log = control.log;
   options.log.segment_bytes = share_of_log(control.log.segment_bytes) / 4096 * 4096;
   options.log.first_segment_bytes_max = 256u << 10;  // many groups hardly ever write
@@ -126,7 +127,7 @@ void DataGroup::on_peer_busy(NodeId peer) {
 }
 
 bool DataGroup::can_read(uint64_t catalog) const {
-  return replica_ && !removed() && !doubts_membership() && !has_diverged() &&
+  return replica_ && !removed() && !doubts_membership() && !doubts_data() &&
          !replica_->state().keys_dropped() && has_catalog(replica_->state(), catalog);
 }
 

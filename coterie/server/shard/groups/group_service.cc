@@ -75,7 +75,7 @@ GroupService::GroupService(Transport& transport, const node::ControlGroup& contr
 bool GroupService::serves() const {
   const node::Replica* replica = replica_.get();
   if (replica == nullptr || replica->raft().role() != raft::Role::leader) return false;
-  return replica->proposing() && !group_.has_diverged();
+  return replica->proposing() && !group_.doubts_data();
 }
 
 void GroupService::follow_leadership() {
