@@ -5,7 +5,7 @@
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
 #   With UNITY it is compiled as a unity build (coterie_unite). An INTERNAL library is installed without its headers, because a public
 #   one links it. HEADERS names a set of precompiled headers (precompile.cmake). With NO_CATCH, the quick build leaves out the code that
-#   would clean up after an exception: the module catches none, and only a LossTrap lets the program go on after one.
+#   would clean up after an exception: none that the program survives passes through the module.
 # coterie_test(name SOURCES ... USES ... [HEADERS set] [LABELS slow] [TIMEOUT seconds] [WITH_BUGS])  a test program that spans modules. The label
 #   `slow` keeps it out of ./dev test --quick. With WITH_BUGS it runs only in a build that has the planted bugs.
 include(${CMAKE_CURRENT_LIST_DIR}/build_time.cmake)

@@ -38,6 +38,7 @@ constexpr std::string_view flags_of_one_start[] = {"accept-differing-replicas",
                                                    "insecure-network",
                                                    "read-leases",
                                                    "reset-default-user",
+                                                   "tiering-accept-loss",
                                                    "tls-mode",
                                                    "tls-peer-mode",
                                                    "users-from"};

@@ -136,6 +136,8 @@ Result<void> parse_accepted_risks(const ServeSettings& settings, server::ServeOp
   for (const auto& [flag, text, accepts] :
        {std::tuple{"--eventual-accept-loss", &settings.eventual_accept_loss,
                    &options.accepts_damaged_backlog},
+        std::tuple{"--tiering-accept-loss", &settings.tiering_accept_loss,
+                   &options.accepts_lost_values},
         std::tuple{"--audit-accept-loss", &settings.audit_accept_loss, &options.accepts_audit_loss},
         std::tuple{"--accept-differing-replicas", &settings.accept_differing_replicas,
                    &options.accepts_differences}}) {

@@ -86,6 +86,7 @@ struct ServeSettings {
   std::string notify_keyspace_events;
   std::string eventual_backlog_max;
   std::string eventual_accept_loss = "false";
+  std::string tiering_accept_loss = "false";
   std::string feature_level_max;
   std::string snapshot_compression;
   std::string read_leases;

@@ -102,6 +102,9 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"tiering", &ServeSettings::tiering, "yes|no", "keep cold values only on the disk"},
     {"tiering-cache", &ServeSettings::tiering_cache, "SIZE",
      "with tiering: the memory for values [what the keys leave of the memory ceiling]"},
+    {"tiering-accept-loss", &ServeSettings::tiering_accept_loss, "",
+     "without peers: start although it is not known what the log has computed from a damaged "
+     "value"},
     {"maxmemory", &ServeSettings::maxmemory, "SIZE",
      "the memory limit for keys and values, such as 2gb; applies to the whole cluster"},
     {"maxmemory-policy", &ServeSettings::maxmemory_policy, "POLICY",

@@ -19,21 +19,22 @@ bool LossTrap::run(void (*call)(const void*), const void* work) {
   try {
     call(work);
   } catch (const TrapHasSprung&) {
-    is_complete = false;
+    is_complete = has_sprung_ = false;
   }
   is_set_ = was_set;
   return is_complete;
 }
 
-void LossTrap::spring() const {
+void LossTrap::spring() {
   COTERIE_ASSERT(is_set_);
+  has_sprung_ = true;
   throw TrapHasSprung();
 }
 
 #else  // the labs in the browser, where it is never set
 
 bool LossTrap::run(void (*call)(const void*), const void* work) { return call(work), true; }
-void LossTrap::spring() const { COTERIE_ASSERT(is_set_); }
+void LossTrap::spring() { COTERIE_ASSERT(is_set_); }
 
 #endif
 

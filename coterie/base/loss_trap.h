@@ -2,8 +2,8 @@
 // the process ends, since a half-executed write cannot be taken back. Work that changes nothing, or only a copy
 // that is then thrown away, is broken off instead.
 //
-// The quick build runs no destructors on the way to the trap (NO_CATCH in cmake/module.cmake). So keep large
-// things, and whatever must be undone, outside the work.
+// Destructors run on the way to the trap, so no module with NO_CATCH (cmake/module.cmake) may hold anything there.
+// One that may read a value needs noexcept(false), and must leave half-changed data alone if has_sprung().
 #pragma once
 
 namespace coterie {
@@ -17,13 +17,14 @@ class LossTrap {
     return run([](const void* given) { (*static_cast<const Work*>(given))(); }, &work);
   }
 
-  bool is_set() const { return is_set_; }  // within completes()
-  void spring() const;                     // it does not return. REQUIRES: is_set()
+  bool is_set() const { return is_set_; }          // within completes()
+  bool has_sprung() const { return has_sprung_; }  // and the work has not ended yet
+  void spring();                                   // it does not return. REQUIRES: is_set()
 
  private:
   bool run(void (*call)(const void*), const void* work);
 
-  bool is_set_ = false;
+  bool is_set_ = false, has_sprung_ = false;
 };
 
 }  // namespace coterie

@@ -1,6 +1,6 @@
 # Metrics and the console. Every file of the folder `page` is built into the program.
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET GLOBAL prometheus-cpp-core)
-coterie_module(monitor DIR server/monitor UNITY HEADERS node USES coterie_connection coterie_host coterie_http PkgConfig::PROMETHEUS)
+coterie_module(monitor DIR server/monitor UNITY NO_CATCH HEADERS node USES coterie_connection coterie_host coterie_http PkgConfig::PROMETHEUS)
 
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/page/*)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)

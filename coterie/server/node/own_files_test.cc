@@ -409,6 +409,83 @@ TEST(LostValues, AHashWhoseFieldExpiresHoldsNothingUp) {
   EXPECT_EQ(cluster.ask(1, "del", {"1"}), ":1\r\n");
 }
 
+// The value of the key "7" is damaged after these writes have been acknowledged.
+void lose_value_behind(CheckedCluster& cluster,
+                       const std::vector<std::vector<std::string_view>>& writes) {
+  cluster.make_files();
+  for (const auto& words : writes) {
+    ASSERT_THAT(
+        cluster.ask(1, std::string(words[0]), {words.begin() + 1, words.end()}).value_or("-"),
+        ::testing::Not(::testing::StartsWith("-")));
+  }
+  cluster.simulation.crash(NodeId(1));
+  cluster.damage(".values", "<7>");
+  cluster.simulation.start(NodeId(1));
+}
+
+TEST(LostValues, AReplayLosesOnlyWhatWasComputedFromThem) {
+  CheckedCluster cluster(1, with_cold_values);
+  lose_value_behind(cluster, {{"copy", "7", "whole"},
+                              {"append", "7", "x"},
+                              {"append", "8", "x"},
+                              {"bitop", "or", "mixed", "8", "7"},
+                              {"bitop", "not", "later", "mixed"},
+                              {"msetnx", "mixed", "1", "maybe", "1"},
+                              {"bitop", "not", "new", "7"},
+                              {"set", "new", "1"},
+                              {"eval", "return redis.call('incr', 'new')", "0"}});
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    for (const std::string_view key : {"7", "mixed", "later", "maybe"}) {
+      for (const char* command : {"get", "strlen", "type", "exists"})
+        EXPECT_THAT(cluster.read(command, {key}), HasSubstr("damaged")) << command << " " << key;
+    }
+    EXPECT_EQ(cluster.read("strlen", {"8"}), ":504\r\n");
+    EXPECT_EQ(cluster.read("get", {"new"}), "$1\r\n2\r\n");
+    EXPECT_THAT(cluster.ask(1, "setnx", {"maybe", "1"}).value_or(""), HasSubstr("damaged"));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.status().made > 0 || run > 0; }));
+    if (run == 0)
+      cluster.damage(".values", "=7>"), cluster.restart();  // the old value must not return
+  }
+  EXPECT_THAT(cluster.simulation.log_lines(),
+              ::testing::Contains(::testing::Field(&sim::LogLine::text, HasSubstr("\"later\""))));
+  EXPECT_EQ(cluster.ask(1, "del", {"7", "mixed", "later"}), ":3\r\n");
+  ASSERT_TRUE(cluster.set(1, "maybe", "1"));
+  EXPECT_EQ(cluster.ask(1, "incr", {"maybe"}), ":2\r\n");
+}
+
+TEST(LostValues, AReplayInDoubtNeedsAFlag) {
+  CheckedCluster cluster(1, with_cold_values);
+  const char* script = "return redis.call('set', KEYS[1], redis.call('get', ARGV[1]))";
+  lose_value_behind(cluster,
+                    {{"eval", script, "1", "first", "7"}, {"eval", script, "1", "second", "8"}});
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.simulation.stop_reason(NodeId(1)).has_value(); }));
+  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(1)), HasSubstr("--tiering-accept-loss"));
+  cluster.options.replica.tiering.accepts_loss = true;
+  cluster.restart();
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.status().made > 0; }));
+  cluster.options.replica.tiering.accepts_loss = false;
+  cluster.restart();
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  EXPECT_THAT(cluster.read("get", {"first"}), HasSubstr("damaged"));
+  EXPECT_THAT(cluster.read("get", {"second"}), HasSubstr("<8>"));
+}
+
+TEST(LostValues, AReadThatIsBrokenOffLetsGoOfWhatItHeld) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.make_files();
+  cluster.damage(".values", "<7>");
+  const state::State& state = cluster.replica(1)->state();
+  const auto& whole = state.data().keyspace.find(0, state::KeyPlace("8"), 0)->value.stored();
+  const uint32_t before = whole.references;
+  const std::string_view keys[] = {"8", "7"};
+  cluster.simulation.poke(NodeId(1), [&] {
+    EXPECT_THAT(state.read(*state::find_command("mget"), 0, keys).text(), HasSubstr("damaged"));
+  });
+  EXPECT_EQ(whole.references, before);
+}
+
 TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
   CheckedCluster cluster(1, [](NodeOptions& options) {
     options.replica.feature_level = first_level_of(Feature::wide_sectors) - 1;

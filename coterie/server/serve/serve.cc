@@ -133,6 +133,7 @@ node::NodeOptions node_options(const ServeOptions& options, uint64_t entropy) {
   node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.tiering.on = options.tiering;
+  node.replica.tiering.accepts_loss = options.accepts_lost_values;
   node.replica.tiering.cache_bytes = options.tiering_cache_bytes;
   node.replica.tiering.halt = [](const state::ValueName&, const std::string& reason) -> Payload {
     std::fprintf(stderr, "coterie serve: %s\n", reason.c_str());

@@ -53,7 +53,7 @@ struct ServeOptions {
   bool awaits_cluster = false;  // without `join`, too: if it is empty, it founds none alone
   bool read_replica = false;    // as which it adds itself
   bool witness = false;
-  bool accepts_damaged_backlog = false;
+  bool accepts_damaged_backlog = false, accepts_lost_values = false;
   bool accepts_differences = false;                   // as in node::NodeOptions
   std::optional<world::HostPort> peer_listen;         // none: at this node's address in `cluster`
   std::shared_ptr<tls::Reloadable> peer_credentials;  // null: no TLS between the nodes

@@ -28,6 +28,7 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/lost_values.h"
+#include "coterie/server/state/salvage.h"
 #include "coterie/server/state/scripting/dry_run.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/dry_run_copies.h"
@@ -44,6 +45,10 @@ namespace {
 constexpr uint64_t once_expired_per_entry_max = 16;
 constexpr uint64_t changes_counted_max = 32'768;  // of one entry, for keep_up_with_expiry()
 
+Salvage* salvage_of(const StateData& state) {
+  return state.stored_values != nullptr ? state.stored_values->salvage : nullptr;
+}
+
 class Application {
  public:
   Application(const State& whole, StateData& state, ApplyEffects& effects,
@@ -54,12 +59,15 @@ class Application {
         before_(before),
         stamp_ms_(entry.stamp_ms),
         listed_hashes_(ExpiringHashList::of(state, entry)),
-        counts_steps_(state.has(Feature::lone_lost_values)),
+        salvage_(salvage_of(state)),
+        counts_steps_(salvage_ != nullptr ? salvage_->counts_steps()
+                                          : state.has(Feature::lone_lost_values)),
         may_build_indexes_(may_build_indexes(state, entry)),
         executor_(state, effects) {}
 
   EntrySteps& entry_steps() { return executor_.entry_steps(); }
-  uint64_t step() const { return step_; }  // that is running, apart from the calls of scripts
+  // That is running, apart from the calls of scripts.
+  uint64_t step() const { return counts_steps_ ? step_ : UINT64_MAX; }
 
   void run(const Entry& entry, std::vector<uint64_t> stopped_steps) {
     entry_steps().stop_at(std::move(stopped_steps));
@@ -92,7 +100,7 @@ class Application {
     if (state_.shard != nullptr && disown_lapsed_import(state_))
       ++shard_for_write(state_).catalog_version;
     if (state_.views != nullptr) remove_expired_views(state_);
-    while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
+    while (const auto id = state_.waiters.due(state_.now_ms)) time_out(*id);
     if (expires_)
       remove_expired(Limits::expired_removed_per_entry_max,
                      Limits::expired_fields_removed_per_entry_max);
@@ -108,6 +116,11 @@ class Application {
     step_ = EntrySteps::expiry_step;
     if (expires_ && state_.feeds != nullptr) trim_feeds(state_);
     executor_.serve_waiters();
+  }
+
+  void time_out(uint64_t id) {
+    if (expires_ || !waits_to_claim(*state_.waiters.find(id))) return executor_.time_out(id);
+    executor_.answer(Waiter(*state_.waiters.find(id)), reply_error(unreadable_value_error));
   }
 
   // An entry of many changes may have set many deadlines. With a fixed number of removals for each
@@ -219,6 +232,7 @@ class Application {
     }
     if (session_->window_is_full(window_bytes_, state_.feature_level)) {
       COTERIE_COVERAGE_MARK("apply: a session's window is full");
+      if (salvage_ != nullptr) salvage_->note_doubt("later requests may have been put off");
       stopped_ = true;
       return;
     }
@@ -245,6 +259,7 @@ class Application {
       effects_.replies.push_back({session_id_, number, reply});
     executor_.serve_waiters();
     executor_.set_sender({});
+    if (salvage_ != nullptr) salvage_->after_request(state_, command);
   }
 
   void set_aside(uint64_t number, const CommandView& command) {
@@ -354,6 +369,7 @@ class Application {
   const State::BeforeRequest& before_;
   const int64_t stamp_ms_;
   const std::optional<ExpiringHashList> listed_hashes_;
+  Salvage* const salvage_;  // null: the entry is applied as it is
   const bool counts_steps_, may_build_indexes_;
   bool expires_ = true;
   uint64_t step_ = 0;
@@ -413,12 +429,27 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
   const size_t published_before = out.published.size();
+  const Salvage* salvage = salvage_of(*impl_);
   Application(*this, *impl_, out, before_request, entry)
-      .run(entry, EntrySteps::listed_in(*impl_, entry));
+      .run(entry,
+           salvage != nullptr ? salvage->stopped_steps() : EntrySteps::listed_in(*impl_, entry));
   if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
   if (dry_runs_ != nullptr) dry_runs_->drop_ended(*impl_);
+}
+
+uint64_t State::first_step_meeting_lost_value(const Entry& entry,
+                                              const std::vector<uint64_t>& stopped) const {
+  StateData copy = unobserved_copy(*impl_);
+  advance_to(copy, entry);
+  ApplyEffects effects;
+  const BeforeRequest nothing;
+  Application application(*this, copy, effects, nothing, entry);
+  const bool is_complete =
+      completes_without_loss(impl_->stored_values, [&] { application.run(entry, stopped); });
+  if (const uint64_t call = application.entry_steps().first_broken_off()) return call;
+  return is_complete ? 0 : application.step();
 }
 
 // A step that is broken off leaves the copy in disorder, so each try begins anew.
@@ -426,16 +457,9 @@ std::vector<uint64_t> State::steps_meeting_lost_values(const Entry& entry) const
   std::vector<uint64_t> stopped;
   if (is_indexing_held_up(*impl_)) stopped.push_back(EntrySteps::indexing_step);
   while (true) {
-    StateData copy = unobserved_copy(*impl_);
-    advance_to(copy, entry);
-    ApplyEffects effects;
-    const BeforeRequest nothing;
-    Application application(*this, copy, effects, nothing, entry);
-    const bool is_complete =
-        completes_without_loss(impl_->stored_values, [&] { application.run(entry, stopped); });
-    uint64_t step = application.entry_steps().first_broken_off();
-    if (step == 0 && !is_complete && copy.has(Feature::lone_lost_values)) step = application.step();
-    if (step == 0 || std::ranges::binary_search(stopped, step)) return stopped;
+    const uint64_t step = first_step_meeting_lost_value(entry, stopped);
+    if (step == 0 || step == UINT64_MAX || std::ranges::binary_search(stopped, step))
+      return stopped;
     // Without this step, the later ones may have other numbers.
     std::erase_if(stopped, [&](uint64_t other) { return other > step; });
     stopped.push_back(step);

@@ -34,6 +34,7 @@
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/salvage.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -164,6 +165,14 @@ void run_with_pins(Execution& x) {
   x.command().run(x);
 }
 
+void run_on_stored_values(Execution& x) {
+  StoredValues& values = *x.state().stored_values;
+  if (values.salvage != nullptr) return values.salvage->run(x, run_with_pins);
+  if (!values.has_unknown() || !uses_unknown_value(x)) return run_with_pins(x);
+  if (values.trap.is_set()) values.trap.spring();
+  x.reply().error(lost_value_error);
+}
+
 // An import brings no indexes, so they may be defined while it runs.
 bool leaves_import_alone(const CommandDefinition& command) {
   return command.kind == CommandClass::internal ||
@@ -210,7 +219,7 @@ void run_handler(Execution& execution) {
   const size_t pieces_before = reclaim_backlog();
   if (command.run != nullptr) {
     const StateData* state = execution.context().state;
-    state != nullptr && state->stored_values != nullptr ? run_with_pins(execution)
+    state != nullptr && state->stored_values != nullptr ? run_on_stored_values(execution)
                                                         : command.run(execution);
   } else {
     reply.error(fmt::format("ERR unknown command '{}'", command.name));

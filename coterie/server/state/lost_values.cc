@@ -6,9 +6,14 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/execution/execution.h"
+#include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/scope.h"
+#include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/values/collection_trees.h"
 #include "coterie/server/state/values/stream.h"
@@ -44,28 +49,87 @@ bool is_partly_cold(const Value& value) {
   return entries.unstored_bytes() < entries.storable_bytes();
 }
 
-// A cold key that an earlier request has renamed or moved is noticed at that request.
-bool request_may_use_cold_values(const StateData& state, const CommandView& request,
-                                 std::vector<std::string_view>& args,
-                                 std::vector<std::string_view>& keys) {
-  const CommandDefinition* command = command_by_number(request.command());
-  if (command == nullptr || command->kind == CommandClass::internal ||
-      command->reach != Reach::keys || command->keys.empty() || command->nested_at != 0 ||
-      command->wants_values != nullptr)
-    return true;
-  request.args(args);
-  if (!arity_fits(*command, args.size() + command->name_words)) return false;
-  if (command->keys.size() == 1 && (command->keys.front().flags & (key_ow | key_rm)) != 0 &&
-      !uses_contents(*command, args))
+bool holds_encoded_commands(const CommandDefinition& command) {
+  return command.number == number::exec || command.number == number::routed;
+}
+
+// True: what it leaves in its keys does not depend on what they held. REQUIRES: the arity fits
+bool only_replaces_keys(const CommandDefinition& command, std::span<const std::string_view> args) {
+  if (command.keys.size() != 1 || uses_contents(command, args)) return false;
+  const uint16_t flags = command.keys.front().flags;
+  if ((flags & key_rm) != 0) return true;
+  if (command.needs != Needs::value_by_option && (flags & (key_ow | key_insert)) != key_ow)
     return false;
+  return std::ranges::none_of(args.subspan(std::min<size_t>(args.size(), 2)), [](auto word) {
+    return same_word(word, "nx") || same_word(word, "xx") || same_word(word, "keepttl");
+  });
+}
+
+// A cold key that an earlier command has renamed or moved is noticed at that command.
+bool command_may_use_cold_values(const StateData& state, const CommandDefinition& command,
+                                 uint8_t db, std::span<const std::string_view> args,
+                                 std::vector<std::string_view>& keys) {
+  if (holds_encoded_commands(command) || holds_a_command(command) || is_publication(command) ||
+      command.number == number::onerror || !arity_fits(command, args.size() + command.name_words))
+    return false;
+  if (command.kind == CommandClass::internal || command.reach != Reach::keys ||
+      command.keys.empty() || looks_keys_up(command, args) || command.has(trait_of_feeds) ||
+      command.has(trait_of_views))
+    return true;
+  const bool only_replaces = only_replaces_keys(command, args);
+  // It may write to another database.
+  const bool may_serve_any =
+      command.quota == QuotaUse::moved_key || command.has(trait_names_database);
   keys.clear();
-  add_named_keys(*command, args, keys);
+  add_named_keys(command, args, keys);
   return std::ranges::any_of(keys, [&](std::string_view key) {
-    const Record* record = state.keyspace.find(request.db(), KeyPlace(key), state.now_ms);
+    // A command that serves a waiter does what that one has asked for.
+    if (!state.waiters.empty() && (may_serve_any || state.waiters.next(db, key, 0) != nullptr))
+      return true;
+    const Record* record =
+        only_replaces ? nullptr : state.keyspace.find(db, KeyPlace(key), state.now_ms);
     return record != nullptr && is_partly_cold(record->value);
   });
 }
 }  // namespace
+
+bool any_command_in(const CommandView& request, const CommandTest& test) {
+  const CommandDefinition* command = command_by_number(request.command());
+  std::vector<std::string_view> words;
+  request.args(words);
+  std::span<const std::string_view> args = words;
+  while (command != nullptr) {
+    if (test(*command, request.db(), args)) return true;
+    if (!holds_a_command(*command) || args.size() <= arguments_before_nested) break;
+    command = command_table().find(args.subspan(arguments_before_nested));
+    if (command != nullptr) args = args.subspan(arguments_before_nested + command->name_words);
+  }
+  if (command == nullptr || !holds_encoded_commands(*command) || args.size() != 2) return false;
+  for (std::string_view rest = args[1]; !rest.empty();) {
+    const auto inner = CommandView::check(rest);
+    if (!inner) break;
+    rest.remove_prefix(inner->size_bytes());
+    const bool may_stand_here =
+        inner->command() != number::routed && inner->command() != command->number;
+    if (may_stand_here && any_command_in(*inner, test)) return true;
+  }
+  return false;
+}
+
+bool names_unknown_value(const Execution& x) {
+  if (!x.state().stored_values->has_unknown()) return false;
+  std::vector<std::string_view> keys;
+  add_named_keys(x.command(), x.args(), keys);
+  return std::ranges::any_of(keys, [&](std::string_view key) {
+    const Record* record = x.keyspace().find(x.db(), KeyPlace(key), x.now_ms());
+    return record != nullptr && is_unknown(record->value);
+  });
+}
+
+bool uses_unknown_value(const Execution& x) {
+  return x.command().reach == Reach::keys && names_unknown_value(x) &&
+         !only_replaces_keys(x.command(), x.args());
+}
 
 bool has_missing_content(const Value& value) {
   if (value.is_stored()) return value.stored().is_missing;
@@ -90,14 +154,17 @@ bool is_indexing_held_up(const StateData& state) {
 }
 
 bool may_use_cold_values(const StateData& state, const Entry& entry) {
-  if (entry.kind != EntryKind::commands) return false;
-  bool may = !state.waiters.empty();  // a request that serves one does what that one has asked for
-  std::vector<std::string_view> args, keys;
+  bool may = state.waiters.due(std::max(state.now_ms, entry.stamp_ms)).has_value();
+  visit_expiring_hashes(state, entry, [&](const Value& hash) { may |= hash.has_stored_leaves(); });
+  if (entry.kind != EntryKind::commands) return may && entry.kind == EntryKind::stamp;
+  std::vector<std::string_view> keys;
+  const CommandTest test = [&](const CommandDefinition& command, uint8_t db, auto args) {
+    return command_may_use_cold_values(state, command, db, args, keys);
+  };
   (void)each_block(entry.body().view(), [&](const BlockView& block) {
     if (!block.header().session) return;
-    block.each([&](uint64_t, const CommandView& request) {
-      may = may || request_may_use_cold_values(state, request, args, keys);
-    });
+    block.each(
+        [&](uint64_t, const CommandView& request) { may = may || any_command_in(request, test); });
   });
   return may;
 }

@@ -21,6 +21,7 @@
 
 namespace coterie::state {
 
+class Execution;
 struct StateData;
 
 // Each has a block of session 0, ahead of all requests.
@@ -37,8 +38,21 @@ inline constexpr std::string_view unreadable_value_error =
 // These three depend on the node, so they must not decide what an entry does.
 bool has_missing_content(const Value& value);
 bool is_indexing_held_up(const StateData& state);  // by a value that is known to be lost
-// False: the entry's requests use only values that are in memory. REQUIRES: it is the state's next entry
+// False: the entry's requests and deadlines use only values that are in memory. REQUIRES: it is the state's next entry
 bool may_use_cold_values(const StateData& state, const Entry& entry);
+
+// A key with the unknown value (salvage.h) can only be overwritten or deleted. Even its type may be wrong.
+inline bool is_unknown(const Value& value) {
+  return value.is_stored() && value.stored().name == unknown_value_name;
+}
+bool names_unknown_value(const Execution& x);
+bool uses_unknown_value(const Execution& x);  // a script does so only by its calls
+
+// Whether the test holds for the request, or for a command within EXEC, ONCE, FENCE or a routed request.
+// What is unknown or malformed is passed over, since it is not executed.
+using CommandTest = std::function<bool(const CommandDefinition& command, uint8_t db,
+                                       std::span<const std::string_view> args)>;
+bool any_command_in(const CommandView& request, const CommandTest& test);
 
 // False for an entry that has no place for a list of stops.
 bool may_build_indexes(const StateData& state, const Entry& entry);

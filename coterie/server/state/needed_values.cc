@@ -262,9 +262,10 @@ void visit_expiring_hashes(const StateData& state, const Entry& entry,
 }
 
 void want_for_any_entry(const StateData& state, const Entry& entry, WantedValues& wanted) {
-  visit_expiring_hashes(state, entry, [&](const Value& hash) { want_expiring(hash, wanted); });
-  if (is_indexing(state) && may_build_indexes(state, entry) &&
-      EntrySteps::listed_in(state, entry).empty())
+  const bool has_stops = !EntrySteps::listed_in(state, entry).empty();
+  if (!has_stops || !state.has(Feature::lone_lost_values))
+    visit_expiring_hashes(state, entry, [&](const Value& hash) { want_expiring(hash, wanted); });
+  if (is_indexing(state) && may_build_indexes(state, entry) && !has_stops)
     state.keyspace.visit_next_to_index(build_rules(state), [&](const Record& record) {
       want_content(record.value, 0, 0, wanted);
     });

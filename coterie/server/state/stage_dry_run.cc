@@ -62,8 +62,9 @@ class DryRunScope {
     executor.try_with(&rehearsal, &*undo_);
     if (state.observer != nullptr) state.observer->begin_dry_run();
   }
-  ~DryRunScope() {
+  ~DryRunScope() noexcept(false) {  // undoing may read values (base/loss_trap.h)
     executor_.try_with(nullptr, nullptr);
+    if (is_breaking_off(state_.stored_values)) return;
     const Revision revision = state_.revision;
     Activity* activity = std::exchange(state_.activity, nullptr);  // so that its list stays
     executor_.roll_back(*undo_);

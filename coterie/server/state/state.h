@@ -75,6 +75,9 @@ class State {
   void apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before);
   // Tries the next entry on a copy. Returns the steps that must be left out (lost_values.h).
   std::vector<uint64_t> steps_meeting_lost_values(const Entry& entry) const;
+  // One such try. 0: no further step meets one. UINT64_MAX: the entry does not count the step that does.
+  uint64_t first_step_meeting_lost_value(const Entry& entry,
+                                         const std::vector<uint64_t>& stopped) const;
 
   // Serves a command of class read, or a request of execution/read_only_requests.h, from this state.
   // `args` without the name. `chance`: any number,

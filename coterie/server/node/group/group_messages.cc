@@ -2,6 +2,7 @@
 #include "coterie/server/node/group/group_messages.h"
 
 #include "coterie/server/node/group/group.h"
+#include "coterie/server/node/tiering/tiering.h"
 
 namespace coterie::node {
 
@@ -103,6 +104,8 @@ FrozenCopies::Handle Group::add_frozen_copy(FrozenCopies::Use use, std::function
 
 void Group::read_entries(Index first, Index last,
                          const std::function<void(const Result<LogPiece>&)>& done) {
+  if (tiering_->replay().breaks_log_at(first))
+    return done(fail(Fault::not_found, "the replay of the log has lost values"));
   replica_->backup_log().read_entries(first, last, done);
 }
 

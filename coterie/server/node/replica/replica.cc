@@ -90,6 +90,7 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
       snapshotter_(
           core_, std::move(snapshot), catch_up_, backup_log_,
           {[this] { on_state_replaced(); }, [this](Instant now) { session_.keep_alive(now); }}) {
+  core_.tiering->replay().set_last(core_.raft.last_index());
   key_reports_.follow(core_.state);
   reads_.note_scripts_in(options.long_scripts);
   ceiling().heard_tiering(options.raft.node, options.tiering.on);

@@ -90,14 +90,16 @@ uint64_t EntryGuard::room_bytes(const state::State& state, Index last, uint64_t 
   return waiting_bytes == 0 ? UINT64_MAX : queued_bytes - std::min(queued_bytes, waiting_bytes);
 }
 
-auto EntryGuard::stopped_steps(const state::State& state, const Entry& entry) const
+auto EntryGuard::stopped_steps(const state::State& state, const Entry& entry)
     -> std::optional<std::vector<std::string>> {
   if (!is_on_duty(state)) return std::nullopt;
   const bool always_uses_values = state::uses_values_in_any_entry(state.data());
   std::vector<uint64_t> steps;
   if (entry.index == state.applied().next()) {
-    if (always_uses_values || state::may_use_cold_values(state.data(), entry))
+    if (always_uses_values || state::may_use_cold_values(state.data(), entry)) {
+      ++tries_;
       steps = state.steps_meeting_lost_values(entry);
+    }
   } else if (always_uses_values && level_has(entry.feature_level, Feature::lone_lost_values)) {
     // Expiry needs only the ends of feeds, which the entry before has just read.
     if (state::is_indexing(state.data())) steps = {state::EntrySteps::indexing_step};
@@ -120,6 +122,7 @@ auto EntryGuard::readable_hashes(const state::State& state, const Entry& entry)
   uint64_t left = state::Limits::expired_fields_removed_per_entry_max +
                   entry.bytes.size() / entry_bytes_per_listed_hash;
   uint64_t bytes = 0;
+  const bool can_be_tried = entry.index == state.applied().next() || !is_on_duty(state);
   bool is_any_lost = false, is_any_cold = false;
   visit_due_hashes(keys, time_ms, [&](uint8_t db, const state::Record& hash) {
     if (hash.value.is_stored() && !hash.expired(time_ms)) {
@@ -132,6 +135,9 @@ auto EntryGuard::readable_hashes(const state::State& state, const Entry& entry)
     if (hash.value.has_stored_leaves() && !hash.expired(time_ms) && !store_.damaged().empty() &&
         state::has_missing_content(hash.value))
       return is_any_lost = true;
+    // Only a try tells which blocks it reads.
+    if (hash.value.has_stored_leaves() && !hash.expired(time_ms) && !can_be_tried)
+      return is_any_cold = true;
     listed.push_back(std::to_string(db));
     bytes += listed.emplace_back(hash.key()).size();
     return --left > 0 && bytes < listed_bytes_max;

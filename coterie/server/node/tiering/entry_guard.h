@@ -30,6 +30,7 @@ class EntryGuard {
   bool holds_up_indexing(const state::State& state) const;
   // As State::next_deadline_ms(), but a lost value does not ask for one entry after the other.
   int64_t next_deadline_ms(const state::State& state) const;
+  uint64_t tries() const { return tries_; }
 
  private:
   struct Expected {
@@ -40,14 +41,14 @@ class EntryGuard {
   bool is_on_duty(const state::State& state) const;
   // The arguments of stop_calls_number. None: the entry does without.
   std::optional<std::vector<std::string>> stopped_steps(const state::State& state,
-                                                        const Entry& entry) const;
+                                                        const Entry& entry);
   // The arguments of expire_hashes_number. None: the entry does without.
   std::optional<std::vector<std::string>> readable_hashes(const state::State& state,
                                                           const Entry& entry);
 
   const ValueStore& store_;
   std::deque<Expected> expected_;  // until they are applied, the oldest first
-  uint64_t expected_bytes_ = 0;
+  uint64_t expected_bytes_ = 0, tries_ = 0;
   state::WantedValues expiring_;
   bool are_due_hashes_lost_ = false;  // all of them, at the last entry
 };

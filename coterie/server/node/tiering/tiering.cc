@@ -202,11 +202,13 @@ bool Tiering::sweep(state::Keyspace& keyspace, Instant now) {
 }
 
 bool Tiering::is_ready_for_checkpoint(const state::State& state) {
+  if (replay_.is_half_way(state) && !rewrites_.is_holding()) return false;
   if (changed_bytes(state) > 0 && preparation_ != Preparation::done) {
     if (!sweep_ || preparation_ == Preparation::none) preparation_ = Preparation::wanted;
     return false;
   }
   preparation_ = Preparation::none;
+  replay_.begin_checkpoint(state);
   has_begun_checkpoint_ = true;
   wants_checkpoint_ = false;
   return true;
@@ -265,6 +267,15 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
   rewrites_.forget_entry();
   holds_entries_ = must_wait(state, has_peers) || rewrites_.holds(entries.front(), state);
   if (holds_entries_ || (ahead_.empty() && values().are_all_cached())) return !holds_entries_;
+  const bool is_lone_replay = !has_peers && replay_.covers(entries.front());
+  // A damaged value never comes.
+  const bool has_values =
+      (is_lone_replay && !store_.damaged().empty()) || has_values_for(entries, state);
+  holds_entries_ = !has_values || (is_lone_replay && !replay_.prepare(state, entries.front()));
+  return !holds_entries_;
+}
+
+bool Tiering::has_values_for(const std::deque<Entry>& entries, const state::State& state) {
   // An earlier entry may have replaced a lost value since the first one was looked at.
   std::optional<std::deque<state::WantedValues>> outdated;
   if (!ahead_.empty() && ahead_.front().are_beyond_repair()) outdated.emplace().swap(ahead_);
@@ -274,10 +285,8 @@ bool Tiering::is_ready_for(const std::deque<Entry>& entries, const state::State&
   for (const state::WantedValues& wanted : ahead_) bytes += wanted.bytes();
   while (ahead_.empty() || !ahead_.front().are_ready()) {
     if (ahead_.size() >= std::min(entries.size(), entries_ahead_max) ||
-        bytes >= values().read_ahead_bytes) {
-      holds_entries_ = true;
+        bytes >= values().read_ahead_bytes)
       return false;
-    }
     const Entry& entry = entries[ahead_.size()];
     state::WantedValues& wanted = ahead_.emplace_back();
     fetch_for(entry, state, wanted);
@@ -303,6 +312,7 @@ void Tiering::fetch_for(const Entry& entry, const state::State& state,
 
 void Tiering::applied() {
   constexpr size_t arguments_kept_max = 1'024;
+  replay_.applied();
   if (ahead_.empty()) return;
   ahead_.pop_front();
   if (args_.capacity() > arguments_kept_max) std::vector<std::string_view>().swap(args_);
@@ -328,6 +338,7 @@ TieringStatus Tiering::status(const state::State& state) const {
   TieringStatus status = store_.counters;
   status.on = options_.on;
   status.in_force = state.settings().tiering;
+  status.tried_entries = guard_.tries();
   status.stored_values = values().size();
   for (const auto& [number, file] : store_.files().all()) status.file_bytes += file.size;
   status.unstored_bytes = changed_bytes(state);

@@ -13,6 +13,7 @@
 #include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/tiering/entry_guard.h"
 #include "coterie/server/node/tiering/file_care.h"
+#include "coterie/server/node/tiering/replay_guard.h"
 #include "coterie/server/node/tiering/rewrite_gate.h"
 #include "coterie/server/node/tiering/value_exchange.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
@@ -49,7 +50,7 @@ class Tiering {
 
   // False: changed values are being stored first. Ask again.
   bool is_ready_for_checkpoint(const state::State& state);
-  bool wants_checkpoint() const { return wants_checkpoint_; }  // that would free files
+  bool wants_checkpoint() const { return wants_checkpoint_ || replay_.wants_checkpoint(); }
   // What the next checkpoint holds, and what it stores before. Both are estimates.
   uint64_t checkpoint_bytes(const state::State& state) const;
   uint64_t changed_bytes(const state::State& state) const;
@@ -64,12 +65,14 @@ class Tiering {
   ValueExchange& exchange() { return exchange_; }
   RewriteGate& rewrites() { return rewrites_; }
   EntryGuard& guard() { return guard_; }
+  ReplayGuard& replay() { return replay_; }
 
  private:
   void share_memory(const state::State& state, MemoryPressure pressure, Instant now);
   void begin_sweep_if_due(const state::State& state, Instant now);
   bool sweep(state::Keyspace& keyspace, Instant now);
   void consider_checkpoint(bool disk_is_tight, Instant now);
+  bool has_values_for(const std::deque<Entry>& entries, const state::State& state);
   void fetch_for(const Entry& entry, const state::State& state, state::WantedValues& wanted);
   bool must_wait(const state::State& state, bool has_peers) const;
   state::StoredValues& values() const { return *store_.values(); }
@@ -102,6 +105,7 @@ class Tiering {
   std::vector<std::string_view> args_;
   bool holds_entries_ = false;
   EntryGuard guard_{store_};
+  ReplayGuard replay_{io_, options_, store_};
 };
 
 }  // namespace coterie::node

@@ -27,6 +27,7 @@ struct TieredMemory {
 
 struct TieringOptions {
   bool on = false;
+  bool accepts_loss = false;  // a replay goes on although its outcome is in doubt (state/salvage.h)
   // For values in memory. None: what the keys leave of the ceiling. 0: even the smallest values are stored.
   std::optional<uint64_t> cache_bytes = {};
   uint64_t burst_bytes = 16u << 20;     // by which one turn may exceed that

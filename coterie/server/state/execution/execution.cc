@@ -98,9 +98,11 @@ void Edit::record_in_feeds() const {
   if (note != nullptr && execution_->has(Feature::detailed_feeds)) note->changed = true;
 }
 
-Edit::~Edit() {
+Edit::~Edit() noexcept(false) {
   if (record_ == nullptr) return;
   execution_->editing_ = false;
+  const StateData* state = execution_->context_.state;
+  if (state != nullptr && is_breaking_off(state->stored_values)) return;
   Keyspace& keyspace = execution_->writable();
   keyspace.update_size(execution_->db_, *record_, bytes_before_,
                        created_ || keyspace.indexes().empty()

@@ -48,7 +48,7 @@ class Edit {
  public:
   Edit(Edit&& other) noexcept;
   Edit& operator=(Edit&&) = delete;
-  ~Edit();
+  ~Edit() noexcept(false);  // an index may read the value (base/loss_trap.h)
 
   explicit operator bool() const { return record_ != nullptr; }  // false: the key is absent
   // REQUIRES of the following: the key is there.

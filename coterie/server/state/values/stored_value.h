@@ -26,6 +26,9 @@ struct ValueName {
   auto operator<=>(const ValueName&) const = default;
 };
 
+// No content has this name. It is the value of a key that was computed from a lost value (state/salvage.h).
+inline constexpr ValueName unknown_value_name{UINT64_MAX, UINT64_MAX};
+
 // Of a hash whose fields expire, as HashValue has them.
 struct FieldDeadlines {
   int64_t first_ms = 0, last_ms = 0;

@@ -166,6 +166,7 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
                                             .digest = summary.digest,
                                             .name = summary.name};
     if (summary.deadlines) new (value + 1) FieldDeadlines(*summary.deadlines);
+    has_unknown_ |= summary.name == unknown_value_name;
     if (doubted_below_ > 0) ++doubted_;
     if (size_++ == 0) self_ = shared_from_this();
     Part& part = parts_[summary.name.high % parts];
@@ -175,6 +176,12 @@ StoredRef StoredValues::adopt(const ValueSummary& summary, uint32_t checkpoint) 
   }
   value->keep_for(checkpoint);
   return StoredRef(value);
+}
+
+StoredRef StoredValues::unknown() {
+  constexpr uint32_t bytes = storable::bytes_least;
+  return adopt(
+      {unknown_value_name, 0, bytes, bytes, bytes, static_cast<uint8_t>(ValueType::string)}, 0);
 }
 
 StoredRef StoredValues::store(const Value& value) {
@@ -236,6 +243,7 @@ void StoredValues::release(StoredValue& value) {
   }
   if (storage_ != nullptr) storage_->forget(value);
   if (value.checkpoint < doubted_below_) --doubted_;
+  has_unknown_ &= value.name != unknown_value_name;
   link_to(value.name) = value.next;
   Part& part = parts_[value.name.high % parts];
   if (--part.size < part.buckets.size() / 4) resize(part, part.buckets.size() / 2);

@@ -18,6 +18,7 @@
 
 namespace coterie::state {
 
+class Salvage;  // state/salvage.h
 struct StreamBlock;
 
 // Where the contents are. No function may change a state.
@@ -72,6 +73,8 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
                   std::string_view content);  // but the caller fills the cache
   // For a checkpoint that is being read. A new value is missing. None: the name has another summary.
   StoredRef adopt(const ValueSummary& summary, uint32_t checkpoint);
+  StoredRef unknown();  // it is missing for ever
+  bool has_unknown() const { return has_unknown_; }
   bool fill(StoredValue& value, std::string_view content);  // of the cache. False: it is malformed
   // REQUIRES: nobody refers to a content without a pin, as between commands
   void trim();
@@ -92,7 +95,8 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
 
   Limits limits;
   ValueCache cache;
-  LossTrap trap;  // while it is set, a value that cannot be read springs it
+  LossTrap trap;               // while it is set, a value that cannot be read springs it
+  Salvage* salvage = nullptr;  // while an entry is replayed with it
   uint64_t block_bytes = storable::block_bytes;  // only tests choose less. REQUIRES: at least 2
   uint64_t changing_bytes = 0;                   // in blocks, by the running command
   uint64_t gathered_bytes = 0;    // in that command's result, for which the cache gives way
@@ -121,6 +125,7 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   std::shared_ptr<StoredValues> self_;  // while there are values
   mutable std::vector<Part> parts_;
   uint64_t size_ = 0;
+  bool has_unknown_ = false;
   ValueName last_used_;
   std::array<ValueName, recent_blocks> last_blocks_;  // the latest first
   uint32_t oldest_checkpoint_ = 1;
@@ -136,6 +141,10 @@ template <class Work>
 bool completes_without_loss(const std::shared_ptr<StoredValues>& table, const Work& work) {
   if (table == nullptr) return work(), true;
   return std::shared_ptr(table)->trap.completes(work);  // the work may drop all other references
+}
+
+inline bool is_breaking_off(const std::shared_ptr<StoredValues>& table) {
+  return table != nullptr && table->trap.has_sprung();
 }
 
 // Values that a request is about to use. They are fetched in the background, and stay in the cache until
