@@ -271,6 +271,9 @@ class Interpreter {
     });
     if (run.ending == Ending::answered && guarded != nullptr && guarded->has_changed())
       run.ending = Ending::changed_library;
+    if (run.ending == Ending::answered && invocation.guards_library && leaves_cjson_settings(run) &&
+        !reply.view().starts_with('-'))
+      run.ending = Ending::changed_cjson;
     if (run.has_collected) resident_ = nullptr;
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),

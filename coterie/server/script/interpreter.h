@@ -75,7 +75,7 @@ struct Invocation {
   uint64_t bytes_max = Limits::heap_bytes_max;
   uint16_t feature_level = 4;
   bool always_portable = false;   // has Feature::portable_arithmetic at any level
-  bool guards_library = false;    // see Ending::changed_library
+  bool guards_library = false;    // see Ending::changed_library and changed_cjson
   std::string_view command = {};  // that has called the function, for FUNCTION STATS
 };
 
@@ -85,6 +85,7 @@ enum class Ending : uint8_t {
   out_of_memory,
   killed,           // by a Pacer
   changed_library,  // a function has left a variable or table of its library with another value
+  changed_cjson,    // it has left settings of `cjson` that it has not used
 };
 struct Outcome {
   Ending ending = Ending::answered;

@@ -24,6 +24,8 @@ void open_redis(lua_State* lua);
 // The functions above open the libraries of feature level 4. These add what level 5 brings.
 void raise_cjson_to_level_5(lua_State* lua);
 void raise_redis_to_level_5(lua_State* lua);
+// After a run: whether it has left settings of the global `cjson` that can only be meant for later calls.
+bool leaves_cjson_settings(const Run& run);
 // The table `redis` that the body of a library sees. It puts the callbacks that are registered into
 // the registry, from 1 on.
 void push_redis_for_loading(lua_State* lua);

@@ -32,6 +32,8 @@ struct Settings {
   int16_t mark_arrays = off;
   int encode_invalid_numbers = off;
   int decode_invalid_numbers = on;
+
+  bool operator==(const Settings&) const = default;
 };
 static_assert(sizeof(Settings) == 36, "scripts can see how much memory is in use");
 
@@ -339,7 +341,12 @@ class Decoder {
   Buffer string_;
 };
 
+void note_cjson_use(lua_State* lua) {
+  if (current->unused_cjson == &settings_of(lua)) current->unused_cjson = nullptr;
+}
+
 int encode(lua_State* lua) {
+  note_cjson_use(lua);
   if (lua_gettop(lua) != 1) luaL_argerror(lua, 1, "expected 1 argument");
   Buffer out(lua);
   lua_pushvalue(lua, 1);
@@ -348,6 +355,7 @@ int encode(lua_State* lua) {
 }
 
 int decode(lua_State* lua) {
+  note_cjson_use(lua);
   if (lua_gettop(lua) != 1) luaL_argerror(lua, 1, "expected 1 argument");
   const std::string_view text = string_argument(lua, 1);
   if (text.size() >= 2 && (text[0] == '\0' || text[1] == '\0'))
@@ -361,8 +369,11 @@ int decode(lua_State* lua) {
 
 Settings& begin_setting(lua_State* lua, int arguments) {
   if (lua_gettop(lua) > arguments) luaL_argerror(lua, arguments + 1, "found too many arguments");
+  Settings& settings = settings_of(lua);
+  if (lua_gettop(lua) > 0 && current->heap->is_permanent(&settings))
+    current->unused_cjson = &settings;
   lua_settop(lua, arguments);
-  return settings_of(lua);
+  return settings;
 }
 
 void set_number(lua_State* lua, int index, int& setting, int least, int most) {
@@ -438,7 +449,25 @@ int new_cjson(lua_State* lua) {
   return 1;
 }
 
+bool names_a_conversion(std::string_view source) {
+  for (const std::string_view name : {"encode", "decode"}) {
+    for (size_t at = 0; (at = source.find(name, at)) != source.npos; at += name.size()) {
+      if (!source.substr(at + name.size()).starts_with('_')) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
+
+// Many scripts begin with their settings, and sometimes return before they need them.
+bool leaves_cjson_settings(const Run& run) {
+  if (run.unused_cjson == nullptr) return false;
+  Settings left = *static_cast<const Settings*>(run.unused_cjson);
+  left.keep_buffer = on;
+  return left != Settings() &&
+         (run.invocation->function || !names_a_conversion(run.invocation->source));
+}
 
 void open_cjson(lua_State* lua) {
   new_cjson(lua);

@@ -293,6 +293,24 @@ TEST_F(RedisResults, AFunctionThatChangesItsLibraryIsUndone) {
   for (int i = 0; i < 2; ++i) EXPECT_EQ(run({"fcall", "f", "0"}), ":1");
 }
 
+TEST_F(RedisResults, ACallThatSetsCjsonUpForLaterCallsIsUndone) {
+  const std::string sets = "cjson.encode_number_precision(3) ", uses = "cjson.encode(1 / 3) ";
+  const auto function_that = [&](const std::string& body) {
+    run({"function", "load", "replace", library_that_runs(body)});
+    return run({"fcall", "f", "0"});
+  };
+  EXPECT_THAT(function_that(uses + sets), ::testing::HasSubstr("a setting of cjson"));
+  EXPECT_THAT(run({"eval", sets, "0"}), ::testing::HasSubstr("a setting of cjson"));
+  EXPECT_EQ(run({"exists", "calls"}), ":0");
+  for (const std::string& body :
+       {sets + uses, sets + "cjson.encode_number_precision(14)",
+        uses + "cjson.new().encode_max_depth(3)", uses + "cjson.encode_keep_buffer(false)"})
+    EXPECT_EQ(function_that(body), ":0") << body;
+  EXPECT_EQ(run({"eval", sets + "if #ARGV == 0 then return 1 end return " + uses, "0"}), ":1");
+  run({"#8", "functions-forget-state", "yes"});
+  EXPECT_EQ(function_that(sets), ":0");
+}
+
 TEST_F(RedisResults, NoPointInTimeIsTakenThatLogTimeWouldReachEarly) {
   log_.stamp(1'000'000);
   run({"hsetex", "h", "PXAT", "1050000", "FIELDS", "1", "f", "v"});

@@ -411,9 +411,13 @@ std::string overrun_error(script::Ending ending, const script::Invocation& invoc
   if (ending == script::Ending::killed) return std::string(script_killed_error);
   if (ending == script::Ending::changed_library) {
     return "ERR the function has changed a variable of its library, which the next call would not "
-           "see, so all its changes were undone. Keep state in keys, or accept that with CONFIG "
-           "SET "
-           "functions-forget-state yes";
+           "see, so all its changes were undone. Keep state in keys, or accept that with "
+           "CONFIG SET functions-forget-state yes";
+  }
+  if (ending == script::Ending::changed_cjson) {
+    return "ERR the call has changed a setting of cjson without using it. The next call would not "
+           "see it, so all changes were undone. Set it just before cjson.encode or cjson.decode, "
+           "or accept that with CONFIG SET functions-forget-state yes";
   }
   const auto error = [](uint64_t budget, std::string_view rest) {
     return fmt::format(
@@ -503,9 +507,10 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const script::Outcome outcome = run_as_granted(x, grant, invocation, host);
   const bool starts_again = grant.sets_aside && outcome.ending == script::Ending::out_of_steps;
   const bool exceeded = outcome.ending != script::Ending::answered;
+  const bool left_state = outcome.ending == script::Ending::changed_library ||
+                          outcome.ending == script::Ending::changed_cjson;
   if (rehearsal == nullptr || !rehearsal->steps_to_guess())
-    budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again &&
-                                   outcome.ending != script::Ending::changed_library);
+    budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again && !left_state);
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
