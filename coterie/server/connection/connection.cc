@@ -98,6 +98,7 @@ void Connection::on_bytes(std::string_view bytes) {
   pipeline_.input_arrived(services_.measurements().response_times.time_of_input());
   if (info_.bounded_reads) [[unlikely]]
     services_.bounded_reads().on_input(*this);
+  services_.scheduler().pause_after_clock_step();
   parser_.feed(bytes);
   process();
   const size_t bound = services_.limits().blocked_input_bytes_max;

@@ -83,6 +83,7 @@ class Node final : public world::Process,
   bool is_out_of_memory() const override { return control_.is_out_of_memory(); }
   Freshness freshness() const override { return control_.freshness(); }
   Now now() const override { return world_.now(); }
+  Instant clock_step_known_at() const override { return clock_watch_.step_known_at(now()); }
   ClusterId cluster() const override { return control_.cluster(); }
   ClusterSize cluster_size() const override { return control_.cluster_size(); }
   NodeId leader() const override { return control_.leader(); }

@@ -21,7 +21,13 @@ void LogTime::heard(NodeId peer, WallTime wall, Now now) {
   const int64_t ahead_ms = wall.ms - now.monotonic.ms_floor();
   const auto [at, first] = peers_.try_emplace(peer);
   Peer& known = at->second;
-  if (first) known.older = known.newer = {ahead_ms, now.monotonic};
+  if (first) {
+    known.older = known.newer = {ahead_ms, now.monotonic};
+  } else if (wall.ms < known.last_ahead_ms + known.heard.ms_floor() - error_max_ms) {
+    // It is earlier than the reading before it, which no delay explains.
+    known.outdated_until = now.monotonic + window * 2;
+    has_step_back_ = true;
+  }
   if (now.monotonic - known.newer.began >= window)
     known.older = std::exchange(known.newer, {ahead_ms, now.monotonic});
   known.newer.ahead_ms = std::max(known.newer.ahead_ms, ahead_ms);
@@ -64,12 +70,14 @@ int64_t LogTime::estimate_ms(Now now) const {
 }
 
 int64_t LogTime::majority_behind_ms(int64_t time_ms, Now now) const {
-  // A peer's last reading may only have been held up. It counts at once if this node's clock agrees.
+  // A peer's last reading may only have been held up. It counts at once if this node's clock agrees, or
+  // after a step back.
   const bool is_own_behind = now.wall.ms < time_ms - error_max_ms;
   std::vector<int64_t> clocks{now.wall.ms};
   for (const auto& [peer, known] : peers_) {
     if (peer == self_ || now.monotonic - known.heard > silence_usual) continue;
-    clocks.push_back((is_own_behind ? known.last_ahead_ms : known.ahead_ms(now)) +
+    const bool trusts_last = is_own_behind || now.monotonic < known.outdated_until;
+    clocks.push_back((trusts_last ? known.last_ahead_ms : known.ahead_ms(now)) +
                      now.monotonic.ms_floor());
   }
   if (clocks.size() < majority_) return 0;

@@ -22,6 +22,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/ids.h"
@@ -42,6 +43,9 @@ class LogTime {
   // For when the clocks are known to have been set back: a peer's last reading replaces those that are
   // further ahead of it than a delay can explain.
   void drop_outdated_readings();
+
+  // Whether a peer's clock has been seen to go back since the last call.
+  bool take_step_back() { return std::exchange(has_step_back_, false); }
 
   void forget(NodeId peer) { peers_.erase(peer); }  // it has left the cluster
   void set_majority(size_t majority) { majority_ = majority; }
@@ -76,6 +80,7 @@ class LogTime {
     Window newer, older;
     Instant heard;
     int64_t last_ahead_ms = 0;
+    Instant outdated_until{INT64_MIN};  // the windows may hold readings from before a step back
     int64_t ahead_ms(Now now) const;
   };
 
@@ -83,6 +88,7 @@ class LogTime {
   std::vector<int64_t> clocks_ms(Now now, Duration silence_max) const;
 
   size_t majority_ = 1;
+  bool has_step_back_ = false;
   std::map<NodeId, Peer> peers_;
   int64_t last_ms_ = 0;  // the newest stamp given
   double exact_ms_ = 0;  // where log time stands, at `since_`

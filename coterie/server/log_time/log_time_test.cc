@@ -43,6 +43,20 @@ TEST(LogTime, TheLowerMedianOfAMajorityCountsAndOneAloneBelievesItself) {
   EXPECT_EQ(time.estimate_ms(at(0, 9'000)), 9'000);
 }
 
+TEST(LogTime, AClockThatGoesBackCountsAtOnceButALateMessageDoesNot) {
+  for (const int64_t second_reading : {40'000, 100'100}) {
+    LogTime time(NodeId(1));
+    time.set_majority(2);
+    for (const uint64_t peer : {2, 3}) {
+      time.heard(NodeId(peer), WallTime{100'000}, at(0, 100'000));
+      time.heard(NodeId(peer), WallTime{second_reading}, at(5'000, 105'000));
+    }
+    const bool went_back = second_reading < 100'000;
+    EXPECT_EQ(time.take_step_back(), went_back);
+    EXPECT_EQ(time.majority_behind_ms(105'000, at(5'000, 105'000)), went_back ? 65'000 : 0);
+  }
+}
+
 TEST(LogTime, CanBeReadWithoutBeingMoved) {
   LogTime time(NodeId(1));
   time.lead(10'000, 1, at(0, 10'000));

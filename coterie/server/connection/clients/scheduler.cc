@@ -87,6 +87,15 @@ void Scheduler::end_pause() {
   combine_pauses();
 }
 
+void Scheduler::pause_after_clock_step() {
+  const Instant last_turn = context_.now().monotonic;
+  if (context_.nodes() == 1 || std::exchange(clock_read_after_, last_turn) == last_turn) return;
+  const Instant until = context_.view().clock_step_known_at();
+  if (until <= last_turn) return;
+  own_pause_.begin(Pause::Mode::writes, until);
+  combine_pauses();
+}
+
 Duration Scheduler::prepare_pause(Pause::Mode mode, int64_t changes) {
   constexpr Duration preparation_max = seconds(3);
   const Instant now = precise_now();

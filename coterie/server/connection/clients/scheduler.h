@@ -33,6 +33,9 @@ class Scheduler {
   // Of this node alone.
   void begin_pause(Pause::Mode mode, Duration duration);
   void end_pause();
+  // Before new input. If the clock has just gone back, writes wait until the leaders know of the other clocks.
+  // Their deadlines could otherwise be accepted, and be over at once.
+  void pause_after_clock_step();
   // Of the cluster (state/data/pauses.h). Due whenever entries have been applied.
   void follow_cluster_pause();
   bool is_pause_of_cluster() const { return cluster_pause_.active() || preparation_.active(); }
@@ -59,6 +62,7 @@ class Scheduler {
   int64_t pause_changes_ = 0;   // as the state had them
   int64_t prepared_after_ = 0;  // so many changes
   Instant prepared_at_;
+  Instant clock_read_after_{-1};  // the turn of that time
   state::LongScripts long_scripts_;
   bool has_paused_for_script_ = false;
 };

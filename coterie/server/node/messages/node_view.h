@@ -53,6 +53,9 @@ class NodeView {
   virtual Freshness freshness() const = 0;
   // This node's clocks, read anew.
   virtual Now now() const = 0;
+  // After this node's wall clock has gone back: when the leaders will have noted whether those of a majority
+  // have (server/state/time_reset.h). Otherwise in the past.
+  virtual Instant clock_step_known_at() const { return {0}; }
   // Cheap. Zero: the node is in no cluster yet.
   virtual ClusterId cluster() const = 0;
   virtual ClusterSize cluster_size() const = 0;  // cheap

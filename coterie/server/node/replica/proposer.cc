@@ -335,7 +335,8 @@ void Proposer::propose_time_note(Now now) {
   const int64_t noted_ms = ahead_proposed_ms_.value_or(core_.state.settings().time_resets.ahead_ms);
   const bool is_own_right =
       now.wall.ms >= std::max(log_time_.reading_ms(now), core_.state.now_ms()) - 2 * error_ms;
-  if ((noted_ms == 0 && is_own_right && now.monotonic < housekeeping_at_) ||
+  const bool has_news = log_time_.take_step_back() || now.monotonic >= housekeeping_at_;
+  if ((noted_ms == 0 && is_own_right && !has_news) ||
       !level_has(levels_.of_proposals(), Feature::automatic_time_resets) || is_reset_on_its_way() ||
       core_.majority_space.is_last())
     return;

@@ -24,8 +24,19 @@ bool is_ahead_of_clocks(const Groups& groups, GroupId group) {
 
 }  // namespace
 
+// Each node tells its clock every second. The second after that is for the leaders' notes. Smaller steps are
+// not noted.
+Instant ClockWatch::step_known_at(Now now) const {
+  constexpr int64_t step_ms_least = 2'000;
+  const bool went_back = now.wall.ms - now.monotonic.ms_floor() + step_ms_least < wall_lead_ms_;
+  return went_back ? now.monotonic + seconds(2) : step_known_at_;
+}
+
 void ClockWatch::look(Groups& groups) {
-  const Instant now = groups.now().monotonic;
+  const Now clocks = groups.now();
+  const Instant now = clocks.monotonic;
+  step_known_at_ = step_known_at(clocks);
+  wall_lead_ms_ = clocks.wall.ms - now.ms_floor();
   if (now < look_at_) return;
   look_at_ = now + milliseconds(500);
   if (std::ranges::none_of(groups.led_here(),
