@@ -102,8 +102,14 @@ TEST_F(Administration, UnblockingLosesNoElement) {
   run(client, "BLPOP l 0");
   TestClient producer(node.hub);
   producer.ask({"RPUSH", "l", "a"});
-  run(admin, unblock());
+  EXPECT_EQ(run(admin, unblock()), ":0\r\n");
   EXPECT_EQ(client.take(), request({"l", "a"}));
+}
+
+TEST_F(Administration, ATransactionCannotWaitForAnUnblocking) {
+  run(client, "BLPOP l 0");
+  EXPECT_THAT(run(admin, "MULTI\n" + unblock() + "\nEXEC"), HasSubstr("outside MULTI"));
+  EXPECT_EQ(run(admin, unblock()), ":1\r\n");
 }
 
 TEST_F(Administration, OnlyIdleClientsTimeOut) {

@@ -374,6 +374,53 @@ TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {
   EXPECT_THAT(call(asker, "CLIENT KILL 127.0.0.1:3"), HasSubstr("No such client"));
 }
 
+TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
+  start();
+  Client &asker = connect(1), &second = connect(2);
+  call(asker, "ACL SETUSER ann");
+  EXPECT_THAT(call(asker, "MULTI\nCLIENT KILL ID 2\nEXEC"), HasSubstr("send it outside"));
+  EXPECT_EQ(call(asker, "CLIENT KILL USER ann"), "0");
+  simulation.pause(NodeId(3));
+  for (const char* request : {"CLIENT LIST", "CLIENT KILL ID 3", "CLIENT UNBLOCK 3"})
+    EXPECT_THAT(call(asker, request), StartsWith("TRYAGAIN")) << request;
+  EXPECT_EQ(call(asker, "CLIENT KILL ID 2"), "1");
+  EXPECT_TRUE(second.closed);
+  simulation.crash(NodeId(3));
+  simulation.run_for(seconds(20));
+  EXPECT_THAT(call(asker, "CLIENT LIST"), StartsWith("id=1 "));
+  EXPECT_EQ(call(asker, "CLIENT KILL ID 3"), "0");
+  EXPECT_THAT(call(asker, "CLIENT KILL USER ann"), HasSubstr("may still have clients"));
+}
+
+TEST_F(ThreeNodes, UnblockAnswersOneOnlyIfTheClientGetsNoElement) {
+  start();
+  Client &waiter = connect(2), &pusher = connect(1);
+  for (const uint64_t node : {2, 3}) {
+    Client& asker = connect(node);
+    for (int64_t lead_us = 0; lead_us < 100'000; lead_us = lead_us * 2 + 50) {
+      call(pusher, "DEL l");
+      send(waiter, "BLPOP l 0");
+      simulation.run_for(milliseconds(100));
+      send(pusher, "RPUSH l a");
+      simulation.run_for(microseconds(lead_us));
+      const std::string reply = call(asker, "CLIENT UNBLOCK 2");
+      EXPECT_EQ(next(waiter) == "[l, a]" ? "0" : "1", reply) << lead_us;
+      next(pusher);
+    }
+  }
+}
+
+TEST_F(ThreeNodes, NoDeadlineIsLostJustAfterTheClocksAreCorrected) {
+  start();
+  Client& client = connect(2);
+  for (const uint64_t id : {1, 2, 3}) simulation.step_wall_clock(NodeId(id), seconds(86'400));
+  simulation.run_for(seconds(3));
+  call(client, "SET k v");
+  for (const uint64_t id : {2, 3}) simulation.step_wall_clock(NodeId(id), seconds(-86'400));
+  const int64_t end_ms = at(NodeId(2)).node()->now().wall.ms + 3'600'000;
+  EXPECT_THAT(call(client, fmt::format("SET k v PXAT {}", end_ms)), HasSubstr("log time is ahead"));
+}
+
 TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
   start();
   Client& client = connect(2);

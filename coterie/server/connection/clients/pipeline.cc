@@ -214,17 +214,19 @@ void Pipeline::answer_by(node::Ticket ticket, Words args) {
 }
 
 // The log decides: what was given to the command before the entry that ends it is its reply.
-bool Pipeline::unblock(Reply reply) {
+bool Pipeline::unblock(Reply reply, std::function<void(bool)> tell) {
   if (!blocking_) return false;
   PendingReply& waiting = replies_.at(replies_.end_sequence() - 1);
   if (waiting.ready || waiting.plan != nullptr ||
       !shared_.context.gateway().unblock(waiting.ticket))
     return false;
-  const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
-  waiting.plan =
-      std::make_unique<ReplyPlan>(FunctionPlan{[always, reply = std::move(reply)](Reply answer) {
-        return always || node::Response(answer).failure() == node::Failure::withdrawn ? reply
-                                                                                      : answer;
+  const bool counts =
+      waiting.route != Route::log;  // WAIT is given nothing, and ends with its count
+  waiting.plan = std::make_unique<ReplyPlan>(
+      FunctionPlan{[counts, reply = std::move(reply), tell = std::move(tell)](Reply answer) {
+        const bool withdrawn = node::Response(answer).failure() == node::Failure::withdrawn;
+        if (tell) tell(withdrawn || counts);
+        return withdrawn || (counts && is_error(reply)) ? reply : answer;
       }});
   return true;
 }

@@ -24,6 +24,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -159,8 +160,9 @@ class Pipeline {
   // Rule 4, for the command that was asked last.
   void hold_what_follows() { barrier_ = true; }
 
-  // Ends the command that waits for others, with `reply`. False: none waits.
-  bool unblock(Reply reply);
+  // Ends the command that waits for others, with `reply`. False: none waits. Otherwise it may still be served
+  // first. `tell` is called when it is answered, with false in that case.
+  bool unblock(Reply reply, std::function<void(bool)> tell = nullptr);
   void decide_reads(Route route);
   // Whether the node's answer may show the data of an import to a client that has not asked for that.
   bool is_kept_from_import(uint64_t sequence);

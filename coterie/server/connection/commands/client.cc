@@ -281,7 +281,7 @@ Outcome run_client_kill(LocalCall& call) {
   } else if (killed > 0) {
     call.reply.simple("OK");
   } else {
-    call.reply.error("ERR No such client");
+    call.reply.error(no_such_client_error);
   }
   return Outcome::done;
 }
@@ -299,7 +299,10 @@ Outcome run_client_unblock(LocalCall& call) {
   const auto id = state::parse_integer(call.words[2]);
   if (!id) return call.refuse(state::errors::not_an_integer);
   Client* client = call.services.clients().find(static_cast<ClientId>(*id));
-  call.reply.integer(client != nullptr && client->pipeline().unblock(theirs.take()) ? 1 : 0);
+  if (client != nullptr && client->pipeline().blocked() && call.in_transaction)
+    return call.refuse("ERR EXEC cannot wait until a client is unblocked: send this outside MULTI");
+  if (client == nullptr || !call.services.other_nodes().unblock(call, *client, theirs.take()))
+    call.reply.integer(0);
   return Outcome::done;
 }
 
@@ -392,7 +395,7 @@ constexpr auto local_client_list = LocalCommand(run_client_list).merged_by(merge
 constexpr auto local_client_kill = LocalCommand(run_client_kill).merged_by(merge_rules::kills);
 
 constexpr auto local_client_unblock =
-    LocalCommand(run_client_unblock).merged_by(merge_rules::outcomes);
+    LocalCommand(run_client_unblock).merged_by(merge_rules::unblocks);
 
 constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|caching",

@@ -28,6 +28,9 @@ enum class Purpose : uint8_t {
   act,      // not within MULTI: the others would act though EXEC fails
 };
 
+// Of the nodes whose answers are missing, the one that matters most.
+enum class Missing : uint8_t { none, unlinked, late, unasked };
+
 namespace {
 
 constexpr Duration answer_timeout = seconds(1);
@@ -149,15 +152,22 @@ Value counted_clients(const state::SessionSubscribers& counts,
   return pairs;
 }
 
+// Of CLIENT KILL or UNBLOCK: whether only one node can have such clients.
+bool names_one_node(const auto& words) {
+  for (size_t i = 2; i + 1 < words.size(); i += 2) {
+    if (same_word(words[i], "id") || same_word(words[i], "addr") || same_word(words[i], "laddr"))
+      return true;
+  }
+  return words.size() == 3 || same_word(words[1], "unblock");
+}
+
 // CLIENT KILL TYPE normal is how one node is emptied of its clients: it stays on that node. So does
 // CLIENT KILL USER default while there are no users, since it then names all clients.
 bool kill_names_its_target(const KnownUsers& users, Words words) {
   for (size_t i = 2; i + 1 < words.size(); i += 2) {
-    if (same_word(words[i], "id") || same_word(words[i], "addr") || same_word(words[i], "laddr"))
-      return true;
     if (same_word(words[i], "user") && (words[i + 1] != "default" || users.any())) return true;
   }
-  return words.size() == 3;
+  return names_one_node(words);
 }
 
 // Without the message, which goes through the log.
@@ -175,6 +185,11 @@ struct MergeRule {
   Value (*counted)(const state::SessionSubscribers&, const std::vector<std::string>&) = nullptr;
   // Whether the others are asked. nullptr: always.
   bool (*leaves_node)(const KnownUsers&, Words) = nullptr;
+  bool misses_answers = false;  // the reply may be untrue without one of them
+
+  bool asks_others(const KnownUsers& users, Words words) const {
+    return leaves_node == nullptr || leaves_node(users, words);
+  }
 };
 
 namespace merge_rules {
@@ -185,9 +200,10 @@ const MergeRule subscribers{Purpose::report, add_counts, nullptr, counted_client
 const MergeRule shard_subscribers{Purpose::report, add_counts, nullptr,
                                   counted_clients<shard_channel>};
 const MergeRule patterns{Purpose::report, count_patterns, list_patterns, counted_names<pattern>};
-const MergeRule lines{Purpose::report, join_lines};
+const MergeRule lines{.purpose = Purpose::report, .merge = join_lines, .misses_answers = true};
 const MergeRule outcomes{Purpose::act, join_outcomes};
-const MergeRule kills{Purpose::act, join_outcomes, nullptr, nullptr, kill_names_its_target};
+const MergeRule unblocks{.purpose = Purpose::act, .merge = join_outcomes, .misses_answers = true};
+const MergeRule kills{Purpose::act, join_outcomes, nullptr, nullptr, kill_names_its_target, true};
 const MergeRule inquiries{Purpose::act, nullptr, nullptr, nullptr,
                           [](const KnownUsers&, Words) { return false; }};
 }  // namespace merge_rules
@@ -222,6 +238,34 @@ struct OtherNodes::Question {
   Values answers = {};
   ClientId inquirer = 0;  // of inquire(), whose questions have no rule
   std::optional<Instant> answered_at = {};
+  size_t in_touch = 0;  // other nodes, when it was asked
+  Missing missing = Missing::none;
+
+  void note_missing_nodes(const NodeContext& context) {
+    if (!rule->misses_answers) return;
+    if (answers.size() + 1 < context.nodes()) missing = Missing::unlinked;
+    if (answers.size() < std::min(in_touch, context.administration().others_in_touch()))
+      missing = Missing::late;
+  }
+
+  // Empty: the missing answers could not change the reply.
+  std::string_view incompleteness(const Value& own) const {
+    if (missing == Missing::none || (own.is_error() && own.text != no_such_client_error)) return {};
+    const bool acts = rule->purpose == Purpose::act, is_for_one = acts && names_one_node(words);
+    const auto done = [](const Value& one) {
+      return one.kind == Value::Kind::simple || one.integer > 0;
+    };
+    if (is_for_one && (done(own) || std::ranges::any_of(answers, done))) return {};
+    if (missing == Missing::unasked)
+      return "ERR inside MULTI this reaches only the clients of this node: send it outside";
+    if (acts && !is_for_one) {
+      return "ERR a node has not answered, and may still have clients of this user. The others "
+             "have closed theirs. Repeat this when that node is back, or use ACL DELUSER";
+    }
+    return missing == Missing::late
+               ? "TRYAGAIN a node has not answered in time, so nothing is known of its clients"
+               : "";
+  }
 
   // A node that is linked to this one and has not answered is busy, and its subscribers are there.
   void stand_in_for_busy_nodes(const NodeContext& context, const std::set<NodeId>& answered) {
@@ -243,6 +287,7 @@ struct OtherNodes::Question {
              ReplyBuilder& out) const {
     if (state::has_failed(own_reply) && rule->purpose != Purpose::act) return out.raw(own_reply);
     const Value own = parse(own_reply);
+    if (const std::string_view error = incompleteness(own); !error.empty()) return out.error(error);
     if (rule->purpose == Purpose::report) {
       if (own.is_error()) return out.error(own.text);
       for (const Value& answer : answers) {
@@ -260,9 +305,12 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
     const node::Ticket ticket = context_.administration().ask_others(
         words, rule->purpose == Purpose::publish ? node::question_timeout_min : answer_timeout);
     auto question = std::make_shared<Question>(Question{rule, words});
+    question->in_touch = context_.administration().others_in_touch();
     if (ticket == 0) {
+      question->note_missing_nodes(context_);
       question->stand_in_for_busy_nodes(context_, {});
-      if (!question->answers.empty()) owed_[id].questions.emplace_back(place, question);
+      if (!question->answers.empty() || question->missing != Missing::none)
+        owed_[id].questions.emplace_back(place, question);
       return;
     }
     open_[ticket] = std::move(question);
@@ -279,7 +327,7 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
 void OtherNodes::answer(Client& client, const state::CommandDefinition& command, Words words,
                         Reply own) {
   const MergeRule* rule = context_.nodes() == 1 ? nullptr : rule_of(command);
-  if (rule != nullptr && (rule->leaves_node == nullptr || rule->leaves_node(known_users_, words)))
+  if (rule != nullptr && rule->asks_others(known_users_, words))
     add(next_reply_of(client), 0, rule, {words.begin(), words.end()});
   answer_when_complete(client, std::move(own));
 }
@@ -311,8 +359,13 @@ void OtherNodes::ask(ReplyId id, const ReplyPlan& plan) {
     } else if (item.kind == TransactionItem::Kind::local) {
       const std::vector<std::string_view> words(item.words.begin(), item.words.end());
       const MergeRule* rule = rule_of(*context_.commands().find(words));
-      if (rule == nullptr || rule->purpose != Purpose::report) continue;
-      if (open_.size() < open_max) {
+      if (rule == nullptr) continue;
+      if (rule->purpose != Purpose::report) {
+        if (!rule->misses_answers || !rule->asks_others(known_users_, words)) continue;
+        owed_[id].questions.emplace_back(
+            place, std::make_shared<Question>(
+                       Question{.rule = rule, .words = item.words, .missing = Missing::unasked}));
+      } else if (open_.size() < open_max) {
         add(id, place, rule, item.words);
       } else {
         owed_[id].questions.emplace_back(
@@ -380,7 +433,38 @@ std::optional<std::vector<std::string>> OtherNodes::inquire(Client& asker,
   return std::nullopt;
 }
 
+bool OtherNodes::unblock(LocalCall& call, Client& target, Reply its_reply) {
+  const ClientId id = target.info().id;
+  if (!target.pipeline().unblock(std::move(its_reply),
+                                 [this, id](bool ended) { end_unblocking(id, ended); }))
+    return false;
+  if (call.is_asked_by_node()) {
+    unblockers_[id] = context_.administration().defer_answer();
+    return true;
+  }
+  const ReplyId owed{call.client.info().id, call.client.pipeline().answer_later()};
+  unblockers_[id] = [this, owed](Reply reply) {
+    if (Client* asker = clients_.find(owed.first)) asker->on_answer(owed.second, std::move(reply));
+  };
+  return true;
+}
+
+void OtherNodes::end_unblocking(ClientId target, bool has_ended_wait) {
+  auto found = unblockers_.extract(target);
+  if (!found) return;
+  unblocked_.emplace_back(std::move(found.mapped()), has_ended_wait);
+  context_.want_turn();
+}
+
+void OtherNodes::end_turn() {
+  of_this_turn_.clear();
+  if (unblocked_.empty()) return;
+  for (const auto& [send, ended] : std::exchange(unblocked_, {}))
+    send(reply_integer(ended ? 1 : 0));
+}
+
 void OtherNodes::forget(ClientId client) {
+  end_unblocking(client, false);
   inquiries_.erase(client);
   owed_.erase(owed_.lower_bound({client, 0}), owed_.upper_bound({client, UINT64_MAX}));
 }
@@ -400,6 +484,7 @@ void OtherNodes::on_answers(node::Ticket ticket, const std::vector<Payload>& ans
     if (Client* client = clients_.find(question->inquirer)) scheduler_.schedule(*client);
     return;
   }
+  question->note_missing_nodes(context_);
   question->stand_in_for_busy_nodes(context_, answered);
   for (const ReplyId& id : question->waiting) {
     const auto found = owed_.find(id);
@@ -427,6 +512,7 @@ Payload OtherNodes::on_question(LocalCall& call) {
   } else {
     local_part(*command).run(call);
   }
+  if (call.reply.size() == 0) return {};  // it is deferred
   PayloadBuilder answer;
   resp::append_converted(answer, call.reply.view(), resp::Protocol::resp3);
   // Signed whatever the feature level here: the node that asks may have applied more. Older versions

@@ -1,11 +1,13 @@
 // Commands whose reply is about the clients of the whole cluster: PUBSUB, CLIENT LIST, KILL and
 // UNBLOCK, and below feature level 5 the count of PUBLISH. Their functions answer for one node. The
 // same words go to the other nodes as a question (server/node/control/questions.h), each runs the same function, and
-// the replies are merged: numbers are added, lists joined. A node that does not answer in time is
-// left out, except by PUBSUB, which then uses that node's replicated counts.
+// the replies are merged: numbers are added, lists joined. For a node that is linked to this one and
+// does not answer in time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node without a link
+// counts as down, except for CLIENT KILL USER.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -22,6 +24,8 @@ namespace coterie::server {
 // Different questions of one transaction; a further one is answered with an error.
 inline constexpr size_t questions_per_transaction_max = 1'024;
 
+inline constexpr std::string_view no_such_client_error = "ERR No such client";
+
 // How the answers of all nodes become one reply. A definition names its rule (LocalCommand::merged_by).
 struct MergeRule;
 namespace merge_rules {
@@ -30,7 +34,8 @@ extern const MergeRule subscribers, shard_subscribers;  // the sum for each name
 extern const MergeRule patterns;                        // the number of different ones
 extern const MergeRule lines;                           // one text after the other
 extern const MergeRule outcomes;   // of an action that only some nodes can carry out
-extern const MergeRule kills;      // the same, if the request names a client
+extern const MergeRule unblocks;   // the same, on a client
+extern const MergeRule kills;      // the same, if the request names a client or a user
 extern const MergeRule inquiries;  // none: the function itself asks the others, by inquire()
 }  // namespace merge_rules
 
@@ -60,6 +65,9 @@ class OtherNodes {
   // are being asked. The command is then held, and its client is resumed when they have answered.
   std::optional<std::vector<std::string>> inquire(Client& asker,
                                                   const std::vector<std::string>& words);
+  // As Pipeline::unblock. If it returns true, `call` is answered when the log has decided: 1, or 0 if the
+  // target was served first or has left. REQUIRES: !call.in_transaction
+  bool unblock(LocalCall& call, Client& target, Reply its_reply);
   void forget(ClientId client);
   // This node's part of SCRIPT KILL or FUNCTION KILL.
   Reply kill_own_scripts(const state::CommandDefinition& command);
@@ -68,7 +76,7 @@ class OtherNodes {
   Payload on_question(LocalCall& call);
   void on_answers(node::Ticket ticket, const std::vector<Payload>& answers);
   // When no more commands are started in this turn.
-  void end_turn() { of_this_turn_.clear(); }
+  void end_turn();
 
  private:
   struct Question;
@@ -83,6 +91,7 @@ class OtherNodes {
   void add(ReplyId id, size_t place, const MergeRule* rule, std::vector<std::string> words);
   void answer_when_complete(Client& client, Reply own);
   Reply merged(const Owed& owed) const;
+  void end_unblocking(ClientId target, bool has_ended_wait);
 
   const NodeContext& context_;
   const Clients& clients_;
@@ -92,6 +101,9 @@ class OtherNodes {
   std::map<ReplyId, Owed> owed_;
   std::map<node::Ticket, std::shared_ptr<Question>> open_;
   std::map<ClientId, std::shared_ptr<Question>> inquiries_;
+  std::map<ClientId, std::function<void(Payload)>> unblockers_;  // by target: how each is answered
+  std::vector<std::pair<std::function<void(Payload)>, bool>>
+      unblocked_;  // to be answered in a turn
   // Frames leave after the turn, so equal questions of one turn can be one.
   std::map<std::vector<std::string>, std::shared_ptr<Question>> of_this_turn_;
 };

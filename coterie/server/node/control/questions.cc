@@ -65,10 +65,12 @@ void Questions::on_hello(const Hello& hello) {
 }
 
 void Questions::on_question(NodeId from, const Question& question) {
-  Answer answer{question.number, question.asked_ns, {}};
-  if (!question.words.empty()) answer.reply = sink_.on_question(question.words);
-  if (!has_room(from, answer.reply.size())) answer.reply = too_large();
-  world_.network().send(from, encode_frame(NodeMessage{std::move(answer)}));
+  send_answer_ = [this, from, number = question.number, ns = question.asked_ns](Payload reply) {
+    if (!has_room(from, reply.size())) reply = too_large();
+    world_.network().send(from, encode_frame(NodeMessage{Answer{number, ns, std::move(reply)}}));
+  };
+  Payload reply = question.words.empty() ? Payload() : sink_.on_question(question.words);
+  if (const auto send_now = defer_answer()) send_now(std::move(reply));
 }
 
 void Questions::on_answer(NodeId from, Answer&& answer) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -27,6 +28,8 @@ class Questions {
 
   // See Administration::ask_others. False: there is nobody to ask.
   bool ask(Ticket ticket, const std::vector<std::string>& words, Duration timeout);
+  size_t peers_in_touch() const { return round_trips_.size(); }
+  std::function<void(Payload)> defer_answer() { return std::exchange(send_answer_, nullptr); }
 
   // Of nodes of this cluster only.
   void on_hello(const Hello& hello);
@@ -54,7 +57,8 @@ class Questions {
 
   world::World& world_;
   ClientSink& sink_;
-  std::map<NodeId, Duration> round_trips_;  // of the peers that run and know questions
+  std::map<NodeId, Duration> round_trips_;    // of the peers that run and know questions
+  std::function<void(Payload)> send_answer_;  // while the sink has a question
   std::map<Ticket, Open> open_;
   std::set<std::pair<Instant, Ticket>> due_;
 };

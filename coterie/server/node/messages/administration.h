@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,12 @@ class Administration {
   // Puts a question to the other nodes that can answer within `timeout`, question_timeout_min at
   // least. on_answers is called once; the ticket cannot be cancelled. 0: there is nobody to ask.
   virtual Ticket ask_others(const std::vector<std::string>& words, Duration timeout) = 0;
+  // The other nodes that are linked to this one and know questions, however slowly they answer.
+  virtual size_t others_in_touch() const { return 0; }
+  // Once within ClientSink::on_question, whose result is then ignored: the function sends the answer.
+  virtual std::function<void(Payload)> defer_answer() {
+    return [](const Payload& /*answer*/) {};
+  }
 };
 
 }  // namespace coterie::node
