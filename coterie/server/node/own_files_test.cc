@@ -472,6 +472,20 @@ TEST(LostValues, AReplayInDoubtNeedsAFlag) {
   EXPECT_THAT(cluster.read("get", {"second"}), HasSubstr("<8>"));
 }
 
+TEST(LostValues, ABlockThatOnlyExpiryOrAnIndexReadsHoldsNothingUp) {
+  CheckedCluster cluster(1, with_cold_values);
+  cluster.ask(1, "ft.create", {"all", "SCHEMA", "1", "TEXT", "600", "TEXT"});
+  const char* fill =
+      "for i = 1, 600 do redis.call('hset', 'h', i, '<' .. i .. '>' .. ('v'):rep(2000)) end";
+  cluster.ask(1, "eval", {fill, "0"});
+  ASSERT_EQ(cluster.ask(1, "hexpire", {"h", "5", "FIELDS", "1", "600"}), "*1\r\n:1\r\n");
+  ASSERT_EQ(cluster.save(), "+OK\r\n");
+  cluster.damage(".values", "<1>");
+  cluster.simulation.run_for(seconds(7));
+  EXPECT_THAT(cluster.ask(1, "hset", {"h", "600", "new"}).value_or(""), HasSubstr("damaged"));
+  EXPECT_EQ(cluster.ask(1, "del", {"h"}), ":1\r\n");
+}
+
 TEST(LostValues, AReadThatIsBrokenOffLetsGoOfWhatItHeld) {
   CheckedCluster cluster(1, with_cold_values);
   cluster.make_files();

@@ -35,7 +35,7 @@ def fill(node, keys, size=16_000):
 
 
 def damage(node, content):
-    with open(next(node.data.glob("*.values")), "r+b") as file:
+    with open(next(path for path in node.data.glob("*.values") if content in path.read_bytes()), "r+b") as file:
         file.seek(file.read().index(content) + 10)
         file.write(b"damage")
 
@@ -173,6 +173,27 @@ class Tiering(ClusterTest):
         fill(node, [7], 4000)
         self.expect(node, [7], 4000)
         self.expect(node, range(8, 50), 5000)
+
+    def test_a_single_node_starts_although_its_log_needs_a_damaged_value(self):
+        for shards in 0, 1:
+            cluster = self.tiered(1, ALL_COLD, shards=shards)
+            node = cluster[1]
+            fill(node, range(20), 5000)
+            node.client().save()
+            tried = figure(node, "tried_entries")
+            for _ in range(20):
+                node.client().pipeline().incr("{7}count").append(7, "more").execute()
+            self.assertLess(figure(node, "tried_entries") - tried, 10)
+            node.kill()
+            damage(node, value(7, 5000))
+            if shards:
+                self.assertNotEqual(node.start().wait_exit(), 0)
+                self.assertIn("--tiering-accept-loss", node.log_text())
+            cluster.wait_ready([node.start(*["--tiering-accept-loss"] * shards)])
+            self.assertEqual(node.client().get("{7}count"), "20")
+            with self.assertRaisesRegex(redis.ResponseError, "damaged"):
+                node.client().strlen(7)
+            self.expect(node, range(8, 20), 5000)
 
     @long_test
     def test_lost_files_of_groups_are_repaired(self):

@@ -120,7 +120,11 @@ std::string_view Erasure::advance(Replica& replica, Instant now) {
       stage_ = Stage::emptying;
       break;
     case Stage::emptying:
-      if (values.files().has_outdated()) return "the rewriting of value files";
+      if (values.files().has_outdated()) {
+        return values.values()->is_beyond_repair
+                   ? "the deletion of the keys whose values are damaged"
+                   : "the rewriting of value files";
+      }
       if (other_files_.has_outdated()) return "its backlog of EVENTUAL";
       write_mark();
       break;

@@ -25,6 +25,8 @@ std::string reason_in_reply(const Response& reply) {
   return std::string(reply.view().substr(1, reply.view().find('\r') - 1));
 }
 
+constexpr const char* damaged_value_in_batch =
+    "a value is damaged. If no peer repairs it, overwrite or delete its key";
 }  // namespace
 
 SlotBatch::SlotBatch(Groups& groups, Coordinator& coordinator, Source& source,
@@ -96,14 +98,14 @@ void SlotBatch::begin_round() {
   names_->begin_round(replica->data());
   ++rounds_;
   stage_ = Stage::sending;
-  has_stored_values_ = replica->data().stored_values != nullptr;
+  stored_values_ = replica->data().stored_values;
   fetch_ahead();
 }
 
-// The later rounds send what has just changed, and so is in memory.
+// The later rounds send what has just changed, and so is mostly in memory.
 void SlotBatch::fetch_ahead() {
   state::WantedValues next;
-  if (has_stored_values_ && rounds_ == 1) sender_.want_values(piece_work_, next);
+  if (stored_values_ != nullptr && rounds_ == 1) sender_.want_values(piece_work_, next);
   next.fetch();
   wanted_ = std::move(next);
   awaits_values_ = !wanted_.are_ready();
@@ -111,8 +113,7 @@ void SlotBatch::fetch_ahead() {
 
 void SlotBatch::turn() {
   awaits_values_ = stage_ == Stage::sending && !wanted_.are_ready();
-  if (awaits_values_ && wanted_.are_beyond_repair())
-    return end("a value is damaged, and no peer has it. Overwrite or delete its key");
+  if (awaits_values_ && wanted_.are_beyond_repair()) return end(damaged_value_in_batch);
   if (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from))
     paused_since_ = progress_at_ = now();
   if (stage_ == Stage::catching_up && replica_has_lock()) begin_round();
@@ -162,8 +163,12 @@ Instant SlotBatch::send_at() const {
 }
 
 void SlotBatch::send_piece() {
-  Payload piece = sender_.next(
-      rounds_ == 1 ? static_cast<size_t>(source_.pace.piece_bytes(piece_work_)) : piece_work_);
+  const size_t work =
+      rounds_ == 1 ? static_cast<size_t>(source_.pace.piece_bytes(piece_work_)) : piece_work_;
+  Payload piece;
+  // A key that has been renamed or overwritten since the last round may have a cold value.
+  if (!state::completes_without_loss(stored_values_, [&] { piece = sender_.next(work); }))
+    return end(damaged_value_in_batch);
   fetch_ahead();
   progress_at_ = now();
   if (attempt_ && rounds_ <= batch_rounds_max &&

@@ -96,8 +96,8 @@ class SlotBatch {
   uint64_t last_call_ = 0;
 
   state::SlotSender sender_;
-  state::WantedValues wanted_;  // for the next piece
-  bool has_stored_values_ = false;
+  state::WantedValues wanted_;                          // for the next piece
+  std::shared_ptr<state::StoredValues> stored_values_;  // of the source; null: it has none
   bool awaits_values_ = false;
   std::unique_ptr<NameTransfer> names_;  // until it has ended
   uint64_t sequence_ = 0;
