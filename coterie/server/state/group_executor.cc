@@ -147,6 +147,16 @@ class SavedOrigin {
   RequestOrigin of_observer_;
 };
 
+// A data group has only copies of the control group's scripts, and asks for one that it lacks. One request
+// may need more of them than the group's part of the memory, so they go only when it has ended.
+Reply with_scripts_trimmed(StateData& state, Reply reply) {
+  constexpr uint64_t room_bytes_least = 32u << 10;
+  if (state.scripts.size() > 0 && state.has(Feature::bounded_outboxes) && state.shard != nullptr &&
+      state.shard->map == nullptr)
+    state.scripts.trim(std::max(working_bytes_of_group(state) / 2, room_bytes_least));
+  return reply;
+}
+
 }  // namespace
 
 // Nearly all requests have the same header, and need as much room for their words as the one before.
@@ -168,9 +178,11 @@ std::span<const CommandDefinition> shard_commands() { return shard_definitions; 
 Reply GroupExecutor::execute_in_group(const Origin& origin) {
   const CommandDefinition* command = executor_.known(origin.request.command());
   if (command != nullptr) {
-    if (command->number == number::routed) return run_routed(origin, true);
+    if (command->number == number::routed)
+      return with_scripts_trimmed(state_, run_routed(origin, true));
     if (command->number == number::shard_operation) return run_operation(origin);
-    if (command->number == number::staging) return run_staging(origin);
+    if (command->number == number::staging)
+      return with_scripts_trimmed(state_, run_staging(origin));
     // Only the node's own requests come without the router.
     if (command->kind != CommandClass::internal || command->reach != Reach::control)
       return refusal_answer(Refusal::unrouted, origin.request.bytes());

@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -81,17 +82,47 @@ void Coordinator::send_catalog(GroupId group, Done done) {
   std::vector<Done>& waiting = catalogs_[key];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
-  const auto answer_all = [this, key](const Response& reply) {
-    const auto entry = catalogs_.extract(key);
-    for (const Done& one : entry.mapped()) one(reply);
-  };
   // A node that has just started may know the map before it has applied the control group's log.
   if (key.second == 0) {
-    catch_up_with(groups_, state::control_group, answer_all);
+    catch_up_with(groups_, state::control_group,
+                  [this, group](const Response& reply) { answer_catalog(group, 0, reply); });
     return;
   }
+  queued_catalogs_.push_back(key);
+  if (queued_catalogs_.size() == 1) send_queued_catalogs();
+}
+
+void Coordinator::answer_catalog(GroupId group, uint64_t version, const Response& reply) {
+  const auto entry = catalogs_.extract({group, version});
+  for (const Done& one : entry.mapped()) one(reply);
+}
+
+// A group without a leader must not take the room of the others, so a large one waits until it answers.
+void Coordinator::send_queued_catalogs() {
+  constexpr uint64_t room_bytes_least = 1u << 20;
+  if (queued_catalogs_.empty() || groups_.catalog() == nullptr) return;
+  const uint64_t room =
+      std::max(state::working_bytes(groups_.catalog()->data()) / 4, room_bytes_least);
+  if (sent_catalog_bytes_ >= room) return;
   const Payload contents = state::encode_catalog(groups_.snapshot(state::control_group)->data());
-  send_operation(groups_, group, state::SetCatalog{group, key.second, contents}, answer_all);
+  const bool is_large =
+      groups_.map() != nullptr && contents.size() * groups_.map()->groups.size() > room;
+  while (!queued_catalogs_.empty() && sent_catalog_bytes_ < room) {
+    const auto key = queued_catalogs_.front();
+    queued_catalogs_.erase(queued_catalogs_.begin());
+    const bool is_left_out = is_large && !groups_.leader(key.first);
+    const uint64_t bytes = is_left_out ? 0 : contents.size();
+    sent_catalog_bytes_ += bytes;
+    const auto done = [this, key, bytes, is_left_out](const Response& reply) {
+      sent_catalog_bytes_ -= bytes;
+      is_left_out && !is_error(reply) ? queued_catalogs_.push_back(key)
+                                      : answer_catalog(key.first, key.second, reply);
+      if (!closed_) send_queued_catalogs();
+    };
+    is_left_out ? catch_up_with(groups_, key.first, done)
+                : send_operation(groups_, key.first,
+                                 state::SetCatalog{key.first, catalog(), contents}, done);
+  }
 }
 
 uint64_t Coordinator::next_rank(GroupId group) {
@@ -120,6 +151,7 @@ void Coordinator::await_earlier_writes(std::span<const GroupId> groups, Instant 
 }
 
 void Coordinator::turn(Instant now) {
+  send_queued_catalogs();
   settlements_.turn(now);
   earlier_writes_.turn(now);
 }

@@ -74,6 +74,9 @@ class Coordinator {
  private:
   friend class Attempt;
 
+  void send_queued_catalogs();
+  void answer_catalog(GroupId group, uint64_t version, const Response& reply);
+
   Groups& groups_;
   uint64_t run_;
   uint64_t last_number_ = 0;
@@ -86,6 +89,9 @@ class Coordinator {
   EarlierWrites earlier_writes_;
   // Those who wait for a catalog on its way, by group and version.
   std::map<std::pair<GroupId, uint64_t>, std::vector<Done>> catalogs_;
+  // Each is in memory several times on its way, so large ones go to a few groups at a time.
+  std::vector<std::pair<GroupId, uint64_t>> queued_catalogs_;
+  uint64_t sent_catalog_bytes_ = 0;
 };
 
 // How an attempt waits for locks that others hold. No mix of these ways can deadlock.

@@ -9,6 +9,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/digest.h"
 #include "coterie/server/state/acl/rules.h"
+#include "coterie/server/state/containers/one_copy.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
@@ -211,6 +212,10 @@ Result<Users> Users::decode(std::string_view bytes) {
     users.store(std::move(account));
   }
   return users;
+}
+
+Result<std::shared_ptr<const Users>> Users::decode_shared(std::string_view bytes) {
+  return one_copy_of<Users>(bytes, [&] { return decode(bytes); });
 }
 
 uint64_t Users::digest() const {

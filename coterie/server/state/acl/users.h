@@ -95,6 +95,8 @@ class Users {
   // For snapshots (docs/formats/state-snapshot.md) and digests.
   std::string encode() const;
   static Result<Users> decode(std::string_view bytes);
+  // The same, but all states of the thread share one table.
+  static Result<std::shared_ptr<const Users>> decode_shared(std::string_view bytes);
   uint64_t digest() const;
 
  private:

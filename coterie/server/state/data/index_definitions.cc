@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/state/containers/one_copy.h"
 #include "coterie/server/state/data/budget_check.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
@@ -25,9 +26,12 @@ std::optional<std::vector<search::Index>> decode_indexes(const Payload& encoded)
   auto definitions = encoded.empty() ? IndexDefinitions() : from_wire<IndexDefinitions>(encoded);
   if (!definitions || definitions->all.size() > search::limits::indexes) return std::nullopt;
   for (search::Definition& definition : definitions->all) {
-    const auto schema = search::Schema::parse_stored(definition.words);
+    const auto schema = one_copy_of<search::SharedSchema>(to_wire(definition.words).view(), [&] {
+      return search::Schema::parse_stored(definition.words);
+    });
     if (!schema) return std::nullopt;
-    indexes.push_back({*schema, std::move(definition.aliases)});
+    indexes.push_back(
+        {search::SharedSchema(*schema, (*schema)->get()), std::move(definition.aliases)});
   }
   return indexes;
 }

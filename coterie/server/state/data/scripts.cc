@@ -7,6 +7,7 @@
 #include "coterie/server/script/sha1.h"
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/containers/defragment.h"
+#include "coterie/server/state/containers/one_copy.h"
 
 namespace coterie::state {
 
@@ -47,6 +48,12 @@ const Script* ScriptCache::use(const Script& script, const Rules& rules) {
   Script used = take(script.name.view());
   used.turn = next_turn(used.is_loaded());
   return insert(std::move(used));
+}
+
+void ScriptCache::trim(uint64_t room_bytes) {
+  constexpr uint64_t bytes_of_any_script = 256;
+  while (evaluated_.bytes + evaluated_.queue.size() * bytes_of_any_script > room_bytes)
+    take(evaluated_.queue.at(0)->name.view());
 }
 
 bool ScriptCache::is_near_eviction(const Script& script, const Rules& rules) const {
@@ -103,8 +110,16 @@ Result<Library> Library::load(std::string_view source, uint64_t& steps_left,
                               uint16_t feature_level) {
   COTERIE_TRY(name, script::library_name(source));
   COTERIE_TRY(functions, script::load_library(name, source, steps_left, feature_level));
-  return Library{Bytes(name), Bytes(source),
-                 std::make_shared<const std::vector<script::Function>>(std::move(functions))};
+  struct Contents {
+    Bytes source;
+    std::vector<script::Function> functions;
+  };
+  // The body has run even if the contents are there already, so that its steps are the same everywhere.
+  std::vector<script::Function>& own = functions;
+  COTERIE_TRY(contents, one_copy_of<Contents>(source, [&]() -> Result<Contents> {
+                return Contents{Bytes(source), std::move(own)};
+              }));
+  return Library{Bytes(name), contents->source, {contents, &contents->functions}};
 }
 
 uint64_t Library::bytes() const {

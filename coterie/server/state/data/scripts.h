@@ -66,6 +66,8 @@ class ScriptCache {
                             uint64_t& steps_left);
   // Puts off the eviction of one of its scripts. Returns where that is afterwards.
   const Script* use(const Script& script, const Rules& rules);
+  // Evicts scripts of EVAL, down to none, until they take at most so much with their places in the trees.
+  void trim(uint64_t room_bytes);
   // Whether its kind fills half of its room, and the script is among the older half.
   bool is_near_eviction(const Script& script, const Rules& rules) const;
 

@@ -88,10 +88,9 @@ bool mirror_users(StateData& state, const std::string& encoded) {
 
 bool install_users(StateData& state, const std::string& encoded) {
   if (encoded.empty()) return true;
-  Result<Users> users = Users::decode(encoded);
-  if (!users) return false;
-  state.users = std::make_shared<const Users>(*std::move(users));
-  return true;
+  const auto users = Users::decode_shared(encoded);
+  if (users) state.users = *users;
+  return users.has_value();
 }
 
 // Only a library that has changed is compiled.

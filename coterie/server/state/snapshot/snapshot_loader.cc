@@ -303,8 +303,8 @@ Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
 Result<void> SnapshotLoader::Impl::take_users(FrameReader& in) {
   if (!state.has(Feature::users) || state.users != nullptr)
     return tl::unexpected(malformed("users out of place"));
-  COTERIE_TRY(users, Users::decode(in.get_bytes()));
-  state.users = std::make_shared<const Users>(std::move(users));
+  COTERIE_TRY(users, Users::decode_shared(in.get_bytes()));
+  state.users = std::move(users);
   return {};
 }
 
