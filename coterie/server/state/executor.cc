@@ -109,17 +109,16 @@ bool may_take_too_much(const StateData& state, Execution& x) {
 
 // A client has one waiting request at most, so the small ones are bounded by the number of clients.
 bool has_room_to_wait(const StateData& state, const CommandView& request, size_t keys) {
-  constexpr uint64_t small_bytes_max = 4'096, bytes_of_any_key = 128;
-  const auto cost = [](size_t request_bytes, size_t count) {
-    return 2 * request_bytes + count * bytes_of_any_key;
-  };
-  uint64_t bytes = cost(request.size_bytes(), keys);
-  if (!state.has(Feature::memory_limits) || bytes <= small_bytes_max) return true;
+  uint64_t bytes = waiting_bytes(request.size_bytes(), keys);
+  if (!state.has(Feature::memory_limits) || bytes <= small_waiting_bytes_max) return true;
+  // Many small ones may fill a group's part, and would then leave no room for any other.
+  const bool has_part = state.shard != nullptr && state.has(Feature::bounded_outboxes);
   state.waiters.visit(0, [&](const Waiter& waiter) {
-    bytes += cost(waiter.command.size(), waiter.keys.size());
+    const uint64_t own = waiting_bytes(waiter.command.size(), waiter.keys.size());
+    if (!has_part || own > small_waiting_bytes_max) bytes += own;
     return true;
   });
-  return bytes <= working_bytes(state);
+  return bytes <= (has_part ? working_bytes_of_group(state) : working_bytes(state));
 }
 
 void count_catalog_change(StateData& state, const CommandDefinition& command) {
@@ -356,7 +355,7 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
       wait(session, number, request, *asked);
       return {};
     }
-    if (asked) reply.error("OOM too many large requests are waiting: wait for fewer keys at once");
+    if (asked) reply.error(no_room_to_wait_error);
   } else {
     run(*command, request.db(), args_, reply);
   }

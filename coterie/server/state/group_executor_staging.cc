@@ -87,7 +87,8 @@ bool has_room_to_keep(const StateData& state, uint64_t bytes) {
   constexpr uint64_t small_bytes_max = 16u << 10;
   if (bytes <= small_bytes_max) return true;
   for (const auto& [id, other] : state.shard->locks.all()) bytes += other.parts.size();
-  return bytes <= working_bytes(state);
+  return bytes <= (state.has(Feature::bounded_outboxes) ? working_bytes_of_group(state)
+                                                        : working_bytes(state));
 }
 
 GroupTransaction record_of(const Stage& stage) {

@@ -122,6 +122,14 @@ std::string reply_refused_error(uint64_t bytes_max);
 // SessionSubscribers::bytes_of() says. A node keeps its own within its part of this.
 inline uint64_t subscriber_bytes_max(const StateData& state) { return working_bytes(state); }
 
+// What a blocked request counts for against the working memory. A small one may always wait.
+constexpr uint64_t waiting_bytes(uint64_t request_bytes, uint64_t keys) {
+  return 2 * request_bytes + 128 * keys;
+}
+inline constexpr uint64_t small_waiting_bytes_max = 4'096;
+inline constexpr std::string_view no_room_to_wait_error =
+    "OOM too many large requests are waiting: wait for fewer keys at once";
+
 // A session's further requests wait when more than this is kept of its replies.
 uint64_t session_window_bytes(const StateData& state);
 
