@@ -55,9 +55,10 @@ Reply random_key(Pass& pass, const Call& call) {
 }
 
 Reply gather_findings(Pass& pass, const Call& call) {
-  state::search::Gathering gathering(pass.scratch(), call.command, call.db, call.args);
+  state::search::Gathering gathering(pass.scratch(), call.command, call.db, call.args,
+                                     pass.known().whole_groups.size());
   // The second question has the right statistics, unless answers are guessed.
-  for (int questions = 0; questions < 2; ++questions) {
+  for (int questions = 0; questions < 2;) {
     const Payload question = gathering.question();
     const std::string_view args[] = {question.view()};
     std::vector<Reply> answers;
@@ -65,7 +66,9 @@ Reply gather_findings(Pass& pass, const Call& call) {
     for (const auto& [group, slots] : pass.known().whole_groups)
       answers.push_back(pass.read_at_owner(
           {call.outer, *state::command_by_number(state::search::search_part_number), args}, group));
+    const uint64_t room = gathering.room_of_group();
     if (gathering.take(answers)) return gathering.join(INT64_MAX).value_or(Reply());
+    questions += gathering.room_of_group() > room ? 0 : 1;
   }
   return reply_error("TRYAGAIN the keys have changed during the search");
 }

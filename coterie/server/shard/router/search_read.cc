@@ -27,7 +27,7 @@ ReadStep SearchRead::begin() {
   std::vector<std::string_view> args;
   request.args(args);
   gathering_.emplace(routing_.control(), *state::command_by_number(request.command()), request.db(),
-                     args);
+                     args, all_groups().size());
   catalog_ = routing_.coordinator.catalog();
   return ask_groups();
 }
@@ -82,8 +82,13 @@ ReadStep SearchRead::gather() {
   std::vector<Reply> all;
   all.reserve(findings_.size());
   for (auto& [group, found] : findings_) all.push_back(std::exchange(found, {}));
-  if (!gathering_->take(all))
-    return snapshots_.size() == all.size() ? ask_snapshots() : ask_groups();
+  const uint64_t room = gathering_->room_of_group();
+  if (!gathering_->take(all)) {
+    // The groups that have ended their scans have given their snapshots up.
+    const bool has_more_room = gathering_->room_of_group() > room;
+    questions_ -= has_more_room ? 1 : 0;
+    return snapshots_.size() == all.size() && !has_more_room ? ask_snapshots() : ask_groups();
+  }
   all.clear();
   return write_reply();
 }

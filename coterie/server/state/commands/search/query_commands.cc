@@ -5,6 +5,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/search_copies.h"
 #include "coterie/server/state/data/state_data.h"
@@ -24,6 +25,7 @@ struct PartQuestion {
   uint64_t dialect_above_first = 0, timeout_ms = 0;  // the defaults, likewise
   bool is_exact = false;                             // like `is_strict`
   bool omits_misfits = false;
+  uint64_t bytes_max = 0;  // 0: the working memory
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -143,12 +145,19 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
                                question.timeout_ms, question.is_exact, question.omits_misfits});
 }
 
+Scan::Setting setting_of(const Execution& x, const SearchRequest& request,
+                         const PartQuestion& question) {
+  Scan::Setting setting = setting_of(x, request);
+  if (question.bytes_max > 0) setting.bytes_max = question.bytes_max;
+  return setting;
+}
+
 Result<void> search_part(Execution& x) {
   constexpr uint64_t work_at_once_max = 1'000;  // it may be repeated until the moment is found
   COTERIE_TRY(question, from_wire<PartQuestion>(Payload::copy_of(x.arg(0))));
   if (question.definition.empty()) return x.reply().null(), Result<void>();
   COTERIE_TRY(request, request_of(question));
-  Scan::Setting setting = setting_of(x, request);
+  Scan::Setting setting = setting_of(x, request, question);
   setting.of_all = question.statistics;
   Activity* activity = question.search != 0 ? x.state().activity : nullptr;
   if (request.kind == SearchRequest::Kind::info) {
@@ -174,7 +183,7 @@ Result<void> search_copy(Execution& x) {
       x.state().activity != nullptr ? x.state().activity->search_copies.get() : nullptr;
   const SearchCopies::Copy* copy =
       copies != nullptr ? copies->find(question.search, applied) : nullptr;
-  Scan::Setting setting = setting_of(x, request);
+  Scan::Setting setting = setting_of(x, request, question);
   if (copy != nullptr && copy->values == setting.values) {
     setting = {copy->keys, copy->keys.index_with(request.schema), copy->values, copy->now_ms,
                setting.bytes_max};
@@ -282,7 +291,7 @@ struct Gathering::Impl {
 };
 
 Gathering::Gathering(const StateData& control, const CommandDefinition& command, uint8_t db,
-                     Words args)
+                     Words args, size_t groups)
     : impl_(std::make_unique<Impl>(
           Impl{parse_request(control.keyspace, command, db, args, query_rules(control)),
                working_bytes(control)})) {
@@ -296,6 +305,10 @@ Gathering::Gathering(const StateData& control, const CommandDefinition& command,
   impl_->question.timeout_ms = rules.timeout_ms;
   impl_->question.is_exact = rules.is_exact;
   impl_->question.omits_misfits = rules.omits_misfits;
+  constexpr uint64_t part_bytes_least = 64u << 10;
+  const uint64_t part =
+      std::max(2 * impl_->bytes_max / std::max<size_t>(groups, 1), part_bytes_least);
+  if (part < impl_->bytes_max) impl_->question.bytes_max = part;
 }
 
 Gathering::~Gathering() = default;
@@ -305,12 +318,23 @@ Payload Gathering::question(uint64_t search) {
   return to_wire(impl_->question);
 }
 
+uint64_t Gathering::room_of_group() const {
+  return impl_->question.bytes_max > 0 ? impl_->question.bytes_max : impl_->bytes_max;
+}
+
 bool Gathering::take(std::span<const Reply> answers) {
   const auto end_with = [&](Reply reply) { return impl_->reply = std::move(reply), true; };
   if (!impl_->request) return end_with(reply_error(impl_->request.error().message));
   std::vector<Findings> all;
   Statistics sum;
+  const uint64_t room = room_of_group();
+  const Reply lacks_room = reply_error(too_many_results_error(room));
+  uint64_t taken = 0, lacking = 0;
   for (const Reply& answer : answers) {
+    if (room < impl_->bytes_max && answer.view() == lacks_room.view()) {
+      ++lacking;
+      continue;
+    }
     if (is_error(answer)) return end_with(answer);
     const size_t begin = answer.view().find('\n') + 1;
     auto findings =
@@ -318,7 +342,15 @@ bool Gathering::take(std::span<const Reply> answers) {
     if (!findings)
       return end_with(reply_error("ERR a group has sent a malformed part of the result"));
     sum.add(findings->statistics);
+    for (const Row& row : findings->rows) taken += row.bytes();
     all.push_back(*std::move(findings));
+  }
+  if (lacking > 0) {
+    const uint64_t more = bytes_above(2 * impl_->bytes_max, taken) / lacking;
+    if (more < std::min(2 * room, impl_->bytes_max))
+      return end_with(reply_error(too_many_results_error(impl_->bytes_max)));
+    impl_->question.bytes_max = more < impl_->bytes_max ? more : 0;
+    return false;
   }
   if (std::exchange(impl_->question.statistics, sum) != sum) return false;
   if (impl_->request->kind != SearchRequest::Kind::info) {

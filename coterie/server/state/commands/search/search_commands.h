@@ -51,7 +51,8 @@ Permission check_index_permission(const StateData& state, uint32_t user,
 // A command with Split::findings. Scores need the statistics of all groups, so it may ask several times.
 class Gathering {
  public:
-  Gathering(const StateData& control, const CommandDefinition& command, uint8_t db, Words args);
+  Gathering(const StateData& control, const CommandDefinition& command, uint8_t db, Words args,
+            size_t groups = 1);
   ~Gathering();
 
   // Also if the request is refused, since the answers prove that the catalog was current. With a `search` that
@@ -59,6 +60,9 @@ class Gathering {
   Payload question(uint64_t search = 0);
   // Takes the answers of all groups, as of one moment. False: ask again.
   bool take(std::span<const Reply> answers);
+  // What each group may find, so that all findings fit into twice the working memory. It doubles at least
+  // when take() gives some groups what the others have not needed.
+  uint64_t room_of_group() const;
   // After that, joins them. None: it has done so much `work` (as Scan counts it), and needs another call.
   std::optional<Reply> join(int64_t work);
 
