@@ -135,7 +135,7 @@ void FeedWriter::write_to(const Feed& feed) {
 
 void FeedWriter::write_to_outbox(const Feed& feed, const TransactionId* origin, uint64_t clock) {
   const uint64_t limit_bytes = feed_memory_bytes(state_, feed);
-  const uint64_t room_bytes = std::min(outbox_room_bytes(state_), FeedOutbox::chunk_bytes_max);
+  const uint64_t room_bytes = chunk_room_bytes(state_);
   std::map<uint64_t, PayloadBuilder> by_clock;
   for (const Change& change : changes_) {
     const uint64_t earlier =

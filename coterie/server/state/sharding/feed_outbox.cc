@@ -74,6 +74,13 @@ uint64_t outbox_room_bytes(const StateData& state) {
   return std::max(working_bytes_of_group(state) / 2, FeedOutbox::room_bytes_least);
 }
 
+uint64_t chunk_room_bytes(const StateData& state) {
+  if (!state.has(Feature::bounded_outboxes)) return FeedOutbox::chunk_bytes_max;
+  const uint64_t part = working_bytes(state) / std::max<uint64_t>(state.shard->data_groups, 1);
+  return std::clamp(std::min(part, outbox_room_bytes(state)), FeedOutbox::room_bytes_least,
+                    FeedOutbox::chunk_bytes_max);
+}
+
 void trim_outboxes(StateData& state) {
   for (const uint64_t room = outbox_room_bytes(state);;) {
     uint64_t bytes = 0, most = 0;
@@ -93,7 +100,7 @@ void add_to_outbox(StateData& state, const FeedName& feed, FeedChunk chunk, uint
   ShardState& shard = shard_for_write(state);
   FeedOutbox& outbox = shard.outboxes[feed];
   const uint64_t bytes = chunk_bytes(chunk);
-  if (bytes > FeedOutbox::chunk_bytes_max ||
+  if (bytes > chunk_room_bytes(state) ||
       outbox.bytes + bytes > std::max(limit_bytes, FeedOutbox::chunk_bytes_max))
     return lose_entries(shard, feed);
   outbox.insert(std::move(chunk));

@@ -43,9 +43,11 @@ uint64_t clock_of_locked_key(const StateData& state, std::string_view key);
 // What all outboxes of the group may take. From level 19 on, the groups of a node share the working memory
 // of one request for that. Below it there is no such limit.
 uint64_t outbox_room_bytes(const StateData& state);
+// What one of its chunks may take. A collection gets at least one from each group, however many there are.
+uint64_t chunk_room_bytes(const StateData& state);
 // Empties the largest outboxes until the rest fit. The readers of their feeds are overtaken.
 void trim_outboxes(StateData& state);
-// So is the feed's own outbox if it would exceed both `limit_bytes` and chunk_bytes_max.
+// So is the feed's own outbox if it would exceed both `limit_bytes` and chunk_bytes_max, or if the chunk has no room.
 void add_to_outbox(StateData& state, const FeedName& feed, FeedChunk chunk, uint64_t limit_bytes);
 std::vector<WaitingEntries> waiting_entries(const StateData& state);
 // For a lock that has just been granted. REQUIRES: lock.collects
