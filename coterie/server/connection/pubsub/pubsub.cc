@@ -9,6 +9,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::server {
@@ -49,7 +50,7 @@ std::string PubSub::no_room_error(Subscription kind, std::string_view name) cons
   const uint64_t limit = context_.limits().subscribed_names_bytes_max;
   const uint64_t share = local == nullptr || local->settings().memory_ceiling == 0
                              ? limit
-                             : state::subscriber_bytes_max(local->data()) / context_.nodes();
+                             : state::subscribed_bytes_of_nodes(local->data()) / context_.nodes();
   const uint64_t bound = std::min(limit, share);
   if (subscriptions_.bytes() + Subscriptions::bytes_of(name) <= bound) return {};
   return fmt::format(

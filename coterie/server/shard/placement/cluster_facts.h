@@ -32,6 +32,8 @@ struct ClusterFacts {
   bool memory_by_need =
       false;            // the replicas of a node share its ceiling, and do not divide it equally
   NodeId witness = {};  // 0: there is none
+  // Each group has a copy of all subscriptions, and of the prefixes of feeds and views. So many fit on a node.
+  uint64_t groups_of_node_max = UINT64_MAX;
 
   const NodeFacts* find(NodeId id) const {
     for (const NodeFacts& node : nodes) {

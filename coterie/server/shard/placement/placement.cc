@@ -18,6 +18,7 @@
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
 
@@ -124,6 +125,10 @@ ClusterFacts Placement::facts() const {
     facts.memory_by_need = level_has(own->feature_level(), Feature::memory_by_need);
     facts.bytes[state::control_group] = own->memory_bytes() - state::tiered_bytes(own->data());
     facts.large_slots[state::control_group] = large_slots_of(*own);
+    const state::StateData& data = own->data();
+    facts.groups_of_node_max =
+        4 * state::working_bytes(data) /
+        (data.subscribers.memory_bytes() + state::copied_prefix_bytes(data) + 1);
   }
   for (size_t i = 1; map() != nullptr && i < map()->groups.size(); ++i) {
     const GroupId group = map()->groups[i].id;

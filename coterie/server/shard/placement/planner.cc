@@ -9,6 +9,7 @@
 #include "coterie/server/shard/placement/replica_plan.h"
 #include "coterie/server/shard/placement/slot_balance.h"
 #include "coterie/server/shard/placement/slot_plan.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
 
@@ -114,6 +115,12 @@ class ChangePlanner {
       map_.groups[i].founders = map_.groups[i].nodes;
       std::ranges::sort(map_.groups[i].founders);
     }
+    if (state::most_groups_on_node(map_) > facts_.groups_of_node_max)
+      return refuse_plan(fmt::format(
+          "each group keeps all subscriptions and the prefixes of all feeds and views, and a node "
+          "has "
+          "room for {} such copies: add fewer groups, add nodes, or give them more memory",
+          facts_.groups_of_node_max));
     replicas.spread_leaders();
     return {};
   }

@@ -1,10 +1,13 @@
 // See cluster_commands.h.
 #include "coterie/server/shard/rehearsal/cluster_commands.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/server/shard/rehearsal/key_commands.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -44,6 +47,19 @@ void note_view(Pass& pass, const Call& call) {
   pass.log().note(state::control_group, std::move(step), {}, 0);
 }
 
+// Every group gets a copy of the prefixes of a new feed or view.
+bool has_room_for_prefixes(Pass& pass, const Call& call) {
+  constexpr uint64_t room_bytes_least = 128u << 10;
+  const state::StateData& scratch = pass.scratch();
+  if (!call.command.has(state::trait_creates) ||
+      (call.command.has(state::trait_of_feeds) &&
+       state::find_feed(scratch, call.outer.db(), call.args[0]) != nullptr))
+    return true;
+  return state::copied_prefix_bytes(scratch) <=
+         std::max(state::working_bytes(scratch) / (pass.known().all_groups.size() + 1),
+                  room_bytes_least);
+}
+
 }  // namespace
 
 Reply run_in_control_group(Pass& pass, const Call& call) {
@@ -56,6 +72,10 @@ Reply run_in_control_group(Pass& pass, const Call& call) {
 }
 
 Reply run_in_all_groups(Pass& pass, const Call& call, uint64_t feeds_version) {
+  if (!has_room_for_prefixes(pass, call))
+    return reply_error(
+        "OOM every group keeps the prefixes of all feeds and views, and they take too much: drop "
+        "a feed, close a view, or use fewer prefixes");
   state::StateData& scratch = pass.scratch();
   const bool is_feed = call.command.has(state::trait_of_feeds);
   const bool drops = is_feed && !call.command.has(state::trait_creates);

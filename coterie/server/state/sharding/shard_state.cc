@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
+#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -147,6 +149,33 @@ uint64_t working_bytes_of_group(const StateData& state) {
   uint64_t groups = state.budget != nullptr ? state.budget->shares.groups_on_node : 0;
   if (groups == 0 && state.shard != nullptr) groups = state.shard->data_groups;
   return working_bytes(state) / std::max<uint64_t>(groups, 1);
+}
+
+uint64_t most_groups_on_node(const ShardMap& map) {
+  std::map<NodeId, uint64_t> groups;
+  uint64_t most = 0;
+  for (const GroupRecord& group : map.groups) {
+    for (const NodeId node : group.nodes) most = std::max(most, ++groups[node]);
+  }
+  return most;
+}
+
+uint64_t subscribed_bytes_of_nodes(const StateData& control) {
+  const bool has_map = control.shard != nullptr && control.shard->map != nullptr;
+  return 2 * subscriber_bytes_max(control) /
+         std::max<uint64_t>(has_map ? most_groups_on_node(*control.shard->map) : 0, 2);
+}
+
+uint64_t copied_prefix_bytes(const StateData& control) {
+  uint64_t bytes = 0;
+  const auto add = [&](const auto& all) {
+    for (const auto& one : all) {
+      for (const std::string& prefix : one.prefixes) bytes += sizeof prefix + prefix.size();
+    }
+  };
+  if (control.feeds != nullptr) add(control.feeds->all);
+  if (control.views != nullptr) add(control.views->all);
+  return bytes;
 }
 
 void share_maxmemory(StateData& state) {

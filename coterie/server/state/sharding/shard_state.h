@@ -88,6 +88,13 @@ inline constexpr char cursor_of_share = '@';
 int64_t removal_time_ms(const StateData& state);
 // Its equal part of the working memory, for a buffer that each group of a node has. It is format.
 uint64_t working_bytes_of_group(const StateData& state);
+uint64_t most_groups_on_node(
+    const ShardMap& map);  // of the data groups, once they are where they should be
+// What the clients of all nodes may subscribe to. Each group keeps all names, and all copies on a node may take
+// twice subscriber_bytes_max(). For the control group.
+uint64_t subscribed_bytes_of_nodes(const StateData& control);
+// What the prefixes of all feeds and views take, of which each group has a copy too.
+uint64_t copied_prefix_bytes(const StateData& control);
 // From level 13 on, gives the group the whole maxmemory and a GroupBudget. Below that it gets a fixed share:
 // by its slots, but no less than an equal one. Due after its slots, the setting or the level have changed.
 void share_maxmemory(StateData& state);
