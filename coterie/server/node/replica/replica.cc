@@ -93,6 +93,7 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
   core_.tiering->replay().set_last(core_.raft.last_index());
   key_reports_.follow(core_.state);
   reads_.note_scripts_in(options.long_scripts);
+  if (options.reply_pace != nullptr) reads_.share_pace(*options.reply_pace, options.raft.group);
   ceiling().heard_tiering(options.raft.node, options.tiering.on);
 }
 
@@ -308,6 +309,7 @@ void Replica::apply_committed() {
     core_.frozen.pace().applied(entry.bytes.size());
     apply(entry);
     core_.tiering->applied();
+    note_kept_replies();
     if (core_.options.after_apply) core_.options.after_apply(entry);
     any = true;
   }
@@ -344,10 +346,12 @@ void Replica::apply(const Entry& entry) {
         core_.options.remote_sessions == nullptr ? 0 : core_.options.raft.group.value;
     applying->index = entry.index.value | (group << Applying::index_bits);
     applied_.current_command = &applying->command;
+    if (core_.options.on_applying) core_.options.on_applying(applying->index);
   }
   core_.state.apply(entry, applied_, serving_pipelined_reads());
   catalogs_.state_changed();  // it may have been asked for meanwhile
   if (applying != nullptr) applying->index = 0;
+  if (core_.options.on_applying) core_.options.on_applying(0);
   if (core_.pressure != MemoryPressure::critical) state_checks_.applied(core_.state, before_ms);
   if (core_.options.remote_sessions == nullptr) key_reports_.after_apply(session_);
   const uint64_t revisions = core_.state.revision().value - revision_before.value;

@@ -210,6 +210,8 @@ class Replica {
   // replica_pressure.cc
   std::vector<FrozenCopies::Handle> register_copies();
   bool may_apply_entry() const;
+  bool waits_for_memory() const;
+  void note_kept_replies();
   void pass_on_wait(Now now);
 
   void excuse_slow_election(uint64_t durable_number);

@@ -13,6 +13,7 @@
 #include "coterie/server/node/replica/applying.h"
 #include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/group_io.h"
+#include "coterie/server/node/requests/reply_pace.h"
 #include "coterie/server/node/snapshots/increment_policy.h"
 #include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/node/tiering/tiering_options.h"
@@ -76,6 +77,9 @@ struct ReplicaOptions {
   uint16_t ceiling_percent = 0;  // NodeCeiling::percent
   Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
   RemoteSessions* remote_sessions = nullptr;  // likewise
+  ReplyPace* reply_pace = nullptr;            // likewise; all replicas of a node have the same
+  // Is told each new value of Applying::index.
+  std::function<void(uint64_t)> on_applying = {};
   // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
   bool may_have_promised_leases = false;
   bool resets_time = true;  // its node follows clocks that have gone back (state/time_reset.h)

@@ -1,8 +1,9 @@
-// See replica.h. What a replica does about its frozen copies while memory is short.
+// See replica.h. What a replica does about its frozen copies and its replies while memory is short.
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/changes/follower_marks.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
 
@@ -31,14 +32,30 @@ std::vector<FrozenCopies::Handle> Replica::register_copies() {
           all.add(digest, [this] { state_checks_.drop_pending(); })};
 }
 
-bool Replica::may_apply_entry() const {
-  return !core_.state.keys_dropped() && core_.frozen.pace().allows_entry();
+bool Replica::may_apply_entry() const { return !core_.state.keys_dropped() && !waits_for_memory(); }
+
+// The control group never waits for others, because they all depend on it.
+bool Replica::waits_for_memory() const {
+  const ReplyPace* replies = core_.options.reply_pace;
+  return !core_.frozen.pace().allows_entry() ||
+         (replies != nullptr && core_.options.remote_sessions != nullptr &&
+          !replies->allows_entry(core_.options.raft.group, core_.io.now().monotonic));
+}
+
+void Replica::note_kept_replies() {
+  const state::StateData& data = core_.state.data();
+  if (core_.options.reply_pace == nullptr || core_.options.remote_sessions == nullptr) return;
+  uint64_t bytes = 0;
+  for (const auto& [id, session] : data.sessions.all())
+    bytes += session.kept_bytes - session.late_bytes;
+  core_.options.reply_pace->note_kept(core_.options.raft.group, bytes, state::working_bytes(data),
+                                      core_.replicas_of_node, core_.io.now().monotonic);
 }
 
 // While entries wait, a leader proposes no more writes. As during long work, no time limit runs.
 void Replica::pass_on_wait(Now now) {
-  core_.entries_wait = !to_apply_.empty() && (!core_.frozen.pace().allows_entry() ||
-                                              core_.tiering->rewrites().expects_room());
+  core_.entries_wait =
+      !to_apply_.empty() && (waits_for_memory() || core_.tiering->rewrites().expects_room());
   if (!core_.entries_wait) return;
   COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");
   excuse_held_writes(now);

@@ -22,7 +22,6 @@ namespace coterie::node {
 namespace {
 constexpr Duration retry_interval = milliseconds(20);
 constexpr size_t long_read_slice = 20'000;  // elements a turn
-constexpr size_t long_reads_at_once = 4;    // each builds its reply in memory; the others wait
 constexpr size_t reply_bytes_a_turn = 2u << 20;
 constexpr size_t arguments_kept = 1'024;  // a read of a million keys leaves no room behind
 constexpr std::string_view read_timed_out = "CLUSTERDOWN not executed: no majority";
@@ -366,7 +365,9 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
     if (*round.index) note_applied(it->first, round.began);  // not of stale reads
     adopt_earlier_reads(round);
     if (answers_.empty()) answers_.reserve(round.reads.size() - round.served);
-    while (round.served < round.reads.size() && bytes < reply_bytes_a_turn) {
+    const bool may_read =
+        pace_ == nullptr || pace_->allows_reads(group_, state::working_bytes(state.data()));
+    while (may_read && round.served < round.reads.size() && bytes < reply_bytes_a_turn) {
       if (round.served % state::State::prefetch_commands_max == 0)
         prefetch(std::span<const Read>(round.reads).subspan(round.served), state);
       Read& read = round.reads[round.served++];
@@ -385,6 +386,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
       it = rounds_.erase(it);
     }
   }
+  if (pace_ != nullptr) pace_->note_read(bytes);
   wanted_.clear();
   serve_cold(state, reply_bytes_a_turn);
   if (state::Observer* observer = state.observer()) observer->clear_origin();
@@ -398,13 +400,13 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
 
 // They take turns, so that a second one does not wait for all of the first.
 void Reads::advance_long_reads(Now now) {
-  size_t running = std::min(long_reads_.size(), long_reads_at_once);
-  const size_t share = long_read_slice / std::max<size_t>(running, 1);
+  const size_t share =
+      long_read_slice / std::clamp<size_t>(long_reads_.size(), 1, ReadSeats::count);
+  for (SlicedRead& read : long_reads_) {
+    if (!read.is_script && read.seat == nullptr) read.seat = seats().take();
+  }
   std::erase_if(long_reads_, [&](auto& read) {
-    if (!read.is_script) {  // scripts have a queue of their own
-      if (running == 0) return false;
-      --running;
-    }
+    if (!read.is_script && read.seat == nullptr) return false;  // scripts have a queue of their own
     if (!read.first_turn) read.first_turn = now.monotonic;
     const Duration timeout = milliseconds(static_cast<int64_t>(read.work.timeout_ms()));
     auto reply = timeout > Duration() && now.monotonic - *read.first_turn > timeout
@@ -417,9 +419,12 @@ void Reads::advance_long_reads(Now now) {
 }
 
 bool Reads::long_reads_wait() const {
-  return std::ranges::all_of(
-      std::span(long_reads_).first(std::min(long_reads_.size(), long_reads_at_once)),
-      [](const SlicedRead& read) { return read.work.is_waiting(); });
+  const auto is_seated = [](const SlicedRead& read) { return read.seat != nullptr; };
+  // Nothing tells it when another group frees a seat.
+  const bool seeks_seat = seats().has_free() || std::ranges::none_of(long_reads_, is_seated);
+  return std::ranges::all_of(long_reads_, [&](const SlicedRead& read) {
+    return read.is_script || is_seated(read) ? read.work.is_waiting() : !seeks_seat;
+  });
 }
 
 void Reads::tick(Now now) {

@@ -22,6 +22,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/requests/reply_pace.h"
 #include "coterie/server/state/long_read.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/values/stored_values.h"
@@ -95,6 +96,9 @@ class Reads {
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
   // a new cluster has all commands from its first moment on.
   void serve(const state::State& state, uint16_t level_to_come = 0, Now now = {});
+  void share_pace(ReplyPace& pace, GroupId group) {
+    pace_ = &pace, group_ = group;
+  }  // it outlives this
   bool wants_turn() const { return more_to_serve_ || (!long_reads_.empty() && !long_reads_wait()); }
 
   void tick(Now now);
@@ -145,6 +149,7 @@ class Reads {
     state::LongRead work;
     bool is_script = false;
     std::optional<Instant> first_turn = {};
+    ReadSeats::Seat seat = {};
   };
   struct GrantedProbe {
     uint64_t number = 0;
@@ -166,6 +171,7 @@ class Reads {
   void refuse(Read& read, std::string_view error);
   void advance_long_reads(Now now);
   bool long_reads_wait() const;
+  const ReadSeats& seats() const { return pace_ != nullptr ? pace_->read_seats : own_seats_; }
   void pop_pipelined();
   OverdueUse overdue_use(const Read& read, const state::State& state, int64_t time_ms);
   bool steps_aside(Read& read, const state::State& state);
@@ -185,6 +191,9 @@ class Reads {
   uint64_t pipelined_bytes_of_turn_ = 0;  // of the replies that were made
   std::map<uint64_t, Round> rounds_;
   std::vector<SlicedRead> long_reads_;
+  ReadSeats own_seats_;
+  ReplyPace* pace_ = nullptr;
+  GroupId group_;
   state::LongScripts* long_scripts_ = nullptr;
   ColdReads cold_;
   std::map<uint64_t, size_t> cold_connections_;  // how many of those each connection has

@@ -19,6 +19,7 @@ constexpr Duration usual_leader_silence_max = seconds(3);  // it is heard every 
 constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
 constexpr Duration leader_search_interval = milliseconds(100);
 constexpr uint64_t idle_reply_bytes_max = 4u << 10;  // more are worth an entry that frees them
+constexpr uint64_t large_reply_bytes = 64u << 10;    // and so many are worth one at once
 constexpr size_t follower_reads_max = 64;            // under way at once
 constexpr size_t requests_bytes_max = 1u << 20;      // of one message, but one request at least
 
@@ -485,6 +486,7 @@ void GroupLink::on_follower_reply(NodeId from, FollowerReply&& reply, Now now) {
 
 void GroupLink::send_requests(Now now) {
   node::fit_into_space(session_, space_in(status_->status));
+  if (kept_reply_bytes_ > large_reply_bytes) session_.keep_alive(now.monotonic);
   for (uint64_t handed = 0; end_->has_room() && handed < StreamEnd::window_bytes;) {
     LinkRequests requests;
     if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)
