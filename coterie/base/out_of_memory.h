@@ -8,6 +8,8 @@
 namespace coterie {
 
 [[noreturn]] void out_of_memory();
+// While `message` is set, it prints that instead and exits with `code`: another try would end alike.
+void explain_out_of_memory(const char* message, int code = 0);
 
 // As std::malloc, but never nullptr.
 inline void* allocate_or_stop(size_t bytes) {

@@ -3,6 +3,7 @@
 
 #include <csignal>
 #include <new>
+#include <utility>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -22,6 +23,12 @@ constexpr int fatal_signals[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL};
 constexpr int read_write = PROT_READ | PROT_WRITE;
 
 CrashRecord* recording = nullptr;  // for the signal handler
+
+// The group, and the index in its log.
+std::pair<uint64_t, uint64_t> place_of(uint64_t index) {
+  const uint64_t group = index >> node::Applying::index_bits;
+  return {group, index - (group << node::Applying::index_bits)};
+}
 
 }  // namespace
 
@@ -102,11 +109,15 @@ void CrashRecord::record_only_fatal_signals() {
   mapped_ = false;
 }
 
+std::string name_of_entry(uint64_t index) {
+  const auto [group, in_log] = place_of(index);
+  return fmt::format("entry {}{}", in_log, group == 0 ? "" : fmt::format(" of group {}", group));
+}
+
 std::string describe(const CrashRecord::Death& death) {
-  const uint64_t group = death.index >> node::Applying::index_bits;
-  const uint64_t index = death.index - (group << node::Applying::index_bits);
+  const auto [group, index] = place_of(death.index);
   const std::string what =
-      fmt::format("entry {}{} ({})", index, group == 0 ? "" : fmt::format(" of group {}", group),
+      fmt::format("{} ({})", name_of_entry(death.index),
                   death.command == 0 ? "before its first request"
                                      : "command " + node::command_name(death.command));
   if (death.times < 2) {

@@ -32,6 +32,8 @@ class CrashRecord {
   // is only an aid: where the file cannot be made, nothing is recorded. It is called again when
   // the process starts its node anew.
   std::optional<Death> open(const std::string& data_directory);
+  // Of any earlier process, also if a later one has ended otherwise. 0: none has died in an entry.
+  uint64_t last_death_index() const { return page_->last_death_index; }
   // From now on applying touches no file. REQUIRES: nothing is being applied
   void record_only_fatal_signals();
 
@@ -48,6 +50,7 @@ class CrashRecord {
   bool mapped_ = false;
 };
 
+std::string name_of_entry(uint64_t index);  // as in node::Applying
 // The line for the log.
 std::string describe(const CrashRecord::Death& death);
 

@@ -1,6 +1,6 @@
-// Lends the disk to a node that dies of one entry at every start. A committed entry must do the same on every
-// replica, so the node cannot refuse it. But pages of a shared file count neither against `ulimit -d` nor, once they
-// are written back, against a cgroup (docs/decisions/0124-index-growth.md).
+// Lends memory to a node that has died of an entry. A committed entry must do the same on every replica, so the
+// node cannot refuse it. But shared pages do not count against `ulimit -d`, and those of a file not even against
+// a cgroup, once they are written back (docs/decisions/0124-index-growth.md).
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,10 @@
 
 namespace coterie::server {
 
-// From now on this thread allocates up to `bytes` in a file without a name in that directory. False: it cannot.
+// From now on this thread allocates up to `bytes` in a file without a name in that directory. If that is empty,
+// the file is in memory. False: it cannot.
 bool begin_heap_file(const std::string& directory, uint64_t bytes);
+uint64_t heap_file_bytes();  // the most that it has held
 // It allocates in memory again. What is in the file stays there until it is freed.
 void end_heap_file();
 

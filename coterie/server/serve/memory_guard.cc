@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <pthread.h>
+#include <sysexits.h>
 
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/script/interpreter.h"
@@ -14,6 +15,7 @@
 #include "coterie/server/serve/heap_file.h"
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -52,6 +54,8 @@ void give_new_threads_small_stacks() {
 MemoryGuard::MemoryGuard(uint64_t limit_bytes)
     : allocator_(limit_bytes), plan_(node::plan_memory(allocator_.limit_bytes())) {}
 
+MemoryGuard::~MemoryGuard() { explain_out_of_memory(nullptr); }
+
 Result<void> MemoryGuard::reserve() const {
   std::set_new_handler(out_of_memory);
   give_new_threads_small_stacks();
@@ -63,6 +67,8 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
   options.memory_ceiling = plan_.announced.cautious;
   options.ceiling_percent = plan_.announced.percent;
   options.applying = crash_record_.applying();
+  options.on_applying = [this](uint64_t index) { on_applying(index); };
+  options.reply_pace = &reply_pace_;
   lower(options.memory_log_bytes, plan_.log);
   lower(options.tiering.file_bytes, plan_.ceiling / 8);  // a start may read one as a whole
   lower(options.tiering.burst_bytes, plan_.ceiling / 32);
@@ -126,15 +132,53 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory, 
   log_limit(world);
   looks_while_ready_ = 0;
   const auto death = crash_record_.open(data_directory);
-  if (!death) return;
-  world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
-  // The file would hold the data in the clear.
-  if (death->times < 2 || is_encrypted ||
-      !begin_heap_file(data_directory, limits_in_heap_file * allocator_.limit_bytes()))
-    return;
+  if (death)
+    world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
+  heap_directory_ = is_encrypted ? "" : data_directory;
+  deadly_entry_ = crash_record_.last_death_index();
+  end_borrowing();
+  last_words_ = fmt::format(
+      "coterie serve: out of memory again: {} needs more than the {} MiB that this node may use "
+      "(set "
+      "by {}). Nothing is lost. Start the node with a higher limit, delete what does not fit, and "
+      "send SAVE. Then the limit can be lowered again (docs/operate/recovery.md)\n",
+      name_of_entry(deadly_entry_), allocator_.limit_bytes() >> 20, allocator_.limit().source);
+  if (!death || death->times < 2) return;
+  deadly_entry_ = 0;
+  borrow_memory();
   world.log(world::LogLevel::warning,
-            "this start uses the disk as further memory. If it gets past the entry, delete what "
-            "does not fit, send SAVE, and restart the node");
+            "this start tries to borrow memory. If it gets past the entry, delete what does not "
+            "fit, send SAVE, and restart the node");
+}
+
+// A single death may have had any cause, such as a signal. So the node borrows only for that entry, unless it
+// is short of memory then. Otherwise two entries could take turns at killing it.
+void MemoryGuard::on_applying(uint64_t index) {
+  if (deadly_entry_ == 0) return;
+  if (index == deadly_entry_) {
+    is_in_deadly_entry_ = true;
+    return borrow_memory();
+  }
+  if (!std::exchange(is_in_deadly_entry_, false)) return;
+  deadly_entry_ = 0;
+  if (allocator_.measure().taken + heap_file_bytes() < allocator_.limit_bytes() / 4 * 3)
+    end_borrowing();
+}
+
+// A file in memory counts against the cgroup and the machine. It ends before the kernel would kill the
+// process without a word.
+void MemoryGuard::borrow_memory() {
+  constexpr uint64_t margin_bytes = 16u << 20;
+  uint64_t bytes = limits_in_heap_file * allocator_.limit_bytes();
+  if (heap_directory_.empty())
+    lower(bytes, state::bytes_above(shared_memory_bytes(), process_size().resident + margin_bytes));
+  begin_heap_file(heap_directory_, bytes);
+  explain_out_of_memory(last_words_.c_str(), EX_CONFIG);
+}
+
+void MemoryGuard::end_borrowing() {
+  end_heap_file();
+  explain_out_of_memory(nullptr);
 }
 
 void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Instant now) {
@@ -158,7 +202,8 @@ void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Ins
   if (looks_while_ready_ < looks_of_a_start && node.not_ready_reason().empty() &&
       ++looks_while_ready_ == looks_of_a_start) {
     crash_record_.record_only_fatal_signals();
-    end_heap_file();
+    deadly_entry_ = 0;
+    end_borrowing();
   }
 }
 

@@ -28,6 +28,7 @@ class MemoryGuard {
  public:
   // `limit_bytes`: what the operator has given; 0: what the system allows.
   explicit MemoryGuard(uint64_t limit_bytes);
+  ~MemoryGuard();
 
   // On the thread that applies, before the node starts. The error says what to do.
   Result<void> reserve() const;
@@ -38,6 +39,7 @@ class MemoryGuard {
   void start(world::World& world, const std::string& data_directory, bool is_encrypted);
   // Between turns.
   void watch(world::World& world, const shard::NodeGroups& groups, Instant now) {
+    reply_pace_.begin_turn();
     if (now >= next_look_) look(world, groups, now);
   }
   // Likewise. Returns how many clients it has closed.
@@ -46,12 +48,20 @@ class MemoryGuard {
 
  private:
   void look(world::World& world, const shard::NodeGroups& groups, Instant now);
+  void on_applying(uint64_t index);
+  void borrow_memory();
+  void end_borrowing();
   void follow_limit(world::World& world);
   void log_limit(world::World& world) const;
 
   ProcessAllocator allocator_;
   node::MemoryPlan plan_;
   CrashRecord crash_record_;
+  node::ReplyPace reply_pace_;
+  uint64_t deadly_entry_ = 0;  // as Applying::index, until it is applied; 0: there is none
+  bool is_in_deadly_entry_ = false;
+  std::string heap_directory_;  // empty: the data must not reach the disk in the clear
+  std::string last_words_;
   MemoryWarnings warnings_;
   Instant next_look_{0}, next_look_at_limit_{0}, next_look_at_sockets_{0};
   std::string told_failed_calls_;
