@@ -70,6 +70,7 @@ class Application {
   uint64_t step() const { return counts_steps_ ? step_ : UINT64_MAX; }
 
   void run(const Entry& entry, std::vector<uint64_t> stopped_steps) {
+    if (salvage_ != nullptr) salvage_->begin_entry(state_);
     entry_steps().stop_at(std::move(stopped_steps));
     time_moved();
     reclaim_some();

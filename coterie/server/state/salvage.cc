@@ -34,7 +34,6 @@ bool answers_revision(const CommandDefinition& command, std::span<const std::str
 // What makes later requests depend on revisions, or on the size of the data.
 std::string_view doubt_about(const StateData& state, uint64_t unknown_bytes) {
   if (state.shard != nullptr) return "the groups of a sharded node depend on each other";
-  if (state.feeds != nullptr) return "a feed would miss changes";
   if (state.current_import != nullptr) return "an import is under way";
   if (state.quotas != nullptr) return "a quota may have refused later writes";
   LimitUse use = fullest_limit(state);
@@ -48,6 +47,7 @@ std::string_view doubt_about(const StateData& state, uint64_t unknown_bytes) {
 Salvage::Outlook Salvage::prepare(const State& state, const Entry& entry) {
   steps_ = EntrySteps::listed_in(state.data(), entry);
   left_out_.clear();
+  ends_feeds_ = false;
   // An older list counts only the calls of scripts.
   counts_steps_ = steps_.empty() || state.has(Feature::lone_lost_values);
   limits_rewrites_ = entry.kind == EntryKind::commands &&
@@ -57,6 +57,13 @@ Salvage::Outlook Salvage::prepare(const State& state, const Entry& entry) {
     progress_ = start;
     const uint64_t step = state.first_step_meeting_lost_value(entry, steps_);
     const Progress end = std::exchange(progress_, start);
+    // The rules of a sharded cluster's feeds belong to all groups.
+    if ((step != 0 || end.has_diverged) && state.data().feeds != nullptr &&
+        state.data().shard == nullptr && !std::exchange(ends_feeds_, true)) {
+      start.has_diverged = true;
+      start.doubt = "the feeds have to end, since they would miss changes";
+      continue;
+    }
     if (step == 0) return {.doubt = end.doubt};
     if (end.broken_off != 0 && left_out_.insert(end.broken_off).second) continue;
     if (std::ranges::binary_search(steps_, step)) return {.is_possible = false};
@@ -64,6 +71,10 @@ Salvage::Outlook Salvage::prepare(const State& state, const Entry& entry) {
     start.has_diverged = true;
     if (step > EntrySteps::expiry_step) start.doubt = "a request would be left out as a whole";
   }
+}
+
+void Salvage::begin_entry(StateData& state) const {
+  if (ends_feeds_) state.feeds = nullptr;  // their streams stay, as ordinary keys
 }
 
 void Salvage::note_doubt(std::string_view reason) {

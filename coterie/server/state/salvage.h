@@ -30,6 +30,7 @@ class Salvage {
   // The rest is for applying that entry.
   const std::vector<uint64_t>& stopped_steps() const { return steps_; }
   bool counts_steps() const { return counts_steps_; }  // as Feature::lone_lost_values does
+  void begin_entry(StateData& state) const;
   void run(Execution& x, void (*handler)(Execution&));
   void after_request(const StateData& state, const CommandView& request);
   void note_doubt(std::string_view reason);  // only once it has diverged. `reason` is a literal
@@ -52,7 +53,7 @@ class Salvage {
   Progress progress_;
   std::vector<uint64_t> steps_;
   std::set<uint64_t> left_out_;
-  bool counts_steps_ = true, limits_rewrites_ = false;
+  bool counts_steps_ = true, limits_rewrites_ = false, ends_feeds_ = false;
 };
 
 }  // namespace coterie::state
