@@ -59,6 +59,7 @@ void Journal::write_directly(Append append) {
   // Whether anything must be taken along depends on how that write ends.
   if (segment->is_written_back) return waiting_.push_back(std::move(append));
   if (!segment->held.empty()) {
+    COTERIE_ASSERT(segment->held.size() == segment->batches.size());
     const std::vector<Payload> held = parts_of(segment->held);
     append.parts.insert(append.parts.begin(), held.begin(), held.end());
     append.offset = segment->held.front().offset;
@@ -108,6 +109,7 @@ Instant Journal::end_turn() {
 }
 
 void Journal::begin_round() {
+  COTERIE_ASSERT(round_.empty());
   for (Append& append : std::exchange(waiting_, {}))
     may_share(append) ? round_.push_back(std::move(append)) : write_directly(std::move(append));
   if (round_.empty()) return;
@@ -136,8 +138,12 @@ void Journal::begin_round() {
 }
 
 void Journal::write_batch(BatchEncoder& batch) {
+  COTERIE_ASSERT(!in_round_ && phase_ == Phase::open);
   in_round_ = true;
   const Patch write = ring_->append(batch, first_needed());
+  // What is held has no other durable copy, also while it is being written back.
+  for (const auto& segment : holding_)
+    COTERIE_ASSERT(segment->batches.front() >= ring_->first_needed());
   world_.disk().write(
       journal_file, write.offset, {write.bytes},
       COTERIE_MUTANT("disk-journal-not-synced") ? world::Sync::no : world::Sync::yes,
@@ -159,6 +165,8 @@ void Journal::batch_written(const Payload& bytes, const Result<void>& result) {
   COTERIE_ASSERT(batch && batch->records.size() == round.size());
   for (size_t i = 0; i < round.size(); ++i) {
     Segment& segment = *round[i].segment;
+    COTERIE_ASSERT(segment.held.empty() || (segment.held.back().end() == round[i].offset &&
+                                            segment.batches.back() < batch->header.number));
     if (segment.held.empty()) holding_.push_back(round[i].segment);
     segment.held.push_back(std::move(batch->records[i].patch));
     segment.batches.push_back(batch->header.number);
@@ -201,6 +209,7 @@ void Journal::create() {
     retry_at_ = now + full_disk_pause;
     return;
   }
+  COTERIE_ASSERT(holding_.empty() && !in_round_);  // the new ring numbers its batches from 1
   phase_ = Phase::creating;
   key_of_file_ = key_;
   is_outdated_ = false;

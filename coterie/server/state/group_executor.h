@@ -46,6 +46,8 @@ class GroupExecutor {
   static Reply tell_budget(const StateData& state);
   // The database in whose lines a waiting request stands.
   static uint8_t database_of_waiter(const CommandView& request);
+  // The key in whose line commands wait for a "holder", or a transaction's own request for its "lock".
+  static std::string line_of(std::string_view kind, const TransactionId& id);
 
  private:
   // The request that is being executed.
@@ -64,7 +66,6 @@ class GroupExecutor {
   void serve_line_of(const TransactionId& holder);
   Reply await(const Origin& origin, const Await& await);
   void interrupt_waiters_of_moved_keys();
-  static std::string line_of(std::string_view kind, const TransactionId& id);
 
   Reply run_operation(const Origin& origin);
   Reply lock(const Origin& origin, const Lock& lock);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::shard {
@@ -126,6 +127,7 @@ bool GroupRest::end_turn(node::Replica& replica, ClusterId identity, bool settle
   if (!claim_ || claim_->hellos != hellos)
     claim_ = IdleClaim{group_, raft.term(), last_index_, identity, raft.replica(), hellos};
   const bool rests = all_agree(raft, now);
+  COTERIE_ASSERT(claim_->index == raft.last_index() && (!rests || raft.leader()));
   if (!rests) {
     claim_->status = {};
   } else if (claim_->status.empty() && raft.role() == raft::Role::leader) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/sharding/staging.h"
@@ -201,6 +202,7 @@ void LockTable::index(const GroupTransaction& holder, const LockSet& locks) {
 void LockTable::grant(const TransactionId& id, const LockSet& locks, int64_t now_ms,
                       uint64_t clock) {
   GroupTransaction& transaction = transactions_.at(id);
+  COTERIE_ASSERT(transaction.stage != GroupTransaction::Stage::committed);
   if (transaction.stage == GroupTransaction::Stage::waiting) {
     waiting_.erase(std::exchange(transaction.arrival, 0));
     transaction.stage = GroupTransaction::Stage::holding;
@@ -222,7 +224,9 @@ void LockTable::release(GroupTransaction& transaction) {
   std::erase(slot_holders_, transaction.id);
   readers_.erase(transaction.id);
   transaction.locks = {};
+  COTERIE_ASSERT(holders_ > 0);
   --holders_;
+  COTERIE_ASSERT(holders_ > 0 || (names_.empty() && slot_holders_.empty() && readers_.empty()));
 }
 
 void LockTable::commit(const TransactionId& id, Payload parts) {
@@ -234,6 +238,7 @@ void LockTable::commit(const TransactionId& id, Payload parts) {
 
 void LockTable::remove(const TransactionId& id) {
   const auto found = transactions_.find(id);
+  COTERIE_ASSERT(found != transactions_.end());
   release(found->second);
   transactions_.erase(found);
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/assert.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
@@ -55,6 +56,7 @@ bool BlockWriter::is_for(const Value& value) const {
 }
 
 bool BlockWriter::begin(uint8_t db, const Record& record) {
+  COTERIE_ASSERT(run_first_ == run_end_);  // the value before has all its references
   SavedBlocks::Key key(db, record.key());
   const auto older = older_.values.find(key);
   base_ = older != older_.values.end() ? older->second : nullptr;
@@ -78,6 +80,7 @@ std::optional<uint32_t> BlockWriter::find_in_base(const ValueName& name) const {
 
 bool BlockWriter::put(std::string_view frame, std::string_view tail, bool is_last,
                       PayloadBuilder& out) {
+  COTERIE_ASSERT(own_ != nullptr && run_first_ <= run_end_);
   const ValueName name = name_of_block(frame, tail);
   own_->first_named.try_emplace(name.low, static_cast<uint32_t>(own_->names.size()));
   own_->names.push_back(name);
@@ -85,6 +88,7 @@ bool BlockWriter::put(std::string_view frame, std::string_view tail, bool is_las
   const std::optional<uint32_t> number = find_in_base(name);
   if (number != run_end_) put_references(out);
   if (number) {
+    COTERIE_ASSERT(*number >= run_end_ && base_->names[*number] == name);
     if (run_first_ == run_end_) run_first_ = *number;
     run_end_ = *number + 1;
     same_bytes_ += frame.size() + tail.size();

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/values/leaf_storage.h"
@@ -81,7 +82,8 @@ class BlockCutter {
   }
 
   bool store_up_to(uint64_t end) {
-    const uint64_t first = pass_.rank;
+    const uint64_t first = pass_.rank, size = tree::size_of(root_);
+    COTERIE_ASSERT(first < end && end <= size);
     tree::Node* content = type_.make(static_cast<unsigned>(end - first));
     for (uint64_t rank = first; rank < end; rank = first + content->count) {
       const tree::Node* leaf = tree::leaf_at(root_, rank).leaf;
@@ -102,6 +104,7 @@ class BlockCutter {
       left -= taken;
     }
     type_.put_leaf(root_, first, stored);
+    COTERIE_ASSERT(stored->count == end - first && tree::size_of(root_) == size);
     pass_.rank = end;
     pass_.work_left -= work_of_block + block_of_leaf(stored).heap;
     values_.make_room_for(0);
