@@ -2,6 +2,7 @@
 
 import re
 import resource
+import secrets
 import subprocess
 import unittest
 
@@ -105,6 +106,45 @@ class Memory(ClusterTest):
         node.started_by = ["prlimit", f"--data={200 * MIB}"]
         self.assertEqual(node.start().wait_exit(), 78)
         self.assertIn("out of memory", node.log_text())
+
+    def killed_by_an_entry(self, limit, is_encrypted=False):
+        """A cluster whose only node was told that it has more memory than it has."""
+        cluster = self.cluster(1, ["--memory-limit", "1gb"], start=False)
+        node = cluster[1]
+        node.started_by = ["prlimit", limit]
+        if is_encrypted:
+            key = node.data.with_name("key")
+            key.write_text(secrets.token_hex(32))
+            key.chmod(0o600)
+            node.flags = ["--encryption-key-file", str(key)]
+        pipeline = cluster.start()[1].client().pipeline()
+        for i in range(14):
+            pipeline.setbit(f"k{i}", LAST_BIT_OF_32_MIB, 1)
+        self.assertRaises(redis.RedisError, pipeline.execute)
+        node.wait_exit()
+        return cluster
+
+    def test_a_node_that_an_entry_has_killed_borrows_memory_at_its_next_start(self):
+        for is_encrypted in False, True:
+            cluster = self.killed_by_an_entry(f"--data={250 * MIB}", is_encrypted)
+            for _ in range(2):  # the entry is still in the log
+                self.assertEqual(cluster.start()[1].client().getbit("k13", LAST_BIT_OF_32_MIB), 1)
+                with open(f"/proc/{cluster[1].process.pid}/maps") as maps:
+                    self.assertEqual(f"{cluster[1].data}/#" in maps.read(), not is_encrypted)
+                cluster[1].kill()
+
+    def test_a_node_that_can_borrow_no_memory_says_what_to_do(self):
+        cluster = self.killed_by_an_entry(f"--as={450 * MIB}")
+        node = cluster[1]
+        self.assertEqual(node.start().wait_exit(), 78)
+        self.assertRegex(node.log_text(), r"entry \d+ needs more than .*ulimit -v.* Start the node with a higher limit")
+        limit, node.started_by = node.started_by, []
+        client = cluster.start()[1].client()
+        self.assertEqual(client.delete(*[f"k{i}" for i in range(13)]), 13)
+        client.save()
+        node.kill()
+        node.started_by = limit
+        self.assertEqual(cluster.start()[1].client().keys(), ["k13"])
 
     @long_test
     def test_an_entry_that_kills_every_node_is_named_and_can_be_skipped(self):

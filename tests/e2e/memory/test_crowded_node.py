@@ -1,12 +1,13 @@
 """Requests whose cost is multiplied by keys, groups, indexes or feeds, on a nearly full node. Each gets a reply or a refusal, and the node lives."""
 
+import contextlib
 import unittest
 
 import redis
 from redis.crc import key_slot
 
-from crowded_node import FEEDS, GROUPS, crowded_cluster, fill
-from harness import PATIENCE_S, ClusterTest, in_threads
+from crowded_node import FEEDS, GROUPS, LIMIT_BYTES, crowded_cluster, fill
+from harness import PATIENCE_S, ClusterTest, in_threads, wait_until
 
 REFUSAL = "OOM|memory ceiling|no such key|in different groups|reply is too large"
 
@@ -20,7 +21,7 @@ def tags_of_first_node(cluster):
     tags = {}
     for group in cluster[1].shard_list()["groups"]:
         ranges = [(int(one.split("-")[0]), int(one.split("-")[-1])) for one in group["slots"].split(",") if group["members"] == [1] and one]
-        tags.update({group["id"]: tag for tag in range(100) if any(a <= key_slot(b"%d" % tag) <= b for a, b in ranges)})
+        tags.update({group["id"]: tag for tag in range(1000) if any(a <= key_slot(b"%d" % tag) <= b for a, b in ranges)})
     return list(tags.values())
 
 
@@ -109,6 +110,102 @@ class CrowdedNode(ClusterTest):
             self.survives(cluster[1], "PUBLISH", tags[turn % GROUPS], "m" * 200_000)
         cluster[2].resume()
         self.survives_a_restart(cluster)
+
+
+class ManyGroups(ClusterTest):
+    """What is modest in one group, and more than the node has in all of them together."""
+
+    def setUp(self):
+        self.nodes = self.cluster(1, start=False, shards=48)
+        self.node = self.nodes[1]
+        self.node.started_by = ["prlimit", f"--data={LIMIT_BYTES}"]
+        self.nodes.start()
+        self.client = self.node.client(decode_responses=False)
+        self.keys = [f"{{{tag}}}" for tag in tags_of_first_node(self.nodes)]
+        self.assertEqual(len(self.keys), 48)
+
+    def restart(self):
+        self.node.kill()
+        self.nodes.start()
+
+    def test_scripts(self):
+        fill(self.client, 0.8)
+        for key in self.keys:
+            for number in range(4):
+                self.assertEqual(self.client.eval(f"return {number} --{key}" + "x" * 900_000, 1, key), number)
+
+    def test_libraries_users_and_indexes(self):
+        fill(self.client, 0.5)
+        for number in range(3):
+            self.client.function_load(f"#!lua name=l{number}\nredis.register_function('f{number}', function() return 1 end) --" + "x" * 900_000)
+        users = self.client.pipeline(transaction=False)
+        for number in range(20):
+            users.execute_command("ACL", "SETUSER", f"user{number}", *[f"~{rule:x>500}" for rule in range(100)])
+        users.execute()
+        for number in range(2):
+            self.client.execute_command("FT.CREATE", f"index{number}", "PREFIX", 1, "none:", "SCHEMA", *pairs(range(1000), "TAG"))
+        for _ in range(2):
+            self.assertEqual([self.client.fcall("f2", 1, key) for key in self.keys], [1] * 48)
+            self.restart()
+
+    def test_subscriptions(self):
+        fill(self.client, 0.8)
+        subscriber = self.client.pubsub()
+        with self.assertRaisesRegex(redis.ResponseError, "too many subscriptions"):
+            for number in range(100):
+                subscriber.subscribe(f"{number:100000}")
+                subscriber.get_message(timeout=PATIENCE_S)
+
+    def test_blocked_commands(self):
+        fill(self.client, 0.8)
+        names = [f"{number:1000}" for number in range(500)]
+        waiters = [self.client.connection_pool.make_connection() for _ in range(48 * 8)]
+        for number, waiter in enumerate(waiters):
+            self.addCleanup(waiter.disconnect)
+            tag = self.keys[number // 8] if number % 4 else ""
+            waiter.send_command("BLPOP", *[tag + name for name in names], 0)
+            wait_until(lambda: sum(one.can_read() for one in waiters[:number + 1]) + self.client.info("clients")["blocked_clients"] > number,
+                       "it to wait or to be refused")
+        with self.assertRaisesRegex(redis.ResponseError, "too many large requests are waiting"):
+            waiters[-1].read_response()
+
+    def test_searches(self):
+        self.client.execute_command("FT.CREATE", "index", "SCHEMA", "number", "NUMERIC")
+        for number in range(1100):
+            self.client.hset(number, mapping={"number": number, "text": "v" * 100_000})
+        search = "FT.SEARCH", "index", "*", "SORTBY", "number", "LIMIT", 0
+        self.assertEqual(self.client.execute_command(*search, 3)[1::2], [b"0", b"1", b"2"])
+        for words in (*search, 20), (*search, 10_000), ("FT.AGGREGATE", "index", "*", "LOAD", "*"):
+            self.assertRaisesRegex(redis.ResponseError, "results need more", self.client.execute_command, *words)
+            self.assertRaisesRegex(redis.ResponseError, "results need more", self.client.pipeline().execute_command(*words).set("a", 1).execute)
+        page, cursor = self.client.execute_command("FT.AGGREGATE", "index", "*", "LOAD", "*", "WITHCURSOR", "COUNT", 20)
+        rows = len(page) - 1
+        while cursor:
+            page, cursor = self.client.execute_command("FT.CURSOR", "READ", "index", cursor)
+            rows += len(page) - 1
+        self.assertEqual(rows, 1100)
+
+    def test_large_replies(self):
+        fill(self.client, 0.6)
+        for key in self.keys:
+            self.client.set(key, "v" * 250_000)
+        script = "local value = redis.call('getex', KEYS[1]) return {" + "value, " * 20 + "}"
+        for request in (lambda key: ("EVAL", script, 1, key)), (lambda key: ("MGET", *[key] * 20)):
+            clients = [self.client.connection_pool.make_connection() for _ in self.keys]
+            self.node.pause()  # so that all arrive in one turn
+            for client, key in zip(clients, self.keys):
+                self.addCleanup(client.disconnect)
+                client.send_command(*request(key))
+            self.node.resume()
+            answered = []
+
+            def read(number):
+                with contextlib.suppress(redis.ConnectionError):  # a client that reads too slowly is closed
+                    answered.append(len(clients[number].read_response()))
+            in_threads(48, read)
+            self.assertEqual(set(answered), {20})
+            for key in self.keys:
+                self.assertEqual(len(self.client.execute_command(*request(key))), 20)
 
 
 if __name__ == "__main__":

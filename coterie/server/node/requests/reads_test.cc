@@ -254,5 +254,36 @@ TEST(Reads, CancelledInAnyOrderAfterRoundsWereAskedAgain) {
   EXPECT_EQ(reads.take_answers().size(), 6u);
 }
 
+TEST(ReplyPace, EntriesWaitForAWhileIfOtherGroupsKeepTheWorkingMemory) {
+  ReplyPace pace;
+  const auto keep = [&](uint64_t group, uint64_t bytes) {
+    pace.note_kept(GroupId(group), bytes, 1'000, 8, at(0).monotonic);
+  };
+  keep(2, 600);
+  keep(3, 250);  // as much as a session's window
+  keep(4, 400);
+  EXPECT_TRUE(pace.allows_entry(GroupId(5), at(0).monotonic));
+  keep(4, 401);
+  EXPECT_FALSE(pace.allows_entry(GroupId(5), at(1'999).monotonic));
+  EXPECT_TRUE(pace.allows_entry(GroupId(4), at(0).monotonic));
+  EXPECT_TRUE(pace.allows_entry(GroupId(5), at(2'000).monotonic));
+  keep(2, 0);
+  EXPECT_TRUE(pace.allows_entry(GroupId(5), at(0).monotonic));
+}
+
+TEST(ReplyPace, TheNextTurnBeginsWithTheGroupsThatCouldNotRead) {
+  ReplyPace pace;
+  std::string readers;
+  for (int turn = 0; turn < 4; ++turn, pace.begin_turn()) {
+    for (uint64_t group = 1; group <= 5; ++group) {
+      if (!pace.allows_reads(GroupId(group), 1'000)) continue;
+      pace.note_read(600);
+      readers += std::to_string(group);
+    }
+    readers += ' ';
+  }
+  EXPECT_EQ(readers, "12 34 5 12 ");
+}
+
 }  // namespace
 }  // namespace coterie::node

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/shard/moves/testing/mirror_trial.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::shard {
@@ -148,6 +149,20 @@ TEST_F(ShardedChanges, AllOutboxesOfANodeShareTheWorkingMemory) {
   cluster_.pass(seconds(11));
   EXPECT_THAT(changes()[0], StartsWith("-OVERTAKEN"));
   EXPECT_THAT(ask({"feed", "read", "quiet", quiet}).shown(), HasSubstr("{b}rare"));
+}
+
+TEST_F(ShardedChanges, OneChunkOfEachGroupFitsIntoTheWorkingMemory) {
+  state::StateData data = cluster_.state(GroupId(2)).data();
+  data.settings.memory_ceiling = 16'000'000;
+  state::budget_for_write(data).shares.groups_on_node = 1;
+  state::shard_for_write(data).data_groups = 20;
+  const auto kept_of = [&](size_t bytes) {
+    const state::FeedName feed{0, std::to_string(bytes)};
+    state::add_to_outbox(data, feed, {1, {}, 0, Payload::copy_of(std::string(bytes, 'x'))}, 0);
+    return data.shard->outboxes.at(feed).chunks.size();
+  };
+  EXPECT_EQ(kept_of(190'000), 1u);
+  EXPECT_EQ(kept_of(210'000), 0u);
 }
 
 TEST_F(ShardedChanges, AWatchIsNullAfterMovesOnlyIfItsKeyWasWritten) {

@@ -343,5 +343,12 @@ TEST(Planner, LeadersFollowThePreferredZone) {
     EXPECT_EQ(cluster.facts.find(cluster.group(id).nodes[0])->zone, "z2");
 }
 
+TEST(Planner, AddsNoGroupsWhoseCopiesOfSubscriptionsWouldNotFit) {
+  Planned cluster(6);
+  cluster.facts.groups_of_node_max = 4;
+  EXPECT_THAT(cluster.run({.count = 10}), HasSubstr("room for 4 such copies"));
+  EXPECT_EQ(cluster.run({.count = 6}), "");
+}
+
 }  // namespace
 }  // namespace coterie::shard

@@ -252,6 +252,66 @@ TEST_F(SharedLimits, TheRepliesOfAllGroupsShareOneLimit) {
   EXPECT_THAT(reply, StartsWith("-ERR the reply is too large: more than 399"));
 }
 
+TEST_F(SharedLimits, DataGroupsKeepFewScriptsAndRunAll) {
+  set_ceiling(16'000'000);
+  std::vector<Words> calls;
+  for (const std::string number : {"1", "2", "3"}) {
+    const std::string source = "return " + number + " --" + std::string(300'000, 'x');
+    calls.push_back({"evalsha", run({"script", "load", source}).substr(5, 40), "1", "b"});
+  }
+  for (int turn = 0; turn < 2; ++turn) {
+    EXPECT_EQ(multi(calls), "*3\r\n:1\r\n:2\r\n:3\r\n");
+    EXPECT_EQ(cluster_.state(GroupId(2)).data().scripts.size(), 1u);
+    EXPECT_EQ(run(calls[0]), ":1\r\n");
+  }
+}
+
+TEST_F(SharedLimits, LargeBlockedCommandsShareTheWorkingMemory) {
+  set_ceiling(16'000'000);
+  const std::string name(400'000, 'k');
+  // In one group, and across groups.
+  for (const Words& pop :
+       {Words{"blpop", "{b}" + name, "0"}, Words{"blpop", "{a}" + name, "{c}" + name, "0"}}) {
+    for (int turn = 0; turn < 2; ++turn) {
+      const node::Ticket waiting = cluster_.submit(pop, 7);
+      cluster_.pass(milliseconds(100));
+      EXPECT_THAT(run(pop), StartsWith("-OOM too many large requests are waiting"));
+      run({"rpush", pop[1], "job"});
+      EXPECT_THAT(cluster_.await(waiting), HasSubstr("job"));
+    }
+  }
+}
+
+TEST_F(SharedLimits, TheGroupsOfASearchShareTheRoomForTheirFindings) {
+  set_ceiling(16'000'000);  // each begins with 2 MB
+  run({"ft.create", "i", "schema", "n", "numeric"});
+  const std::string value(100'000, 'v');
+  const auto add = [&](int group) {
+    for (int i = 0; i < 30; ++i) run({"hset", key(4 * i + group), "n", "1", "v", value});
+  };
+  const Words search{"ft.search", "i", "*", "limit", "29", "1"};
+  add(0);
+  EXPECT_THAT(run(search), HasSubstr(value));
+  EXPECT_THAT(multi({search, {"set", "a", "1"}}), HasSubstr(value));
+  for (const int group : {1, 2, 3}) add(group);
+  EXPECT_THAT(run(search).substr(0, 80), StartsWith("-OOM the results need more than the 4000000"));
+  EXPECT_THAT(multi({search, {"set", "a", "1"}}).substr(0, 80), HasSubstr("-OOM the results"));
+  EXPECT_THAT(run({"ft.search", "i", "*"}), HasSubstr(value));
+}
+
+TEST_F(SharedLimits, ThePrefixesOfFeedsCountOnceForEachGroup) {
+  set_ceiling(16'000'000);
+  Words create{"feed", "create", ""};
+  for (int i = 0; i < 64; ++i)
+    create.insert(create.end(), {"prefix", std::to_string(i) + std::string(1'000, 'p')});
+  const auto named = [&](int number) { return create[2] = std::to_string(number), run(create); };
+  for (int i = 0; i < 11; ++i) ASSERT_THAT(named(i), StartsWith("$"));
+  EXPECT_THAT(named(11), StartsWith("-OOM every group keeps the prefixes"));
+  EXPECT_THAT(named(0), StartsWith("$"));
+  run({"feed", "drop", "0"});
+  EXPECT_THAT(named(11), StartsWith("$"));
+}
+
 TEST_F(SharedLimits, IdleConsumersOfStreamsShareTheirTransactions) {
   for (const char* name : {"a", "b"}) run({"xgroup", "create", name, "g", "$", "mkstream"});
   for (const char* name : {"a", "b"})
