@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/tools/trial/campaign.h"
+#include "coterie/tools/trial/plan/plan_focus.h"
 #include "coterie/tools/trial/scenario.h"
 
 namespace coterie::trial {
@@ -15,7 +16,7 @@ TEST(Everything, AnyTwoFeaturesMeetUnlessTheyExcludeEachOther) {
     const auto features = features_of(draw_plan(options));
     for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
   }
-  EXPECT_EQ(met.size(), 26u);
+  EXPECT_EQ(met.size(), 28u);
   std::string apart;
   for (const auto& [one, others] : met) {
     for (auto other = met.upper_bound(one); other != met.end(); ++other) {
@@ -25,7 +26,7 @@ TEST(Everything, AnyTwoFeaturesMeetUnlessTheyExcludeEachOther) {
   EXPECT_EQ(apart,
             "dependent-jobs+eviction eventual+eviction eviction+progress eviction+recipes "
             "governor+progress logins+witness members+witness progress+quotas progress+sites "
-            "shards+witness sites+witness ");
+            "sites+witness ");
 }
 
 TEST(Everything, AShortCampaignHasEveryFeature) {
@@ -34,7 +35,20 @@ TEST(Everything, AShortCampaignHasEveryFeature) {
   for (options.draws_focus = true; options.seed <= 200; ++options.seed) {
     for (const std::string_view feature : features_of(draw_plan(options))) drawn.insert(feature);
   }
-  EXPECT_EQ(drawn.size(), 35u) << testing::PrintToString(drawn);
+  EXPECT_EQ(drawn.size(), 39u) << testing::PrintToString(drawn);
+}
+
+TEST(Everything, EachFocusMeetsDistanceAndShapes) {
+  for (const std::string_view focus : focus_names()) {
+    PlanOptions options = everything_plan_options();
+    std::map<std::string_view, int> runs;
+    for (options.focus = focus; options.seed <= 50; ++options.seed) {
+      for (const std::string_view feature : features_of(draw_plan(options))) ++runs[feature];
+    }
+    EXPECT_GE(runs["distant"], 5) << focus;
+    EXPECT_GE(runs["shapes"], 10) << focus;
+    EXPECT_LE(runs["shapes"], 40) << focus;
+  }
 }
 
 TEST(Everything, KeepsWhatWasAskedFor) {

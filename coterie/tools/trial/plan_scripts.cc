@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 #include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {
@@ -41,6 +42,7 @@ workload::ScriptOptions script_options(const Plan& plan, uint32_t number) {
   script.value_bytes = plan.value_bytes;
   script.commands = commands_for(plan);
   script.run_seed = plan.seed;
+  script.shape = shape_of(plan);
   script.epoch_ms = simulation_options(plan).clock.start.ms;
   return script;
 }

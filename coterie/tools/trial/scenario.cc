@@ -131,6 +131,10 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.chores) text += "chores yes\n";
   if (plan.erasures) text += "erasures yes\n";
   if (plan.imports) text += "imports yes\n";
+  if (plan.kills) text += "kills yes\n";
+  if (plan.shapes) text += "shapes yes\n";
+  if (plan.calm) text += "calm yes\n";
+  if (plan.frozen_minority) text += "frozen-minority yes\n";
   if (plan.absence) text += "absence yes\n";
   if (plan.recovery) text += "recovery yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);

@@ -25,7 +25,9 @@
 #include "coterie/tools/trial/clients/subscribers.h"
 #include "coterie/tools/trial/clients/zone_clients.h"
 #include "coterie/tools/trial/cluster/at_rest.h"
+#include "coterie/tools/trial/cluster/calm_check.h"
 #include "coterie/tools/trial/cluster/copy_starts.h"
+#include "coterie/tools/trial/cluster/frozen_minority.h"
 #include "coterie/tools/trial/cluster/progress_check.h"
 #include "coterie/tools/trial/cluster/script_runner.h"
 #include "coterie/tools/trial/cluster/served_node.h"
@@ -146,7 +148,8 @@ class Trial {
     auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed, promises);
     client->tap([this, number](NodeId node) -> std::unique_ptr<Wiretap> {
       std::unique_ptr<Wiretap> oracle = std::make_unique<ConnectionCheck>(oracle_, number, node);
-      return shards_ ? shards_->tap(number, std::move(oracle)) : std::move(oracle);
+      if (number >= ShardOperator::first_client) return oracle;  // operators may be refused
+      return calm_.tap(std::move(oracle));
     });
     return client;
   }
@@ -246,9 +249,11 @@ class Trial {
   }
 
   // For conditions that take a look at every slot, and so are asked only now and then.
-  bool await(const Sharding::Missing& missing) {
+  bool await(const Sharding::Missing& missing) { return await_for(missing, options_.patience); }
+
+  bool await_for(const Sharding::Missing& missing, Duration patience) {
     constexpr Duration interval = milliseconds(25);
-    const Instant end = simulation_.now() + options_.patience;
+    const Instant end = simulation_.now() + patience;
     while (const auto reason = missing()) {
       if (simulation_.now() > end) return broken(Failure::not_live, *reason);
       const Instant next = simulation_.now() + interval;
@@ -440,7 +445,7 @@ class Trial {
 
   void check_data() {
     if (shards_) check_shards_at_rest();
-    if (!report_.passed()) return;
+    if (!goes_on(calm_.unanswered())) return;
     access_.check_data(groups_);
     auto reason = eventual_.check(groups_);
     if (!reason && recipes_) reason = recipes_->check(groups_);
@@ -451,10 +456,6 @@ class Trial {
   void check_shards_at_rest() {
     if (!await([this] { return groups_.still_awake(); }) || !shards_->settle()) return;
     if (auto reason = groups_.wrong_at_rest()) broken(Failure::differ, *reason);
-    const bool hurried = std::ranges::any_of(
-        plan_.clients, [](const auto& client) { return client.second.hurry_permille != 0; });
-    if (shards_->is_calm() && !hurried && seen_.unknown != 0)
-      broken(Failure::not_live, "without any fault, a client gets no answer in time");
   }
 
   // Each of these gives the cluster further work, if the plan has its feature.
@@ -468,11 +469,15 @@ class Trial {
       goes_on(members_.check_removed(waiter(), options_.patience));
   }
 
+  // The first two leave no cluster that the checks could follow further.
   void stage_emergencies() {
-    if (plan_.self_repair || plan_.absence || plan_.recovery) {
+    calm_.end();
+    if (has_drills(plan_)) {
       goes_on(run_drills(simulation_, plan_, groups_, [this] { narrate(); }));
     } else if (shards_ && plan_.freeze) {
       shards_->lose_a_majority();
+    } else if (plan_.frozen_minority && await([this] { return groups_.still_awake(); })) {
+      minority_.check(serving(), std::bind_front(&Trial::await_for, this));
     }
   }
 
@@ -514,6 +519,8 @@ class Trial {
   ClockCheck clocks_{simulation_};
   Seen seen_;
   GroupReplicas groups_{simulation_};
+  CalmCheck calm_{plan_, seen_};
+  FrozenMinority minority_{simulation_, plan_, groups_};
   ProgressCheck progress_{simulation_, plan_, groups_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};
   Oracle& oracle_ = watched_.control().oracle;

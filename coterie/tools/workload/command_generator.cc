@@ -104,7 +104,8 @@ class CommandGenerator::Draft {
     const bool elements = is_one_of(first, {"element", "member", "field", "score", "longitude"});
     if (elements && command_.group != "stream" && random_.chance(0.02)) {
       bulk_ = true;
-      return random_.between(10, bulk_max);
+      if (!shape().at_thresholds) return random_.between(10, bulk_max);
+      return static_cast<int64_t>(count_at_threshold(random_)) - 1;  // one has come before
     }
     return random_.between(0, 2);
   }
@@ -158,7 +159,7 @@ class CommandGenerator::Draft {
     const std::string_view type = command_.group == "bitmap" ? "string" : command_.group;
     std::string name = fmt::format("{}:{}", type, random_.below(generator_.keys_));
     // Ranges by name need equal scores, and a stream is read once in a command.
-    if (keys_ == 1) equal_scores_ = name.ends_with('1');
+    if (keys_ == 1) equal_scores_ = name.ends_with('1') || shape().equal_scores;
     if (command_.group == "stream" && has_word(name)) name += fmt::format("-{}", keys_);
     return name;
   }
@@ -223,7 +224,8 @@ class CommandGenerator::Draft {
     if (name == "value" && command_.group == "bitmap") return number(-200, 200);
     if (name == "offset" && !has_word("LIMIT")) return number(0, random_.chance(0.05) ? 5'000 : 40);
     if (name == "vertices") return "3";
-    if (name == "database") return small(2);
+    if (name == "database")
+      return std::to_string(random_.below(2) * std::max<uint64_t>(shape().database, 1));
     if (name == "longitude") return concatenated({number(10, 13), ".", number(100, 999)});
     if (name == "latitude") return concatenated({number(50, 53), ".", number(100, 999)});
     if (is_one_of(name, {"radius", "width", "height"})) return number(20, 400);
@@ -282,10 +284,15 @@ class CommandGenerator::Draft {
   }
 
   std::string element() {
-    if (bulk_) return concatenated({one_of({"m", ""}), number(0, 2 * bulk_max)});
+    if (bulk_ && shape().at_thresholds) return shape().name(std::to_string(words_.size()));
+    if (bulk_) return shape().name(concatenated({one_of({"m", ""}), number(0, 2 * bulk_max)}));
+    if (shape().at_thresholds && random_.chance(0.05))
+      return std::string(bytes_at_threshold(random_), 'w');
     if (random_.chance(0.02)) return std::string(random_.below(2) * 100, 'w');
-    return concatenated({random_.chance(0.6) ? "m" : "", small(5)});
+    return shape().name(concatenated({random_.chance(0.6) ? "m" : "", small(5)}));
   }
+
+  const DataShape& shape() const { return generator_.shape_; }
 
   std::string heard(std::string_view what, const std::string& otherwise) {
     const std::deque<std::string>& known = generator_.heard_[what];
@@ -319,6 +326,7 @@ CommandGenerator::CommandGenerator(const ScriptOptions& options)
     : client_(options.client),
       keys_(std::clamp<uint32_t>(options.keys / 2, 2, 4)),
       value_bytes_(options.value_bytes),
+      shape_(options.shape),
       now_ms_(options.epoch_ms) {
   std::set<std::string_view> all;
   for (const CommandSyntax& command : options.commands) {
@@ -361,6 +369,11 @@ std::string CommandGenerator::some_key(Random& random) const {
 // Long values have one length, so that one can take the place of another.
 std::string CommandGenerator::some_value(Random& random, double long_share) const {
   if (random.chance(long_share)) {
+    if (shape_.large_elements && random.chance(0.03)) return large_element(random);
+    if (shape_.at_thresholds && random.chance(0.5)) {
+      const size_t size = bytes_at_threshold(random);
+      return std::string(size, static_cast<char>('a' + random.below(26)));
+    }
     const size_t size = value_bytes_ > 0 ? value_bytes_ : random.below(300);
     return "v" + std::string(size, static_cast<char>('a' + random.below(26)));
   }

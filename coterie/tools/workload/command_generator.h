@@ -62,6 +62,7 @@ class CommandGenerator {
   void hear_ids(const resp::Value& reply);
 
   uint32_t client_, keys_, value_bytes_;
+  DataShape shape_;
   std::vector<Weighted> commands_;
   std::vector<std::string_view> types_;  // the groups of this run that have a type of value
   std::map<std::string_view, std::deque<std::string>> heard_;

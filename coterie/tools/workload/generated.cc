@@ -93,7 +93,8 @@ class Commands final : public Pipelines {
  protected:
   Pipeline draw() override {
     const uint64_t chosen = random().below(100);
-    if (chosen < 2) return {{"SELECT", random().chance(0.3) ? "1" : "0"}};
+    if (chosen < 2)
+      return {{"SELECT", random().chance(0.3) ? "1" : std::to_string(options().shape.database)}};
     if (chosen < 3) return {{"HELLO", number(2, 3)}};
     if (chosen < 4) return {setting()};
     if (chosen < 5 && writes_long_strings()) return long_string();

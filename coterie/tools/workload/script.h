@@ -22,6 +22,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/tools/checker/history.h"
+#include "coterie/tools/workload/data_shape.h"
 
 namespace coterie::workload {
 
@@ -133,6 +134,7 @@ struct ScriptOptions {
   std::span<const CommandSyntax> commands = {};
   uint64_t run_seed = 0;  // the same for all clients of a run
   int64_t epoch_ms = 0;   // the Unix time at which the clock of answered() began
+  DataShape shape = {};
 };
 
 // Whether clients of this kind work against real processes: some need more than every Redis has.

@@ -10,9 +10,11 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/execution/read_only_requests.h"
+#include "coterie/server/state/scripting/script_verdict.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/checks/lock_rules.h"
 
 namespace coterie::trial {
 
@@ -232,6 +234,7 @@ void Oracle::apply(const Entry& entry) {
     published_.push_back({entry.index, std::move(message)});
   ends_.push_back(shared_.position_);
   digests_.push_back(judged_.state().digest());
+  if (auto reason = broken_lock_rule(state().data())) fail(*std::move(reason));
   if (shared_.entry_follower_) shared_.entry_follower_(*this);
   execute_reads();
   note_moment();
@@ -257,7 +260,10 @@ void Oracle::name_requests(const Entry& entry) {
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& request) {
       Unanswered& noted = unanswered_[{block.header().session, number}];
-      if (request.command() == state::number::staging) {
+      if (request.command() == state::script_verdict_number) {
+        const auto verdict = state::ScriptVerdict::decode(request);
+        if (verdict && verdict->killed && verdict->stopped == 0) fail("a kill stops no script");
+      } else if (request.command() == state::number::staging) {
         noted.staging = state::staging_operation_of(request);
         if (request.argc() < 2) return;
         noted.names = names_in(request.arg(1));
@@ -349,6 +355,11 @@ void Oracle::note_operation(const state::Operation& operation, const Reply& repl
                                        shared_.oracles_[0]->state().data());
   } else if (const auto* finish = std::get_if<state::Finish>(&operation)) {
     shared_.undecided_.erase(finish->id);
+  } else if (const auto* abort = std::get_if<state::Abort>(&operation)) {
+    const auto& shard = state().data().shard;
+    const state::GroupTransaction* left = shard ? shard->locks.find(abort->id) : nullptr;
+    if (left != nullptr && left->stage != state::GroupTransaction::Stage::committed)
+      fail("an aborted transaction keeps its locks, or its place in the queue");
   } else if (const auto* commit = std::get_if<state::Commit>(&operation)) {
     const auto decision = state::decode_answer<state::Decision>(reply);
     if (!decision || !decision->committed) return;

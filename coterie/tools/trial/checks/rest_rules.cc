@@ -13,6 +13,9 @@ std::optional<std::string> RestRules::look(const node::Replica& replica, Instant
   committed_ = std::max(committed_, raft.commit());
   if (raft.rests() && (applied != raft.last_index() || !raft.leader()))
     return fmt::format("node {} rests without a leader, or with entries to apply", raft.node());
+  if (raft.rests() && (!raft.is_settled() || raft.durable_index() != raft.last_index() ||
+                       raft.term_at(raft.last_index()) != raft.term()))
+    return fmt::format("node {} rests with work left, or in a term without entries", raft.node());
   Lack& lack = lacks_[raft.node()];
   if (lack.incarnation != raft.incarnation() || lack.index <= applied)
     lack = {raft.incarnation(), committed_, now};

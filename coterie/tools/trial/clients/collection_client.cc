@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "coterie/tools/trial/clients/connection_check.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -40,7 +41,11 @@ constexpr CollectionForm collection_forms[] = {{"LPUSH", "large-list", "nnnnnnnn
 }  // namespace
 
 CollectionClient::CollectionClient(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
-    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'303)) {}
+    : simulation_(simulation),
+      plan_(plan),
+      oracle_(oracle),
+      shape_(shape_of(plan)),
+      random_(mix_seed(plan.seed, 4'303)) {}
 
 void CollectionClient::start() {
   if (!plan_.tiny_blocks) return;
@@ -60,19 +65,41 @@ void CollectionClient::keep_sending() {
     const NodeId node(1 + random_.below(plan_.nodes));
     connection_->begin(random_.next(), node);
   }
-  connection_->command({{}, {}, draw(), milliseconds(300)}, [](const workload::Answer&) {});
+  if (shape_.large_elements && random_.chance(0.02)) return replace_large_element();
+  send(draw());
+}
+
+void CollectionClient::send(std::vector<std::string> words) {
+  connection_->command({{}, {}, std::move(words), milliseconds(300)},
+                       [](const workload::Answer&) {});
+}
+
+// The small elements stay the same, so only the bytes of the large one tell two versions apart.
+void CollectionClient::replace_large_element() {
+  const bool in_list = plan_.seed % 2 == 0;
+  std::vector<std::string> fill{in_list ? "RPUSH" : "HSET", "large-elements"};
+  for (int i = 0; i < 20; ++i) fill.push_back(std::to_string(i));
+  send(std::move(fill));
+  if (!in_list) return send({"HSET", "large-elements", "large", workload::large_element(random_)});
+  send({"LTRIM", "large-elements", "0", "9"});
+  send({"LSET", "large-elements", "4", workload::large_element(random_)});
+}
+
+std::string CollectionClient::draw_name() {
+  constexpr size_t unpacked_bytes = 130;  // so that even a few elements make a tree
+  return shape_.name(std::to_string(random_.between(1, collection_names)))
+      .append(unpacked_bytes - shape_.prefix_bytes, 'n');
 }
 
 std::vector<std::string> CollectionClient::draw() {
-  constexpr size_t unpacked_bytes = 130;  // so that even a few elements make a tree
   const CollectionForm& form = collection_forms[random_.below(std::size(collection_forms))];
   std::vector<std::string> words{form.command, form.key};
   for (const char word : form.words) {
     std::string& text = words.emplace_back(word == 'F' ? "FIELDS" : std::string(1, word));
     if (word == 'i') text = std::to_string(random_.between(0, 9));
+    if (word == 'i' && shape_.equal_scores && words[0] == "ZADD") text = "5";
     if (word == 't') text = std::to_string(random_.between(20, 400));
-    if (word == 'n')
-      text = std::to_string(random_.between(1, collection_names)).append(unpacked_bytes, 'n');
+    if (word == 'n') text = draw_name();
   }
   return words;
 }

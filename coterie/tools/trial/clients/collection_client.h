@@ -10,6 +10,7 @@
 #include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/workload/data_shape.h"
 
 namespace coterie::trial {
 
@@ -22,11 +23,15 @@ class CollectionClient {
 
  private:
   void keep_sending();
+  void send(std::vector<std::string> words);
+  void replace_large_element();
   std::vector<std::string> draw();
+  std::string draw_name();
 
   sim::Simulation& simulation_;
   const Plan& plan_;
   Oracle& oracle_;
+  const workload::DataShape shape_;
   Random random_;
   Instant end_;
   std::optional<SimClient> connection_;

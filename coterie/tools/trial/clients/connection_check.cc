@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/scripting/script_info.h"
@@ -85,6 +86,7 @@ void ConnectionCheck::sent(const Words& words) {
     if (!transaction_->needs_entry && !transaction_->queued.empty())
       request.read = oracle_.begin_read({db_, words, {}, transaction_->queued});
   } else if (command != nullptr && is_data_command(*command) &&
+             (transaction_ || !server::kills_scripts(*command)) &&
              state::arity_fits(*command, words.size())) {
     const auto args = std::span(views).subspan(command->name_words);
     const std::string name = Oracle::request_name(*command, db_, args);

@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/cluster/copy_starts.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -29,13 +30,22 @@ CopyStarts::CopyStarts(sim::Simulation& simulation, const Plan& plan, const Watc
       is_damaged_(std::move(is_damaged)),
       random_(mix_seed(plan.seed, 4'810)),
       picker_(random_.next(), milliseconds(plan.shards > 0 ? 2'000 : 400), 1, simulation.now()),
-      left_(plan.copy_starts ? 150 : 0) {}
+      left_(plan.copy_starts ? 150 : 0),
+      follows_increments_(plan.tiny_blocks && !plan.tiering) {}
+
+bool CopyStarts::has_new_increment(NodeId node) {
+  const node::Replica* replica = follows_increments_ ? replica_at(simulation_, node, {}) : nullptr;
+  if (replica == nullptr) return false;
+  const Index newest = replica->raft().snapshot().index;
+  // A mistake lasts through the increments that follow, so a sample is enough.
+  return std::exchange(snapshots_[node], newest) != newest && random_.chance(0.3);
+}
 
 void CopyStarts::on_step(const ProtocolStep& step) {
   if (left_ > 0 && step.source == ProtocolStep::Source::disk && is_damaged_(step.actor))
     once_damaged_.insert(step.actor);
   if (left_ == 0 || step.source != ProtocolStep::Source::disk ||
-      !picker_.picks(step, simulation_.now()))
+      !(picker_.picks(step, simulation_.now()) || has_new_increment(step.actor)))
     return;
   --left_;
   simulation_.after({}, [this, node = step.actor] {

@@ -5,10 +5,13 @@
 // - Each snapshot, with its increments, loads as the state that the committed entries lead to.
 // - The log has the committed entries that the running node takes for durable.
 //
+// If increments refer to tiny blocks, a copy is also started after every third new snapshot, on average.
+//
 // Some copies also get a flipped bit in a snapshot. They may fail in any way, but must not load a wrong state.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -31,6 +34,7 @@ class CopyStarts {
   const Reason& broken() const { return broken_; }
 
  private:
+  bool has_new_increment(NodeId node);
   Reason start_copy_of(NodeId node);
   bool damage_a_snapshot(sim::SimDisk& disk);
   Reason compare(GroupId group, const node::Group& copy, const node::Group& running,
@@ -42,6 +46,8 @@ class CopyStarts {
   Random random_;
   StepPicker picker_;
   int left_;
+  const bool follows_increments_;
+  std::map<NodeId, Index> snapshots_;
   std::set<NodeId> once_damaged_;
   Reason broken_;
 };

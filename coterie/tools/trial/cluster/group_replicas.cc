@@ -65,6 +65,17 @@ std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
   return groups;
 }
 
+std::map<GroupId, std::string> GroupReplicas::key_of_each_group() const {
+  if (map() == nullptr) return {{state::control_group, "probe"}};
+  const std::vector<GroupId> owners = state::slot_owners(*map());
+  std::map<GroupId, std::string> keys;
+  for (int number = 0; number < 100; ++number) {
+    const std::string key = fmt::format("probe{}", number);
+    keys.emplace(owners[state::key_slot(key)], key);
+  }
+  return keys;
+}
+
 const state::State& GroupReplicas::state_with(std::string_view key) const {
   const state::ShardMap* known = map();
   if (known == nullptr) return replica(nodes_[0], state::control_group)->state();

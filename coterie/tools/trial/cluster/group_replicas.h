@@ -1,6 +1,7 @@
 // Looks into the nodes of a cluster: at the map, and at the replicas of each group.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,6 +44,8 @@ class GroupReplicas {
   std::string some_prefix(NodeId node, uint64_t seed) const;  // of a replica's files
   static std::string prefix_of(std::string_view file);
 
+  // No client uses these keys. A group with few slots may get none.
+  std::map<GroupId, std::string> key_of_each_group() const;
   // The state of the group that has the key. REQUIRES: the cluster is at rest
   const state::State& state_with(std::string_view key) const;
 

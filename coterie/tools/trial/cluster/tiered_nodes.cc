@@ -2,6 +2,7 @@
 #include "coterie/tools/trial/cluster/tiered_nodes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -109,6 +110,12 @@ TieredNodes::Reason TieredNodes::look() {
     for (const node::Replica* replica : replicas_on(simulation_, node)) {
       if (replica->tiering_status().damaged_values > 0 && !may_lack_values(node))
         return fmt::format("node {} lacks stored values, and nothing has damaged its files", node);
+      const Index applied = replica->state().applied();
+      if (!plan_.tiny_blocks ||
+          std::exchange(looked_at_[replica->raft().replica()], applied) == applied)
+        continue;
+      if (const Reason reason = blocks_.look(replica->state().data()))
+        return fmt::format("at node {}, {}", node, *reason);
     }
   }
   return {};

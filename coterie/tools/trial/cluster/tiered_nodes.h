@@ -12,6 +12,7 @@
 
 #include "coterie/server/node/group/node_options.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/checks/block_rules.h"
 #include "coterie/tools/trial/plan/plan.h"
 
 namespace coterie::trial {
@@ -27,7 +28,7 @@ class TieredNodes {
   node::NodeOptions prepare(node::NodeOptions options, world::World& world);
   void start();
   bool may_lack_values(NodeId node) const;
-  // After each event: no node lacks a value unless something has damaged it.
+  // After each event: no node lacks a value unless something has damaged it, and BlockRules hold.
   Reason look();
   // After the faults: what is still to be scrubbed, repaired, freed or agreed on.
   Reason unsettled(const std::vector<NodeId>& members);
@@ -47,7 +48,9 @@ class TieredNodes {
   const Plan& plan_;
   Random random_{mix_seed(plan_.seed, 4'301)};
   std::map<NodeId, Start> starts_;
-  std::map<state::ValueName, Payload> written_;
+  BlockRules::Written written_;
+  BlockRules blocks_{written_};
+  std::map<ReplicaId, Index> looked_at_;
   bool has_damaged_ = false, is_at_rest_ = false;
   uint64_t halts_ = 0;
 };

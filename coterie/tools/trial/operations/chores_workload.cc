@@ -3,6 +3,7 @@
 // The other commands must only do no harm.
 #include <fmt/format.h>
 
+#include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/operations/workloads.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
@@ -67,6 +68,7 @@ class ChoresWorkload final : public Workload {
     const std::string& text = told.value.text;
     if (told.ok() && text != "1") talk.wrong("a long script has taken effect twice");
     if (!told.failed() || !told.value.is_error() || workload::says_not_executed(text)) return;
+    if (talk.plan().kills && text.starts_with(state::script_killed_error)) return;
     bool lacks_control = false;
     for (NodeId node(1); node.value <= talk.plan().nodes; ++node.value) {
       const node::Replica* control = groups_.replica(node, state::control_group);

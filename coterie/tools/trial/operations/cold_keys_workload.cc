@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/tools/trial/operations/workloads.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -62,8 +63,11 @@ class ColdKeysWorkload final : public Workload {
   }
 
   static Talk::Words write(Talk& talk, uint64_t number, uint64_t bytes) {
-    const std::string name = talk.unique(), text = name + std::string(bytes, 'c'),
-                      target = key(number);
+    const workload::DataShape shape = shape_of(talk.plan());
+    const std::string name = shape.name(talk.unique()), target = key(number);
+    std::string text = name + std::string(bytes, 'c');
+    if (shape.at_thresholds && bytes < 200)
+      text.resize(workload::bytes_at_threshold(talk.random()), 'c');
     const Talk::Words writes[] = {{"SET", target, text},        {"RPUSH", target, text},
                                   {"HSET", target, name, text}, {"SADD", target, text},
                                   {"ZADD", target, "1", text},  {"XADD", target, "*", name, text}};

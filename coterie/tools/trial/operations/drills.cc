@@ -320,7 +320,6 @@ class Drills {
 std::optional<std::string> run_drills(sim::Simulation& simulation, const Plan& plan,
                                       const GroupReplicas& groups,
                                       const std::function<void()>& narrate) {
-  if (plan.witness || plan.changes_members() || plan.nodes < 3) return {};
   simulation.on_frame({});
   for (const NodeId node : simulation.nodes()) simulation.disk(node).on_effect({});
   return Drills(simulation, plan, groups, narrate).run();

@@ -18,9 +18,14 @@
 
 namespace coterie::trial {
 
-// Returns what went wrong. The simulation must not go on afterwards. `narrate` is called as time passes.
 // Nothing is staged with a witness, with changes of members, or with fewer than three nodes.
-// REQUIRES: the cluster is at rest, and no fault lasts
+inline bool has_drills(const Plan& plan) {
+  return (plan.self_repair || plan.absence || plan.recovery) && !plan.witness &&
+         !plan.changes_members() && plan.nodes >= 3;
+}
+
+// Returns what went wrong. The simulation must not go on afterwards. `narrate` is called as time passes.
+// REQUIRES: has_drills(plan), the cluster is at rest, and no fault lasts
 std::optional<std::string> run_drills(sim::Simulation& simulation, const Plan& plan,
                                       const GroupReplicas& groups,
                                       const std::function<void()>& narrate);

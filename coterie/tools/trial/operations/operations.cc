@@ -24,6 +24,10 @@ Operations::Operations(TalkSetting setting, const GroupReplicas& groups, Watched
   uint32_t number = first_operating_client;
   for (const auto& workload : workloads_)
     runners.push_back(std::make_unique<Talk>(setting_, ++number, workload.get()));
+  if (!plan.kills) return;
+  Workload* kills = workloads_.emplace_back(kills_workload()).get();
+  for (uint32_t i = 0; i < kills_clients; ++i)
+    runners.push_back(std::make_unique<Talk>(setting_, ++number, kills));
 }
 
 Operations::~Operations() = default;

@@ -1,4 +1,4 @@
-// The part of a trial that the workloads of workloads.h add, with one client for each that the plan has.
+// The part of a trial that the workloads of workloads.h add, with clients for each that the plan has.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@ namespace coterie::trial {
 class Operations {
  public:
   static bool are_in(const Plan& plan) {
-    return plan.backups || plan.chores || plan.erasures || plan.imports ||
+    return plan.backups || plan.chores || plan.erasures || plan.imports || plan.kills ||
            plan.knobs.cold_keys > 0 || plan.knobs.ceiling_kib > 0;
   }
 

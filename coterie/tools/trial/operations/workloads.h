@@ -17,6 +17,9 @@ std::unique_ptr<Workload> chores_workload(const GroupReplicas& groups);
 std::unique_ptr<Workload> erasures_workload(sim::Simulation& simulation);
 // Sends the steps of an import, some of them twice or for another owner.
 std::unique_ptr<Workload> imports_workload();
+// Sends long scripts and functions, and kills them. It needs so many clients, with numbers in a row.
+std::unique_ptr<Workload> kills_workload();
+inline constexpr uint32_t kills_clients = 3;
 // Writes Knobs::cold_keys keys of all types, a few with large elements, and then uses one now and then.
 std::unique_ptr<Workload> cold_keys_workload();
 // Lets a key enter an index that has no room for it below Knobs::ceiling_kib, and searches meanwhile.

@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -95,9 +96,9 @@ Plan draw_with_any_cluster(PlanOptions options) {
     options.clients -= options.clients / 4;
     options.duration = milliseconds(options.duration.ms() * 2 / 5);
   }
-  options.witness |=
-      random.chance(0.2) && has_three && options.shards == 0 && !options.members && !options.zones;
+  options.witness |= random.chance(0.2) && has_three && !options.members && !options.zones;
   Plan plan = draw_plan(options);
+  draw_distance(plan);
   // With all faults, these two kinds are too often down for the whole run.
   if ((plan.shards > 0 || plan.witness) && options.only.empty())
     std::erase_if(plan.faults, [&](const PlannedFault&) { return random.chance(0.4); });
@@ -111,6 +112,8 @@ Plan draw_everything(const PlanOptions& options) {
   draw_further_clients(random, options, plan);
   fit_knobs_to_state(plan);
   plan.reuse = Random(mix_seed(options.seed, 4'031)).chance(0.5);
+  plan.frozen_minority = true;
+  draw_shapes(plan);
   if (!options.faults || !options.only.empty()) return plan;
   // Under all its faults a cluster is down for much of the time. Some situations take a majority that
   // works for seconds.
@@ -127,11 +130,13 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"absence", plan.absence},
       {"ambushes", plan.ambushes},
       {"backups", plan.backups},
+      {"calm", plan.calm},
       {"chores", plan.chores},
       {"cold-keys", plan.knobs.cold_keys > 0},
       {"contenders", has_client_of(plan, Kind::contender)},
       {"copy-starts", plan.copy_starts},
       {"dependent-jobs", plan.dependent_jobs},
+      {"distant", plan.knobs.distant_us != 0},
       {"documents", has_client_of(plan, Kind::documents)},
       {"encryption", plan.encryption},
       {"erasures", plan.erasures},
@@ -142,6 +147,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"generated", has_generated_clients(plan)},
       {"governor", plan.governor},
       {"imports", plan.imports},
+      {"kills", plan.kills},
       {"leases", plan.leases},
       {"logins", plan.logins},
       {"many-names", plan.many_names},
@@ -155,6 +161,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"restricted", plan.restricted > 0},
       {"search", has_client_of(plan, Kind::search)},
       {"self-repair", plan.self_repair},
+      {"shapes", plan.shapes},
       {"shards", plan.shards > 0},
       {"sites", plan.zones},
       {"tiering", plan.tiering},

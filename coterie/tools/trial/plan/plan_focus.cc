@@ -6,6 +6,8 @@
 #include "coterie/base/random.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
+#include "coterie/tools/trial/plan/plan_progress.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -53,6 +55,10 @@ struct Draft {
   void draw_sharded(std::initializer_list<FaultKind> kinds) {
     options.shards = random.chance(0.7) ? 3 : 2;
     options.nodes = random.chance(0.6) ? 4 : 3;
+    if (may_have_witness && !options.members && Random(mix_seed(options.seed, 4'801)).chance(0.2)) {
+      options.witness = true;
+      options.nodes = 3;
+    }
     options.shard_first = true;
     options.duration = seconds(2);
     options.pause_mean = options.pause_mean * 2;
@@ -78,6 +84,21 @@ struct Draft {
     }
   }
 
+  // Then no request may be refused, or stay without an answer.
+  void make_calm() {
+    plan.calm = true;
+    plan.faults.clear();
+    plan.knobs.request_timeout_ms = 0;
+    for (auto& [number, client] : plan.clients) client.hurry_permille = 0;
+  }
+
+  // For increments, which needs a run without tiering. Its large elements need the usual limits.
+  void sometimes_use_tiny_blocks() {
+    if (plan.tiering || !Random(mix_seed(plan.seed, 4'802)).chance(0.5)) return;
+    plan.tiny_blocks = true;
+    plan.knobs.snapshot_chunk_bytes = plan.knobs.snapshot_step_bytes = plan.knobs.queue_kib = 0;
+  }
+
   void thin_out_moves() {
     std::erase_if(plan.shard_changes,
                   [&](const PlannedShardChange&) { return random.chance(0.85); });
@@ -91,7 +112,8 @@ struct Draft {
   Random random;
   PlanOptions options;
   Plan plan;
-  int64_t strikes_max = 11;  // many would upset faults that are timed to follow each other
+  int64_t strikes_max = 11;      // many would upset faults that are timed to follow each other
+  bool may_have_witness = true;  // with shards
 };
 
 void focus_on_elections(Draft& draft) {
@@ -135,6 +157,7 @@ void focus_on_log(Draft& draft) {
   draft.make_snapshots_often();
   draft.plan.reuse = draft.random.chance(0.8);
   draft.plan.ambushes = true;
+  draft.sometimes_use_tiny_blocks();
 }
 
 void focus_on_snapshots(Draft& draft) {
@@ -146,6 +169,7 @@ void focus_on_snapshots(Draft& draft) {
   draft.plan.knobs.cold_keys = draft.some(20, 80);
   draft.plan.chores = true;
   draft.plan.backups = draft.random.chance(0.3);
+  draft.sometimes_use_tiny_blocks();
   if (draft.random.chance(0.7)) return;
   // A follower that applies slowly reads its entries back, while the leader leaves it behind.
   draft.plan.knobs.slow_apply_ms = draft.some(10, 30);
@@ -199,6 +223,7 @@ void focus_on_sessions(Draft& draft) {
   draft.plan.readers = true;
   draft.plan.absence = draft.random.chance(0.3);
   if (draft.random.chance(0.3)) draw_lagging_nodes(draft.random, true, draft.plan);
+  if (draft.random.chance(0.1)) draft.make_calm();
 }
 
 void focus_on_sites(Draft& draft) {
@@ -244,6 +269,27 @@ void focus_on_transactions(Draft& draft) {
   std::vector<PlannedShardChange>& changes = draft.plan.shard_changes;
   if (draft.random.chance(0.5))
     changes.insert(changes.begin(), {{}, PlannedShardChange::Kind::copies, {0, 1}});
+}
+
+// Clients that hardly pause want the same keys. Either nothing breaks, or links do, so that others have to
+// resolve the transactions in the queues.
+void focus_on_contention(Draft& draft) {
+  using enum FaultKind;
+  using enum ShardClientKind;
+  draft.options.clients = 8;
+  draft.draw_sharded({fragile, one_way, pause});
+  draft.use_workloads({hotspot, accounts, waiters});
+  Plan& plan = draft.plan;
+  for (uint32_t number = 0; number < 4; ++number) plan.clients[number].across = hotspot;
+  plan.clients[4].across = plan.clients[5].across = waiters;
+  plan.pause_us = draft.some(3'000, 8'000);
+  plan.duration = seconds(1);
+  plan.shard_changes.clear();
+  std::erase_if(plan.faults, [&](const PlannedFault& fault) { return fault.at >= plan.duration; });
+  if (draft.random.chance(0.4)) make_distant(plan);
+  if (draft.random.chance(0.4)) return draft.make_calm();
+  const uint64_t frozen = draft.some(1, plan.nodes);
+  draft.add(pause, frozen, draft.random.between(100, 500), 800);
 }
 
 // The chores make a few slots busy, so that a rebalance has loads to weigh.
@@ -336,6 +382,7 @@ void focus_on_operations(Draft& draft) {
   using enum FaultKind;
   draft.options.clients = 2;
   draft.options.tiering = draft.random.chance(0.3);
+  draft.may_have_witness = false;  // no drill is staged with one
   draft.random.chance(0.6) ? draft.draw_sharded({stop}) : draft.draw({stop, lag, full}, 2);
   draft.thin_out_moves();
   Plan& plan = draft.plan;
@@ -440,7 +487,7 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"links", focus_on_links},
                                    {"feeds", focus_on_feeds},
                                    {"recipes", focus_on_recipes},
-                                   {"sites", focus_on_sites},
+                                   {"contention", focus_on_contention},
                                    {"members", focus_on_members}};
 static_assert(std::size(focus_by_seed) == focus_period);
 
@@ -464,6 +511,11 @@ std::optional<Plan> draw_focused(const PlanOptions& options) {
   Plan& plan = draft.plan;
   // A forgotten request ends by its timeout of 10 s. But SAVE may wait as long after a full disk.
   if (!plan.chores && !plan.erasures) plan.knobs.healing_ms = 7'000;
+  plan.frozen_minority = true;
+  draw_shapes(plan);
+  draw_distance(plan);
+  if (plan.calm) return std::move(plan);
+  draw_kills(plan);
   draft.add(FaultKind::strikes, 0, 100, plan.duration.ms());
   plan.faults.back().amount = draft.random.between(1, draft.strikes_max);
   plan.faults.back().seed = draft.some(1, 1'000'000);

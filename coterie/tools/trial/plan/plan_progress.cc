@@ -30,13 +30,17 @@ Plan draw_with_progress(PlanOptions options) {
 Plan draw_with_distance(PlanOptions options) {
   options.distant = false;
   Plan plan = draw_plan(options);
+  make_distant(plan);
+  return plan;
+}
+
+void make_distant(Plan& plan) {
   Random random(mix_seed(plan.seed, 4'701));
   Knobs& knobs = plan.knobs;
   // A follower commits first only if the links are slower than the disks.
   if (knobs.link_delay_us == 0 && knobs.round_trip_ms == 0)
     knobs.link_delay_us = static_cast<uint64_t>(random.between(200, 1'000));
   knobs.distant_us = 1 + (random.chance(0.2) ? 4 * knobs.link_delay_us : 0);
-  return plan;
 }
 
 }  // namespace coterie::trial

@@ -11,5 +11,6 @@ Plan draw_with_progress(PlanOptions options);
 
 // The plan of the other options, in which nodes take their peers for distant, or some of them at times.
 Plan draw_with_distance(PlanOptions options);
+void make_distant(Plan& plan);
 
 }  // namespace coterie::trial

@@ -19,7 +19,7 @@ constexpr std::array<std::string_view, shard_client_kinds> shard_client_names = 
     "accounts",  "items",     "waiters",   "sleepers", "tokens",  "census",
     "flushes",   "deadlines", "catalog",   "order",    "room",    "feeds",
     "creations", "crossings", "chains",    "points",   "retries", "messages",
-    "tenants",   "pipelines", "evictions", "caches",   "lists"};
+    "tenants",   "pipelines", "evictions", "caches",   "hotspot", "lists"};
 
 struct ShardChangeSyntax {
   std::string_view name, takes;
@@ -174,6 +174,7 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   if (!has_generated_clients(plan)) plan.feeds = 0;
   plan.freeze = random.chance(0.1);
   plan.frozen_ms = 0;
+  plan.frozen_minority = true;
   if (plan.freeze) plan.knobs.request_timeout_ms = 1'000;  // that check waits for two timeouts
   if (random.chance(0.3) && options.hostile)               // slots then move in many pieces
     plan.knobs.entry_bytes = static_cast<uint64_t>(random.between(256, 4'096));

@@ -40,6 +40,7 @@ enum class ShardClientKind : uint8_t {
   pipelines,
   evictions,  // they would evict the keys of other kinds, and so come alone
   caches,     // only focused plans draw it
+  hotspot,    // likewise
   lists,      // the list-append workload of tools/workload
 };
 inline constexpr size_t shard_client_kinds = static_cast<size_t>(ShardClientKind::lists) + 1;

@@ -13,6 +13,8 @@ namespace {
 // they come in bursts, so that there are backlogs.
 class WaitersWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0;
     if (talk.random().chance(has_backlogs ? 0.12 : 0.5))
@@ -95,6 +97,8 @@ class WaitersWorkload final : public Workload {
 // that is never woken does not end, which fails the run. Without faults it must be woken at once.
 class SleepersWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     const std::string name = talk.unique();
     const uint64_t tag = talk.random().below(shared_tags);

@@ -13,6 +13,8 @@ namespace {
 
 class ChainsWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override { talk.random().chance(0.6) ? follow(talk) : drain(talk); }
 
  private:

@@ -13,6 +13,8 @@ namespace {
 // and deleted together.
 class AccountsWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     const uint64_t what = talk.random().below(12);
     if (what < 5) return transfer(talk, what);
@@ -105,6 +107,8 @@ class AccountsWorkload final : public Workload {
 // baton. With long values the collections are too large to be fetched with their locks.
 class ItemsWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void set_up(Talk& talk) override {
     Talk::Pipeline fill;
     for (uint64_t i = 0; i < items; ++i) {

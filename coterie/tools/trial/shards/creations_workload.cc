@@ -24,6 +24,8 @@ std::vector<std::string> keys_of_one_bucket() {
 
 class CreationsWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     const std::string key = any_key(talk), other = any_key(talk);
     Talk::Pipeline visit{{"SET", key, "x"}, {"DEL", key}};

@@ -42,6 +42,8 @@ const CrossingType& some_crossing_type(Random& random) {
 
 class CrossingsWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     constexpr std::string_view of_any_type[] = {"RENAME A B", "RENAMENX A B", "COPY A B",
                                                 "COPY A B REPLACE"};

@@ -12,17 +12,6 @@ namespace coterie::trial {
 
 namespace {
 
-// A group with few slots may get none.
-std::map<GroupId, std::string> key_of_each_group(const state::ShardMap& map) {
-  const std::vector<GroupId> owners = state::slot_owners(map);
-  std::map<GroupId, std::string> keys;
-  for (int number = 0; number < 100; ++number) {
-    const std::string key = fmt::format("probe{}", number);
-    keys.emplace(owners[state::key_slot(key)], key);
-  }
-  return keys;
-}
-
 void expect_named(Talk& talk, const Talk::Words& words, GroupId group, std::function<void()> then) {
   talk.ask({words}, {.endless = true}, [=, &talk](const Told& told) {
     if (!told.value.is_error() && !told.ok())  // it has asked a node that is stopped
@@ -37,8 +26,9 @@ void expect_named(Talk& talk, const Talk::Words& words, GroupId group, std::func
 
 }  // namespace
 
-bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Talk& talk) {
-  const std::map<GroupId, std::string> keys = key_of_each_group(map);
+bool stop_a_majority(sim::Simulation& simulation, const GroupReplicas& groups, Talk& talk) {
+  const state::ShardMap& map = *groups.map();
+  const std::map<GroupId, std::string> keys = groups.key_of_each_group();
   const auto chosen =
       std::next(keys.begin(), static_cast<ptrdiff_t>(talk.plan().seed % keys.size()));
   const GroupId lost = chosen->first;

@@ -15,6 +15,8 @@ namespace {
 // Each answer is compared with the highest that was known when its command was sent.
 class TokensWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     const uint64_t tag = talk.random().below(shared_tags), what = talk.random().below(10);
     if (what < 4) return take_token(talk, tag, what == 0);
@@ -84,6 +86,8 @@ class TokensWorkload final : public Workload {
 // none, and one that changes them does not bring an expired key back without its deadline.
 class DeadlinesWorkload final : public Workload {
  public:
+  bool takes_any_database() const override { return true; }
+
   void converse(Talk& talk) override {
     if (talk.random().chance(0.3)) return read(talk);
     const int64_t ms = talk.random().between(1, 12);

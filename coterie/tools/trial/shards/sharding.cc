@@ -8,7 +8,6 @@
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/shards/lost_majority.h"
 #include "coterie/tools/trial/shards/workloads.h"
-#include "coterie/tools/workload/conversation.h"
 
 namespace coterie::trial {
 
@@ -16,7 +15,6 @@ namespace {
 
 constexpr uint32_t steward_client = 700;
 
-// REQUIRES: kind != lists
 // At the operator's rate, copying a long log can take more time than a trial waits. A move to drained
 // nodes never ends.
 void lift_limits_on_moves(const state::State& control, Talk& steward) {
@@ -29,6 +27,7 @@ void lift_limits_on_moves(const state::State& control, Talk& steward) {
   if (!orders.empty()) steward.insist(orders, {});
 }
 
+// REQUIRES: kind != lists
 std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
   constexpr std::unique_ptr<Workload> (*makers[shard_client_kinds - 1])() = {
       accounts_workload,  items_workload,     waiters_workload, sleepers_workload,
@@ -36,35 +35,11 @@ std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
       catalog_workload,   order_workload,     room_workload,    feeds_workload,
       creations_workload, crossings_workload, chains_workload,  points_workload,
       retries_workload,   messages_workload,  tenants_workload, pipelines_workload,
-      evictions_workload, caches_workload};
+      evictions_workload, caches_workload,    hotspot_workload};
   return makers[static_cast<size_t>(kind)]();
 }
 
 }  // namespace
-
-// Sees that nobody is refused in a calm run.
-class Sharding::Tap final : public Wiretap {
- public:
-  Tap(Sharding& sharding, bool may_be_refused, std::unique_ptr<Wiretap> next)
-      : sharding_(sharding), may_be_refused_(may_be_refused), next_(std::move(next)) {}
-
-  void sent(const std::vector<std::string>& words) override { next_->sent(words); }
-  void arrived(Index applied) override { next_->arrived(applied); }
-  void pushed(const resp::Value& value) override { next_->pushed(value); }
-  void answered(const resp::Value& value) override {
-    next_->answered(value);
-    std::string& surprise = sharding_.setting_.seen.surprise;
-    if (may_be_refused_ || !sharding_.calm_ || !surprise.empty()) return;
-    if (!value.is_error() || value.text.starts_with("OOM")) return;
-    if (workload::says_not_executed(value.text) || value.text.starts_with("UNKNOWN"))
-      surprise = "without any fault, a client is answered: " + value.text;
-  }
-
- private:
-  Sharding& sharding_;
-  const bool may_be_refused_;
-  const std::unique_ptr<Wiretap> next_;
-};
 
 Sharding::~Sharding() = default;
 
@@ -74,18 +49,12 @@ Sharding::Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGrou
       groups_(groups),
       watched_(watched),
       await_(std::move(await)),
-      steward_(setting_, steward_client),
-      calm_(setting_.plan.faults.empty() && !setting_.plan.ambushes && !setting_.plan.zones &&
-            !setting_.plan.value_damage && !setting_.plan.changes_members()) {}
+      steward_(setting_, steward_client) {}
 
 std::unique_ptr<Runner> Sharding::talk(uint32_t number, const PlannedClient& client) {
   std::unique_ptr<Workload>& workload = workloads_[*client.across];
   if (workload == nullptr) workload = make_workload(*client.across);
   return std::make_unique<Talk>(setting_, number, workload.get(), client);
-}
-
-std::unique_ptr<Wiretap> Sharding::tap(uint32_t number, std::unique_ptr<Wiretap> next) {
-  return std::make_unique<Tap>(*this, number >= ShardOperator::first_client, std::move(next));
 }
 
 void Sharding::move_to(const std::vector<NodeId>& nodes) {
@@ -101,8 +70,10 @@ bool Sharding::await_steward() {
 
 bool Sharding::for_each_workload(void (Workload::*action)(Talk&)) {
   for (auto& [kind, workload] : workloads_) {
+    steward_.work_for(workload.get());
     (*workload.*action)(steward_);
     if (!await_steward()) return false;
+    steward_.work_for(nullptr);
     steward_.insist({{"SELECT", "0"}}, {});
     if (!await_steward()) return false;
   }
@@ -137,8 +108,7 @@ bool Sharding::settle() {
 
 void Sharding::lose_a_majority() {
   if (setting_.plan.changes_members()) return;  // the control group may be left with few voters
-  calm_ = false;
-  if (stop_a_majority(setting_.simulation, *groups_.map(), steward_)) await_steward();
+  if (stop_a_majority(setting_.simulation, groups_, steward_)) await_steward();
 }
 
 }  // namespace coterie::trial

@@ -30,8 +30,6 @@ class Sharding {
   // REQUIRES: client.across is not `lists`, whose clients have scripts
   std::unique_ptr<Runner> talk(uint32_t number, const PlannedClient& client);
   workload::ListAppend& lists() { return lists_; }
-  // For a connection of that client. It passes everything on to `next`.
-  std::unique_ptr<Wiretap> tap(uint32_t number, std::unique_ptr<Wiretap> next);
   void move_to(const std::vector<NodeId>& nodes);
 
   // In this order.
@@ -43,14 +41,10 @@ class Sharding {
   void lose_a_majority();
 
   const std::string& wrong() const { return setting_.wrong; }  // empty: nothing is
-  // No fault and no operator disturbs the clients, so each request must be answered, and not refused.
-  bool is_calm() const { return calm_; }
   bool vacuous() const { return !slots_have_moved_; }
   uint64_t changes() const { return operator_.acknowledged(); }
 
  private:
-  class Tap;
-
   bool for_each_workload(void (Workload::*action)(Talk&));
   bool await_steward();
 
@@ -62,7 +56,6 @@ class Sharding {
   workload::ListAppend lists_{{.lists = setting_.plan.keys + 2}};
   std::map<ShardClientKind, std::unique_ptr<Workload>> workloads_;
   Talk steward_;  // sets the workloads up, and closes them
-  bool calm_;
   bool slots_have_moved_ = false;
 };
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/tools/trial/plan/plan_variety.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/workload/conversation.h"
 
@@ -36,7 +37,13 @@ Talk::Talk(TalkSetting& setting, uint32_t number, Workload* workload, PlannedCli
       planned_(std::move(planned)),
       second_(setting.connect(second_connections + number + 1)),
       workload_(workload),
-      random_(mix_seed(setting.plan.seed, 2'000 + number)) {}
+      random_(mix_seed(setting.plan.seed, 2'000 + number)) {
+  work_for(workload);
+}
+
+void Talk::work_for(const Workload* workload) {
+  database_ = workload != nullptr && workload->takes_any_database() ? shape_of(plan()).database : 0;
+}
 
 void Talk::move_to(const std::vector<NodeId>& nodes) {
   Runner::move_to(nodes);
@@ -98,6 +105,13 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   };
   const auto asked = std::make_shared<Asked>(Asked{{}, std::move(then)});
   ++under_way_;
+  SimClient& connection = how.elsewhere ? *second_ : *connection_;
+  // Any pipeline may be the first on a new connection.
+  if (database_ != 0) {
+    connection.command(
+        {{}, {}, {"SELECT", std::to_string(database_)}, patience, how.same_connection},
+        [](const workload::Answer&) {});
+  }
   for (const Words& words : pipeline) {
     const auto done = [this, asked, words, how, called = now(),
                        count = pipeline.size()](const workload::Answer& answer) {
@@ -109,8 +123,7 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
       asked->then(asked->answers);
       ended_one();
     };
-    (how.elsewhere ? second_ : connection_)
-        ->command({{}, {}, words, patience, how.same_connection}, done);
+    connection.command({{}, {}, words, patience, how.same_connection}, done);
   }
 }
 

@@ -21,6 +21,8 @@ class Talk;
 class Workload {
  public:
   virtual ~Workload() = default;
+  // Its clients then work in the database of the run's shape, and must not send SELECT.
+  virtual bool takes_any_database() const { return false; }
   virtual void set_up(Talk&) {}  // once, before the faults begin and the cluster is sharded
   virtual void converse(Talk& talk) = 0;
   virtual void close(Talk&) {}  // once, when all is healed and the clients have ended
@@ -70,6 +72,9 @@ class Talk final : public Runner {
   void move_to(const std::vector<NodeId>& nodes) override;
   std::string describe() const override;
 
+  // From now on it works in the database of this workload. nullptr: in the one that was selected last.
+  void work_for(const Workload* workload);
+
   // For workloads.
   void ask(const Pipeline& pipeline, Then then = {}) { ask(pipeline, {}, std::move(then)); }
   void ask(const Pipeline& pipeline, How how, Then then);
@@ -96,6 +101,7 @@ class Talk final : public Runner {
   const std::shared_ptr<SimClient> second_;
   Workload* const workload_;
   Random random_;
+  uint8_t database_ = 0;
   uint64_t values_ = 0, under_way_ = 0;
   bool finishing_ = false;
   bool recorded_ = true;  // the conversation is in the decisions

@@ -31,6 +31,8 @@ std::unique_ptr<Workload> chains_workload();
 std::unique_ptr<Workload> creations_workload();
 // crossings_workload.cc
 std::unique_ptr<Workload> crossings_workload();
+// hotspot_workload.cc
+std::unique_ptr<Workload> hotspot_workload();
 // points_workload.cc
 std::unique_ptr<Workload> points_workload();
 // name_workloads.cc
