@@ -81,6 +81,8 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "import-step-applied-again", "an import of"},
         {"operations", "shard-recovery-without-repair", "after the recovery"},
         {"operations", "backup-without-read-index", "a backup lacks"},
+        {"operations", "time-reset-write-precedes-note", "expires too early"},
+        {"operations", "time-reset-distrusts-corrected-peers", "expires too early"},
         {"backups", "shard-backup-without-locks", "a point lacks|holds a part of a transaction"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
         {"snapshots", "mixed-hash-forgets-order", "has lost the order"},

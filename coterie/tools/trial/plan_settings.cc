@@ -100,7 +100,9 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   for (uint64_t i = 1; i <= plan.nodes; ++i)
     options.named[NodeId(i)] = fmt::format("node-{}:7579", i);
   options.resp_address = fmt::format("node-{}:7379", node.value);
-  options.replica.resets_time = false;  // the oracle's time only rises; tests/time has such runs
+  // The oracle's time only rises, so only a drill may set it back.
+  options.replica.resets_time = plan.clock_error && std::ranges::count(plan.faults, FaultKind::step,
+                                                                       &PlannedFault::kind) == 0;
   options.zone = planned_zone(plan, node);
   if (plan.shards > 0 && !plan.zones) options.zone = node.value == 1 ? "far" : near_zone;
   // A run writes little: of larger segments it would hold, and read at each start, mostly zeros.

@@ -137,6 +137,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.frozen_minority) text += "frozen-minority yes\n";
   if (plan.absence) text += "absence yes\n";
   if (plan.recovery) text += "recovery yes\n";
+  if (plan.clock_error) text += "clock-error yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

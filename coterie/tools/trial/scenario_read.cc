@@ -175,6 +175,7 @@ std::vector<Setting> yes_or_no_settings() {
       {"frozen-minority", "yes or no", read_plan_switch<&Plan::frozen_minority>},
       {"absence", "yes or no", read_plan_switch<&Plan::absence>},
       {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},
+      {"clock-error", "yes or no", read_plan_switch<&Plan::clock_error>},
       {"shard-first", "yes or no", read_plan_switch<&Plan::shard_first>},
       {"sites", "yes or no", read_plan_switch<&Plan::zones>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},

@@ -232,9 +232,10 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.replays = false; });
   any |= try_with([](Plan& plan) { plan.many_names = false; });
   any |= try_with([](Plan& plan) { plan.ambushes = false; });
-  for (bool Plan::*feature : {&Plan::self_repair, &Plan::copy_starts, &Plan::backups, &Plan::chores,
-                              &Plan::erasures, &Plan::imports, &Plan::absence, &Plan::recovery,
-                              &Plan::kills, &Plan::shapes, &Plan::frozen_minority})
+  for (bool Plan::*feature :
+       {&Plan::self_repair, &Plan::copy_starts, &Plan::backups, &Plan::chores, &Plan::erasures,
+        &Plan::imports, &Plan::absence, &Plan::recovery, &Plan::clock_error, &Plan::kills,
+        &Plan::shapes, &Plan::frozen_minority})
     any |= try_with([feature](Plan& plan) { plan.*feature = false; });
   any |= try_with([](Plan& plan) { plan.freeze = false; });
   any |= try_with([](Plan& plan) { plan.frozen_ms = 0; });

@@ -14,6 +14,7 @@
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/cluster/stall.h"
+#include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {
 
@@ -78,6 +79,7 @@ class Drills {
     if (plan_.self_repair && !broken_) break_a_link();
     if (plan_.absence && !broken_) cut_off_for_long();
     if (plan_.recovery && !broken_) lose_a_majority();
+    if (node_options(plan_, nodes_[0]).replica.resets_time && !broken_) correct_the_clocks();
     return broken_;
   }
 
@@ -296,6 +298,51 @@ class Drills {
     expect_service();
   }
 
+  int64_t wall_ms(NodeId node) const { return simulation_.node(node).now().wall.ms; }
+
+  // On a new connection, for two keys that may be in different groups. It may be refused.
+  void send_deadline(NodeId node, Duration span) {
+    const std::string key = fmt::format("drill-session{}", further_clients_.size());
+    Words words{"SET", key, "x"};
+    if (random_.chance(0.5)) words = {"MSETEX", "2", key, "x", key + "b", "x"};
+    words.insert(words.end(), {"PXAT", std::to_string(wall_ms(node) + span.ms())});
+    const Instant end = simulation_.now() + span;
+    further_clients_.emplace_back(simulation_, 1'201, std::vector{node}, plan_.seed)
+        .command({{}, {}, words, seconds(12)}, [this, key, end](const workload::Answer& answer) {
+          if (answer.value && !answer.value->is_error()) ends_[key] = end;
+        });
+  }
+
+  void correct_the_clocks() {
+    const Duration error = any_of(std::vector{seconds(120), seconds(3'600), seconds(86'400)});
+    const Duration slack =
+        milliseconds(3'000 + 2 * static_cast<int64_t>(plan_.knobs.wall_offset_ms));
+    situation_ = fmt::format("after the clocks were {} s ahead", error.ms() / 1'000);
+    for (const NodeId node : nodes_) simulation_.step_wall_clock(node, error);
+    pass(seconds(3));
+    ends_["drill-lease"] = simulation_.now() + seconds(100);
+    insist(nodes_[0], {"SET", "drill-lease", "x", "EX", "100"});
+    pass(milliseconds(random_.between(0, 1'000)));
+    // A data group may need each of the clocks for its majority.
+    std::vector<NodeId> corrected = nodes_;
+    if (plan_.shards == 0 && random_.chance(0.5)) std::erase(corrected, any_of(nodes_));
+    for (const NodeId node : corrected) simulation_.step_wall_clock(node, Duration() - error);
+    for (int64_t round = 0; round < 30; pass(milliseconds(20 * round++)))
+      send_deadline(any_of(corrected), error * (1 + 2 * random_.between(0, 2)) / 2);
+    await([&]() -> std::optional<std::string> {
+      const int64_t ahead_ms =
+          node_of(simulation_, corrected[0])->status().log_time.ms - wall_ms(corrected[0]);
+      return ahead_ms < slack.ms() ? std::nullopt : std::optional("log time stays ahead");
+    });
+    for (const auto& [key, end] : std::map(ends_)) {
+      const Duration left = milliseconds(insist(any_of(nodes_), {"PTTL", key}).integer);
+      if (simulation_.now() + left + slack < end) fails(fmt::format("{} expires too early", key));
+      if (key == "drill-lease" && left > seconds(200))
+        fails("a lease takes more than twice its time");
+    }
+    expect_service();
+  }
+
   template <class Element>
   Element any_of(const std::vector<Element>& all) {
     return all[random_.below(all.size())];
@@ -311,6 +358,7 @@ class Drills {
   std::deque<SimClient> further_clients_;
   int unanswered_ = 0;                     // of these
   std::map<std::string, int64_t> tokens_;  // the last of each key
+  std::map<std::string, Instant> ends_;    // until when keys must last
   std::string situation_ = "before the drills";
   std::optional<std::string> broken_;
 };

@@ -7,6 +7,8 @@
 //   Plan::absence       A node with blocked clients is cut off until its sessions are closed.
 //   Plan::recovery      A group loses all replicas but one, and goes on as after `coterie recover`. In a sharded
 //                       cluster, that replica has missed the move of a slot.
+//   Plan::clock_error   All clocks are ahead, and are corrected while clients set deadlines. Log time must follow,
+//                       and no key may go early. Not in a run with steps of clocks.
 #pragma once
 
 #include <functional>
@@ -20,7 +22,7 @@ namespace coterie::trial {
 
 // Nothing is staged with a witness, with changes of members, or with fewer than three nodes.
 inline bool has_drills(const Plan& plan) {
-  return (plan.self_repair || plan.absence || plan.recovery) && !plan.witness &&
+  return (plan.self_repair || plan.absence || plan.recovery || plan.clock_error) && !plan.witness &&
          !plan.changes_members() && plan.nodes >= 3;
 }
 

@@ -163,9 +163,9 @@ struct Plan {
   bool copy_starts = false;     // nodes start from copies of their disks: cluster/copy_starts.h
   // See operations/workloads.h.
   bool backups = false, chores = false, erasures = false, imports = false, kills = false;
-  bool absence = false, recovery = false;  // operations/drills.h
-  bool shapes = false;                     // the seed gives the data a shape: plan_variety.h
-  bool frozen_minority = false;            // the last phase: cluster/frozen_minority.h
+  bool absence = false, recovery = false, clock_error = false;  // operations/drills.h
+  bool shapes = false;           // the seed gives the data a shape: plan_variety.h
+  bool frozen_minority = false;  // the last phase: cluster/frozen_minority.h
   bool calm = false;  // without faults, nobody may be refused, as with shards: cluster/calm_check.h
 
   uint32_t founders() const { return nodes - spares; }

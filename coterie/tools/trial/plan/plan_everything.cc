@@ -132,6 +132,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"backups", plan.backups},
       {"calm", plan.calm},
       {"chores", plan.chores},
+      {"clock-error", plan.clock_error},
       {"cold-keys", plan.knobs.cold_keys > 0},
       {"contenders", has_client_of(plan, Kind::contender)},
       {"copy-starts", plan.copy_starts},

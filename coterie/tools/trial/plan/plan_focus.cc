@@ -393,6 +393,8 @@ void focus_on_operations(Draft& draft) {
   plan.self_repair = draft.random.chance(0.6);
   plan.absence = draft.random.chance(0.15);
   plan.recovery = draft.random.chance(0.7);
+  plan.clock_error =
+      (plan.self_repair || plan.recovery) && Random(mix_seed(plan.seed, 4'821)).chance(0.4);
 }
 
 void focus_on_erasure(Draft& draft) {
