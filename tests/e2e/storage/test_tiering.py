@@ -1,5 +1,6 @@
 """Nodes that hold more data than their memory. A ulimit enforces that memory."""
 
+import contextlib
 import random
 import secrets
 import signal
@@ -194,6 +195,24 @@ class Tiering(ClusterTest):
             with self.assertRaisesRegex(redis.ResponseError, "damaged"):
                 node.client().strlen(7)
             self.expect(node, range(8, 20), 5000)
+
+    @long_test
+    def test_a_damaged_value_that_enters_a_moving_slot_only_holds_the_move_up(self):
+        cluster = self.tiered(1, ALL_COLD, shards=1)
+        node, client = cluster[1], cluster[1].client()
+        names = ["{b}lost", "{a}lost"]  # the first slot stays, and the second moves
+        fill(node, [names[0], *(f"{{a}}{number}" for number in range(2500))], 4000)
+        client.save()
+        damage(node, value(names[0], 4000))
+        reads = figure(node, "reads")
+        client.execute_command("COTERIE", "SHARD", "ADD", "TOTAL", 2)
+        wait_until(lambda: figure(node, "reads") > reads, "the first round to begin", step_s=0.002)
+        with contextlib.suppress(redis.ResponseError):  # after the move, it is the one to read the value
+            client.rename(*names)
+        wait_until(lambda: figure(node, "damaged_values"), "the value to be read")
+        client.delete(*names)
+        cluster.wait_settled()
+        self.assertEqual(client.dbsize(), 2500)
 
     @long_test
     def test_lost_files_of_groups_are_repaired(self):
