@@ -135,7 +135,7 @@ Section shards() {
         "each group keeps them all. No groups are added if the copies would take twice as much",
         "ManyGroups.test_subscriptions"},
        {"large blocked commands", "the working memory, divided among the groups of a node",
-        "`OOM`. Those across groups may take half the working memory at each node",
+        "`OOM`. Those that one node has received may take half the working memory",
         "SharedLimits.LargeBlockedCommandsShareTheWorkingMemory"},
        {"the rows that all groups find for one search", "twice the working memory",
         "`OOM`. Each group sends as many rows as `LIMIT` skips and returns",

@@ -10,8 +10,6 @@
 #include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/shard/router/read_driver.h"
 #include "coterie/server/shard/router/rehearsed_read.h"
-#include "coterie/server/state/data/group_budget.h"
-#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/state.h"
@@ -123,19 +121,6 @@ Instant BlockingRun::end_of_wait(int64_t time_ms) const {
          milliseconds(std::clamp<int64_t>(*request_.deadline_ms - time_ms, 1, ms));
 }
 
-// Each group sees only its own keys of the command, so the whole is counted here. A node takes half the
-// working memory, because a replica also holds the waiters of other nodes.
-bool BlockingRun::takes_room_to_wait(size_t keys, size_t groups) {
-  constexpr uint64_t bytes_in_any_group = 512;
-  const uint64_t bytes = state::bytes_above(
-      state::waiting_bytes(request_.bytes.size(), keys) + groups * bytes_in_any_group,
-      state::small_waiting_bytes_max);
-  if (waiting_bytes_ > 0 || bytes == 0) return true;
-  if (routing_.waiting_bytes + bytes > state::working_bytes(routing_.control()) / 2) return false;
-  routing_.waiting_bytes += waiting_bytes_ = bytes;
-  return true;
-}
-
 void BlockingRun::await_push(const SeenKeys& seen) {
   // A waiter looks at its keys so often, in case the one that was woken before it has died.
   constexpr Duration await_time_max = seconds(5);
@@ -152,8 +137,6 @@ void BlockingRun::await_push(const SeenKeys& seen) {
     const SeenKeys::Key& key = seen.keys.at(std::string(name));
     guards[key.group].push_back({request_.view().db(), std::string(name), key.seen});
   }
-  if (!takes_room_to_wait(seen.keys.size(), guards.size()))
-    return end({{reply_error(state::no_room_to_wait_error)}});
   for (const auto& [group, own] : guards) {
     const auto wake = [this, waker = group](const Response& reply) {
       const Instant now = routing_.groups.now().monotonic;

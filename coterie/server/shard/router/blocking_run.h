@@ -24,7 +24,6 @@ class BlockingRun final : public Run {
   // The references outlive it.
   BlockingRun(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs, const Request& request,
               Plan plan, Listener listener);
-  ~BlockingRun() override { routing_.waiting_bytes -= waiting_bytes_; }
 
   void turn(Instant now) override;
   Instant next_deadline() const override { return try_ ? try_->next_deadline() : due_at_; }
@@ -44,7 +43,6 @@ class BlockingRun final : public Run {
   std::unique_ptr<Run> pop_from_backlog();
   void on_try(Outcome outcome);
   Instant end_of_wait(int64_t time_ms) const;
-  bool takes_room_to_wait(size_t keys, size_t groups);
   void await_push(const SeenKeys& seen);
   void end(Outcome outcome);  // may destroy this object
 
@@ -59,7 +57,6 @@ class BlockingRun final : public Run {
   Instant due_at_{INT64_MIN};
   std::optional<Instant> wait_until_;  // known after the first try
   unsigned backlog_tries_ = 0;
-  uint64_t waiting_bytes_ = 0;  // its part of Routing::waiting_bytes
   std::unique_ptr<Run> try_;
   OpenCalls calls_{routing_};
 };

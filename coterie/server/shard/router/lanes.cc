@@ -5,7 +5,9 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -23,6 +25,16 @@ Request request_of(const node::GroupRequest& asked, const node::Asker& asker) {
   request.stale = asked.way == node::GroupRequest::Way::stale_read;
   if (request.stale && asker.bounds != nullptr) request.bounds = *asker.bounds;
   return request;
+}
+
+// What it takes in all its groups beyond that which any client may take.
+uint64_t large_waiting_bytes(const Request& request, const Routing& routing) {
+  constexpr uint64_t bytes_in_any_group = 512;
+  const uint64_t further_groups =
+      std::min(request.other_slots.size(), routing.groups.map()->groups.size());
+  return state::bytes_above(state::waiting_bytes(request.bytes.size(), request.keys) +
+                                further_groups * bytes_in_any_group,
+                            state::small_waiting_bytes_max);
 }
 
 }  // namespace
@@ -69,9 +81,17 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   }
   if (!turn_began_) turn_began_ = routing_.groups.now().monotonic;
   request.arrived = *turn_began_;
-  request.counted_bytes =
-      request.blocking ? 0 : sizeof(Request) + request.bytes.size() + request.bytes_across_groups();
-  pending_bytes_ += request.counted_bytes;
+  if (!request.blocking) {
+    request.counted_bytes = sizeof(Request) + request.bytes.size() + request.bytes_across_groups();
+    pending_bytes_ += request.counted_bytes;
+    return true;
+  }
+  // It may stay for ever, so it must not make other clients wait. Replicas also hold those of other nodes.
+  request.counted_bytes = large_waiting_bytes(request, routing_);
+  if (request.counted_bytes > 0 && routing_.groups.catalog() != nullptr &&
+      blocking_bytes_ + request.counted_bytes > state::working_bytes(routing_.control()) / 2)
+    return refuse(state::no_room_to_wait_error);
+  blocking_bytes_ += request.counted_bytes;
   return true;
 }
 

@@ -70,7 +70,7 @@ class Lanes final : private Lane::Owner {
     answers_.emplace_back(ticket, std::move(reply));
   }
   void release(const Request& request) override {
-    pending_bytes_ -= request.counted_bytes;
+    (request.blocking ? blocking_bytes_ : pending_bytes_) -= request.counted_bytes;
     by_ticket_.erase(request.ticket);
   }
   void schedule(Lane& lane) override {
@@ -99,7 +99,7 @@ class Lanes final : private Lane::Owner {
   std::vector<Lane*> due_;
   Lane::Timers timers_;
   std::vector<std::pair<node::Ticket, Response>> answers_;
-  uint64_t pending_bytes_ = 0;
+  uint64_t pending_bytes_ = 0, blocking_bytes_ = 0;
   node::TicketTable<Place> by_ticket_;
   Lane* last_used_ = nullptr;                 // the commands of a pipeline come one after the other
   std::vector<std::unique_ptr<Lane>> spare_;  // empty ones, because most last for one request

@@ -19,7 +19,7 @@ struct Request {
   const state::CommandDefinition* command = nullptr;
   Payload bytes;  // its encoding (batch.h)
   Instant arrived = {};
-  uint64_t counted_bytes = 0;  // in Lanes::pending_bytes()
+  uint64_t counted_bytes = 0;  // in Lanes::pending_bytes(), or apart from that if it is blocking
   bool past_log = false;       // a read that needs no entry
   bool stale = false;
   bool blocking = false;

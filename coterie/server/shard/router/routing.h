@@ -95,7 +95,6 @@ class Routing {
   std::vector<uint32_t> slot_uses = std::vector<uint32_t>(state::slots);
   Outages outages{options.patience};
   ParkedFibers parked_fibers;
-  uint64_t waiting_bytes = 0;  // of the large blocked commands across groups
 
  private:
   const std::vector<GroupId>& owners();
