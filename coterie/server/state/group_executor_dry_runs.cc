@@ -68,6 +68,11 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, DryRunCopies& copies, Rehe
     } else {
       rehearsed.replies.push_back(run_step(asked.steps[i]));
     }
+    reply_bytes += rehearsed.replies.back().size();
+    if (asked.reply_bytes_max > 0 && reply_bytes > asked.reply_bytes_max) {
+      rehearsed.replies.pop_back();
+      return {};
+    }
     if (asked.budget) {
       // After a step has failed for the budget, the copy is not what the later ones expect.
       const bool over_budget = check.take_overrun() || lacks_a_step;
@@ -78,7 +83,6 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, DryRunCopies& copies, Rehe
       return asked.divisible ? reply_error("ERR no room for all these commands")
                              : rehearsed.replies.back();
     }
-    reply_bytes += rehearsed.replies.back().size();
     if (asked.divisible && reply_bytes > session_window_bytes(state_))
       return reply_error(reply_refused_error(session_window_bytes(state_)));
   }

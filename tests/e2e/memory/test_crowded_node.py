@@ -119,6 +119,7 @@ class ManyGroups(ClusterTest):
         self.nodes = self.cluster(1, start=False, shards=48)
         self.node = self.nodes[1]
         self.node.started_by = ["prlimit", f"--data={LIMIT_BYTES}"]
+        self.node.flags = ["--peer-listen", self.node.peer_address()]
         self.nodes.start()
         self.client = self.node.client(decode_responses=False)
         self.keys = [f"{{{tag}}}" for tag in tags_of_first_node(self.nodes)]
@@ -184,6 +185,21 @@ class ManyGroups(ClusterTest):
             page, cursor = self.client.execute_command("FT.CURSOR", "READ", "index", cursor)
             rows += len(page) - 1
         self.assertEqual(rows, 1100)
+
+    def test_transactions_that_read_much_in_every_group(self):
+        for key in self.keys:
+            self.client.rpush(key, *["v" * 10_000] * 200)
+        lean = self.nodes.new_node(read_replica=True)  # it has no data groups, and so asks all groups at once
+        lean.started_by = self.node.started_by
+        self.nodes.wait_joined(lean.start())
+        for node in self.node, lean:
+            for writes in False, True:
+                transaction = node.client(decode_responses=False).pipeline()
+                for key in self.keys * 3:
+                    transaction.lrange(key, 0, -1)
+                if writes:
+                    transaction.set("a", 1)
+                self.assertRaisesRegex(redis.ResponseError, "too large", transaction.execute)
 
     def test_large_replies(self):
         fill(self.client, 0.6)

@@ -36,7 +36,7 @@ void StepLog::keep(size_t count) {
 void StepLog::ask(GroupId group, Question question) {
   COTERIE_ASSERT(question.read || !groups_.at(group).steps.empty());
   const size_t after = groups_[group].steps.size() - (question.read ? 0 : 1);
-  questions_[group].push_back({std::move(question), after});
+  questions_[group].push_back({std::move(question), after, guessing_});
 }
 
 void StepLog::begin_guessing() {
@@ -60,7 +60,7 @@ DryRun StepLog::dry_run(const OfGroup& group, const std::vector<Asked>& question
   if (kept.steps == 0 || kept.steps > std::min(certain, questions[0].after) ||
       group.steps[kept.steps - 1].hash != kept.hash)
     kept = {};
-  DryRun made{.continues = kept.hash, .keeps = kept};
+  DryRun made{.continues = kept.hash, .keeps = kept, .is_guessed = questions[0].is_guessed};
   size_t next = kept.steps;
   const auto add_next_step = [&](uint64_t hash) {
     const Noted& noted = group.steps[next++];
@@ -70,7 +70,7 @@ DryRun StepLog::dry_run(const OfGroup& group, const std::vector<Asked>& question
     made.keeps = {next, noted.hash};
     made.certain = static_cast<uint32_t>(made.steps.size());
   };
-  for (const auto& [question, after] : questions) {
+  for (const auto& [question, after, is_guessed] : questions) {
     while (next < after) add_next_step(0);
     if (question.crossing) {
       made.crossings.push_back(*question.crossing);

@@ -50,6 +50,7 @@ class StepLog {
   struct Asked {
     Question question;
     size_t after = 0;  // so many steps come before it
+    bool is_guessed = false;
   };
   DryRun dry_run(const OfGroup& group, const std::vector<Asked>& questions,
                  KeptSnapshot kept) const;

@@ -49,6 +49,7 @@ struct DryRun {
   KeptSnapshot keeps = {};
   uint32_t certain = 0;
   uint32_t needed = 0;
+  bool is_guessed = false;  // the rehearsal gets further even without its replies
 };
 
 struct Rehearsed {

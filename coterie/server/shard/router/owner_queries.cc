@@ -6,6 +6,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/dry_run_copies.h"
 #include "coterie/server/state/state.h"
 
@@ -32,6 +33,7 @@ uint64_t OwnerQueries::bytes_left() const {
 }
 
 std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed& missing) const {
+  constexpr uint64_t guessed_bytes_least = 64u << 10;
   std::map<GroupId, Query> queries;
   const bool whole = missing.unknown_keys.empty();
   // When half of the budget is used, further small values stay with their owners too.
@@ -51,6 +53,9 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
     Query& query = queries[group];
     query.request.steps = dry_run.steps;
     query.hashes = dry_run.hashes;
+    if (dry_run.is_guessed)
+      query.request.reply_bytes_max = std::max(
+          state::working_bytes(routing_.control()) / missing.dry_runs.size(), guessed_bytes_least);
     if (!known_.owners_keep_dry_runs) continue;
     query.keeps = dry_run.keeps;
     query.request.continues = dry_run.continues;

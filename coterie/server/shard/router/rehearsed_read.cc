@@ -80,7 +80,8 @@ ReadStep RehearsedRead::take_snapshot() {
     guards[routing_.owner_of_key(guard.key)].push_back(guard);
   for (const auto& [group, own] : guards)
     parts[group].request.guards = Payload::copy_of(state::encode_guards(own));
-  return read_step::AskGroups{std::move(parts), Moment::common_with_time};
+  return read_step::AskGroups{std::move(parts), Moment::common_with_time,
+                              state::working_bytes(routing_.control())};
 }
 
 // The replies may be too large only together.
@@ -202,7 +203,8 @@ ReadStep RehearsedRead::continue_rehearsal() {
   if (guesses || rehearsed.needs_all) return take_snapshot();
   if (++explorations_ > explorations_max) return Outcome::with_locks();
   explores_ = true;
-  return read_step::AskGroups{parts_for(missing_), Moment::of_each_group};
+  return read_step::AskGroups{parts_for(missing_), Moment::of_each_group,
+                              state::working_bytes(routing_.control())};
 }
 
 ReadStep RehearsedRead::finish(const Rehearsed& rehearsed) {

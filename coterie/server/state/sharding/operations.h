@@ -449,6 +449,9 @@ struct Rehearse {
   std::vector<Crossing> crossings = {};  // by their positions
   // For the growth by these steps. Without it, a step that finds no room fails the whole read.
   std::optional<uint64_t> budget = {};
+  uint64_t reply_bytes_max = 0;  // not 0: the replies end before the one that would exceed it
+
+  static constexpr size_t wire_fields_min = 13;
 };
 struct Rehearsed {
   bool holds_locks = false;  // false: not on this replica, or not any more
