@@ -19,6 +19,7 @@
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/snapshots/snapshots.h"
 #include "coterie/server/shard/groups/group_files.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
 
