@@ -42,7 +42,7 @@ Result<void> check_against_first(const RedisUrl& url, const RedisUrl& first) {
     warn(url.address() + " is reached with TLS, like the first URL: write rediss:// for all");
   if (!first.use_tls && !(url.ca_file + url.cert_file + url.key_file).empty())
     return fail(Fault::invalid, "files for TLS need rediss://" + url.address() +
-                                    ": without them, the link is in plaintext");
+                                    ": as it is written, the link is in plaintext");
   const auto differs = [&](auto... fields) {
     return ((url.*fields != RedisUrl().*fields && url.*fields != first.*fields) || ...);
   };

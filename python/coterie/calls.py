@@ -28,8 +28,8 @@ _SEALS_MAX = 2 * _PIPELINE_BATCH
 # A user may be allowed only one of the two.
 _SEALS: list[Command] = [(b"ONERROR", b"ROLLBACK"), (b"FCALL", b"coterie_no_such_function", b"0")]
 _SEALED = ("ERR ONERROR ROLLBACK must be the first command after MULTI", "ERR Function not found")
-# ONCE does not store these errors, so another copy of the write could still succeed.
 _WATCH_IN_DOUBT = "not known whether a watched key has changed"
+# ONCE does not store these errors, so another copy of the write could still succeed.
 _NOT_STORED = ("OOM", "ONCEFULL", "DISKFULL", "NOPERM", "NOAUTH", "EXECABORT")
 _SENT_AWAY = ("UNBLOCKED this node", "UNBLOCKED the session")
 # These would change a pooled connection for later calls.
