@@ -11,6 +11,9 @@ namespace coterie::node {
 
 namespace {
 
+// The digests of the other nodes come with their next Hellos.
+constexpr Duration majority_patience = seconds(3);
+
 auto same_check_as(const StateDigest& wanted) {
   return [&wanted](const StateDigest& other) {
     return other.index == wanted.index && other.parts == wanted.parts;
@@ -37,7 +40,9 @@ void Divergence::forget(NodeId peer) {
 void Divergence::update_dispute() {
   dispute_.clear();
   for (const auto& [node, member] : members_) {
-    if (!member.differs_at || member.diverged_at || options_.accepts_differences) continue;
+    if (!member.differs_at || member.diverged_at || options_.accepts_differences ||
+        io_.now().monotonic < member.disputed_from)
+      continue;
     dispute_ = fmt::format(
         "this node's data differ from those of node {}, and no majority has said which are right: "
         "start the missing nodes, or restart this one with --accept-differing-replicas",
@@ -60,6 +65,7 @@ void Divergence::on_hello(const Hello& hello) {
   if (hello.feature_level != options_.feature_level) return;
   compare_fingerprints(hello, member);
   for (const StateDigest& digest : hello.digests) remember(member, digest);
+  update_dispute();
 }
 
 void Divergence::compare_fingerprints(const Hello& hello, Member& member) {
@@ -82,7 +88,6 @@ void Divergence::remember(Member& member, const StateDigest& digest) {
   member.digests.push_back(digest);
   if (member.digests.size() > digests_kept) member.digests.pop_front();
   compare(digest);
-  update_dispute();
 }
 
 void Divergence::compare(const StateDigest& wanted) {
@@ -95,14 +100,6 @@ void Divergence::compare(const StateDigest& wanted) {
     values[node] = found->value;
     nodes_with[found->value].push_back(node.value);
   }
-  const auto own = values.find(options_.node);
-  // The keys that differed may have been overwritten or deleted.
-  for (const auto& [node, value] : values) {
-    Member& member = members_[node];
-    if (own != values.end() && value == own->second && wanted.parts == member.differing_parts &&
-        wanted.index > member.differs_at)
-      member.differs_at = {};
-  }
   for (const auto& [right, majority] : nodes_with) {
     if (majority.size() <= options_.nodes / 2) continue;
     for (const auto& [node, value] : values) {
@@ -114,12 +111,13 @@ void Divergence::compare(const StateDigest& wanted) {
     }
     return;
   }
+  const auto own = values.find(options_.node);
   if (own == values.end() || !refusal_.empty()) return;
   for (const auto& [node, value] : values) {
     Member& member = members_[node];
     if (value == own->second || member.differs_at || member.diverged_at) continue;
     member.differs_at = wanted.index;
-    member.differing_parts = wanted.parts;
+    member.disputed_from = io_.now().monotonic + majority_patience;
     io_.log(world::LogLevel::error,
             fmt::format("the data of node {} and node {} differ at index {}, and no majority has "
                         "said yet which is right: see \"Replicas that differ\" in the manual",

@@ -54,9 +54,9 @@ class Divergence {
   struct Member {
     ReplicaId replica;
     std::deque<StateDigest> digests;
-    Index diverged_at;             // a majority has outvoted it
-    Index differs_at;              // from this node, without a majority on either side
-    uint64_t differing_parts = 0;  // as in StateDigest
+    Index diverged_at;      // a majority has outvoted it
+    Index differs_at;       // from this node, without a majority on either side
+    Instant disputed_from;  // if it differs
     bool other_build = false;
   };
 

@@ -87,25 +87,25 @@ TEST(Divergence, WithoutAMajorityNeitherSideServesUntilOneDecides) {
   ASSERT_TRUE(cluster.reports(2, "node 1 differs from node 2 at index"));
   EXPECT_THAT(cluster.errors(), HasSubstr("no majority has said yet which is right"));
   for (uint64_t id = 1; id <= 2; ++id) {
+    ASSERT_TRUE(cluster.run_until([&] { return !cluster.status(id).ready; }));
     EXPECT_THAT(cluster.stale_get(id), HasSubstr("--accept-differing-replicas"));
-    EXPECT_FALSE(cluster.status(id).ready);
   }
   cluster.simulation.start(NodeId(3));
   EXPECT_TRUE(cluster.reports(1, "node 2 diverged"));
   EXPECT_EQ(cluster.stale_get(1), "$5\r\nright\r\n");
 }
 
-TEST(Divergence, AnAcceptedDifferenceCanBeOverwritten) {
+TEST(Divergence, ANodeThatAcceptsADifferenceGoesOn) {
   Planted cluster(2);
   cluster.options.accepts_differences = true;
   cluster.simulation.crash(NodeId(1));
   cluster.simulation.start(NodeId(1));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole() && cluster.agree(); }));
   cluster.spoil(2);
-  ASSERT_TRUE(cluster.reports(1, "differs") && cluster.reports(2, "differs"));
+  ASSERT_TRUE(cluster.reports(1, "differs"));
+  cluster.simulation.run_for(seconds(10));
+  EXPECT_FALSE(cluster.status(2).ready);
   EXPECT_TRUE(cluster.set(1, "key", "again"));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.status(2).ready; }, two_passes));
-  EXPECT_EQ(cluster.stale_get(2), "$5\r\nagain\r\n");
 }
 
 TEST(Divergence, ABuildWithAnotherFingerprintIsNamedWhenTheNodesMeet) {
