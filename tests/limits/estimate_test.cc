@@ -82,7 +82,7 @@ std::vector<Shape> hashes() {
   };
 }
 
-std::vector<Shape> documents_and_streams() {
+std::vector<Shape> other_types() {
   return {
       {"document_tiny", 300'077, {{R"(json.set K $ {"a":1})"}}},
       {"document_1k", 300'573, {{"json.set K $ []"}, {order, 16}}},
@@ -93,8 +93,8 @@ std::vector<Shape> documents_and_streams() {
       {"document_once_large",
        300'959,
        {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
-      {"vector_set", 1, {{"vadd K values 2 1 2 %~36", 10'000}}},
-      {"vector_set_with_outlines", 1, {{"vadd K fp32 ~2048 %~1000", 500}}},
+      {"vector_set", 2'220'563, {{"vadd K values 2 1 2 %~36", 10'000}}},
+      {"vector_set_with_outlines", 1'965'963, {{"vadd K fp32 ~2048 %~1000", 500}}},
       {"stream_of_one", 300'228, {{"xadd K * field value"}}},
       {"stream_50", 301'881, {{"xadd K * field ~30", 50}}},
       {"stream_long", 737'547, {{"xadd K * field ~30", 20'000}}},
@@ -175,7 +175,7 @@ uint64_t bytes_in_use() {
 double real_by_estimated(State& state) {
   Keyspace keys = state.data().keyspace;
   state = State();
-  const uint64_t estimated = keys.memory_bytes(), with_keys = bytes_in_use();
+  const uint64_t estimated = keys.footprint().at(feature_level_known), with_keys = bytes_in_use();
   const uint16_t slot = key_slot("k");
   keys.drop_slots({&slot, 1});
   return static_cast<double>(with_keys - bytes_in_use()) / static_cast<double>(estimated);
@@ -200,8 +200,7 @@ TEST_P(TrueEstimate, IsCloseToTheRealSize) {
 constexpr auto name_of_shape = [](const auto& one) { return std::string(one.param.name); };
 INSTANTIATE_TEST_SUITE_P(Shapes, TrueEstimate, ::testing::ValuesIn(basic_shapes()), name_of_shape);
 INSTANTIATE_TEST_SUITE_P(Hashes, TrueEstimate, ::testing::ValuesIn(hashes()), name_of_shape);
-INSTANTIATE_TEST_SUITE_P(Nested, TrueEstimate, ::testing::ValuesIn(documents_and_streams()),
-                         name_of_shape);
+INSTANTIATE_TEST_SUITE_P(Nested, TrueEstimate, ::testing::ValuesIn(other_types()), name_of_shape);
 
 }  // namespace
 }  // namespace coterie::state
