@@ -122,7 +122,7 @@ class EarlySwitch(ImportTest):
             node, place = cluster[1], self.folder / f"backup-{cluster[1].resp_port}"
             self.assertEqual(run(self.target(node), *HALF_AN_IMPORT, "GET a")[2], b"1")
             client = node.client()
-            for read in "GET a", "DBSIZE", "XREAD BLOCK 1 STREAMS s 0", "VIEW OPEN", "FT.SEARCH i *", ("EVAL", "return redis.call('GET', 'a')", 0):
+            for read in "GET a", "DBSIZE", "XREAD BLOCK 1 STREAMS s 0", "VIEW OPEN", "FT.SEARCH i *", "CLUSTER COUNTKEYSINSLOT 1", ("EVAL", "return 1", 0):
                 self.assertRaisesRegex(redis.BusyLoadingError, "COTERIE IMPORT END", run, client, read)
             self.assertEqual((client.ping(), client.publish("news", "x"), client.info()["loading"]), (True, 0, 1))
             self.assertIn("LOADING", self.export(node).stderr)

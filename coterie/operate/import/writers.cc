@@ -70,6 +70,7 @@ Finding writers_among(const std::string& clients) {
   std::istringstream lines(clients);
   for (std::string line; std::getline(lines, line);) {
     const std::string_view last = value_behind(line, " cmd=");
+    if (last == "restore-asking") continue;  // another node keeps its connection after MIGRATE
     const bool is_in_transaction = value_behind(line, " flags=").find('x') != line.npos;
     if (is_name_of_write(last) || std::ranges::count(may_write, last) > 0 || is_in_transaction)
       writers.add(value_behind(line, " addr="));

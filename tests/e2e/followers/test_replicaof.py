@@ -231,7 +231,7 @@ class Redis7(AnyServer, FollowerTest):
 
     def test_an_import_from_another_cluster_still_gets_all_types(self):
         source, node = self.cluster(1)[1], self.cluster(1)[1]
-        run(source.client(), "BF.ADD seen x")
+        run(source.client(), "BF.ADD seen x", "PING")
         self.imported(Importer(self, source.url(), node).result())
         self.assertEqual(run(self.target(node), "BF.EXISTS seen x"), [1])
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/loading.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -46,6 +47,8 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
   const node::StateSnapshot state = call.services.view().snapshot();
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
+  if (is_loading_import(call.services.view().catalog()) && !call.client.info().reads_import)
+    return call.refuse(importing_error);
   if (state::shard_map(state->data()) != nullptr)
     return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
   if (call.services.settings().witness) return call.refuse(node::witness_error);
