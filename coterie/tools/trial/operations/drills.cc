@@ -323,9 +323,12 @@ class Drills {
     ends_["drill-lease"] = simulation_.now() + seconds(100);
     insist(nodes_[0], {"SET", "drill-lease", "x", "EX", "100"});
     pass(milliseconds(random_.between(0, 1'000)));
-    // A data group may need each of the clocks for its majority.
+    // A leader's clock may stay wrong, if the others have a majority in each group.
+    const auto is_small = [](const auto& group) { return group.nodes.size() < 3; };
     std::vector<NodeId> corrected = nodes_;
-    if (plan_.shards == 0 && random_.chance(0.5)) std::erase(corrected, any_of(nodes_));
+    if ((plan_.shards == 0 || std::ranges::none_of(groups_.map()->groups, is_small)) &&
+        random_.chance(0.5))
+      std::erase(corrected, groups_.some_leader(plan_.seed).value_or(nodes_[0]));
     for (const NodeId node : corrected) simulation_.step_wall_clock(node, Duration() - error);
     for (int64_t round = 0; round < 30; pass(milliseconds(20 * round++)))
       send_deadline(any_of(corrected), error * (1 + 2 * random_.between(0, 2)) / 2);
