@@ -92,10 +92,11 @@ TEST_F(Administration, APausedClientThatLeavesWritesNothing) {
 TEST_F(Administration, AnUnblockedClientLeavesItsLine) {
   EXPECT_EQ(run(admin, unblock()), ":0\r\n");
   run(client, "BLPOP l 0\nBLPOP l 0");
-  EXPECT_EQ(run(admin, unblock() + "\n" + unblock()), ":1\r\n:0\r\n");
+  EXPECT_EQ(run(admin, unblock()), ":1\r\n");
   EXPECT_EQ(client.take(), "*-1\r\n");
   EXPECT_EQ(run(admin, unblock() + " ERROR\nRPUSH l a\nLLEN l"), ":1\r\n:1\r\n:1\r\n");
   EXPECT_EQ(client.take(), "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
+  EXPECT_EQ(run(admin, unblock()), ":0\r\n");
 }
 
 TEST_F(Administration, UnblockingLosesNoElement) {

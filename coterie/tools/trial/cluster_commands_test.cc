@@ -382,11 +382,10 @@ TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
   EXPECT_EQ(call(asker, "CLIENT KILL USER ann"), "0");
   simulation.pause(NodeId(3));
   for (const char* request : {"CLIENT LIST", "CLIENT KILL ID 3", "CLIENT UNBLOCK 3"})
-    EXPECT_THAT(call(asker, request), StartsWith("TRYAGAIN")) << request;
+    EXPECT_THAT(call(asker, request), HasSubstr("TRYAGAIN")) << request;
   EXPECT_EQ(call(asker, "CLIENT KILL ID 2"), "1");
   EXPECT_TRUE(second.closed);
-  simulation.crash(NodeId(3));
-  simulation.run_for(seconds(20));
+  simulation.run_for(seconds(3));
   EXPECT_THAT(call(asker, "CLIENT LIST"), StartsWith("id=1 "));
   EXPECT_EQ(call(asker, "CLIENT KILL ID 3"), "0");
   EXPECT_THAT(call(asker, "CLIENT KILL USER ann"), HasSubstr("may still have clients"));
@@ -408,6 +407,13 @@ TEST_F(ThreeNodes, UnblockAnswersOneOnlyIfTheClientGetsNoElement) {
       next(pusher);
     }
   }
+  send(waiter, "BLPOP other 0");
+  simulation.run_for(milliseconds(100));
+  simulation.partition({NodeId(2)});
+  Client& asker = connect(2);
+  send(asker, "CLIENT UNBLOCK 2");
+  simulation.run_for(seconds(4));
+  EXPECT_THAT(next(asker), HasSubstr("may still be unblocked"));
 }
 
 TEST_F(ThreeNodes, NoDeadlineIsLostJustAfterTheClocksAreCorrected) {

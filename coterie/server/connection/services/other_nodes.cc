@@ -29,11 +29,11 @@ enum class Purpose : uint8_t {
 };
 
 // Of the nodes whose answers are missing, the one that matters most.
-enum class Missing : uint8_t { none, unlinked, late, unasked };
+enum class Missing : uint8_t { none, down, late, unasked };
 
 namespace {
 
-constexpr Duration answer_timeout = seconds(1);
+constexpr Duration answer_timeout = seconds(1), unblocking_timeout = seconds(5);
 
 // Faces bytes from a peer. `signer` gets the node whose number follows the value, if one does.
 Value parse(std::string_view resp3, NodeId* signer = nullptr) {
@@ -242,10 +242,14 @@ struct OtherNodes::Question {
   Missing missing = Missing::none;
 
   void note_missing_nodes(const NodeContext& context) {
-    if (!rule->misses_answers) return;
-    if (answers.size() + 1 < context.nodes()) missing = Missing::unlinked;
-    if (answers.size() < std::min(in_touch, context.administration().others_in_touch()))
-      missing = Missing::late;
+    if (!rule->misses_answers || answers.size() + 1 >= context.nodes()) return;
+    // A process that is frozen keeps its links.
+    const auto speaking = static_cast<size_t>(std::ranges::count_if(
+        context.view().status().members,
+        [&](const node::MemberStatus& one) { return one.node != context.node() && !one.silent; }));
+    const size_t running =
+        std::min({in_touch, context.administration().others_in_touch(), speaking});
+    missing = answers.size() < running ? Missing::late : Missing::down;
   }
 
   // Empty: the missing answers could not change the reply.
@@ -435,36 +439,42 @@ std::optional<std::vector<std::string>> OtherNodes::inquire(Client& asker,
 
 bool OtherNodes::unblock(LocalCall& call, Client& target, Reply its_reply) {
   const ClientId id = target.info().id;
-  if (!target.pipeline().unblock(std::move(its_reply),
-                                 [this, id](bool ended) { end_unblocking(id, ended); }))
-    return false;
+  const auto tell = [this, id](bool ended) { end_unblocking(id, reply_integer(ended ? 1 : 0)); };
+  if (!target.pipeline().unblock(std::move(its_reply), tell)) return false;
+  Unblocker& unblocker = unblockers_[id];
+  unblocker.due = context_.now().monotonic + unblocking_timeout;
   if (call.is_asked_by_node()) {
-    unblockers_[id] = context_.administration().defer_answer();
+    unblocker.answer = context_.administration().defer_answer();
     return true;
   }
   const ReplyId owed{call.client.info().id, call.client.pipeline().answer_later()};
-  unblockers_[id] = [this, owed](Reply reply) {
+  unblocker.answer = [this, owed](Reply reply) {
     if (Client* asker = clients_.find(owed.first)) asker->on_answer(owed.second, std::move(reply));
   };
   return true;
 }
 
-void OtherNodes::end_unblocking(ClientId target, bool has_ended_wait) {
+void OtherNodes::end_unblocking(ClientId target, Reply reply) {
   auto found = unblockers_.extract(target);
   if (!found) return;
-  unblocked_.emplace_back(std::move(found.mapped()), has_ended_wait);
+  unblocked_.emplace_back(std::move(found.mapped()), std::move(reply));
   context_.want_turn();
 }
 
 void OtherNodes::end_turn() {
   of_this_turn_.clear();
+  for (auto next = unblockers_.begin(); next != unblockers_.end();) {
+    const auto& [target, unblocker] = *next++;
+    if (unblocker.due > context_.now().monotonic) continue;
+    end_unblocking(target, reply_error("UNKNOWN the log has not taken this in time, but the client "
+                                       "may still be unblocked"));
+  }
   if (unblocked_.empty()) return;
-  for (const auto& [send, ended] : std::exchange(unblocked_, {}))
-    send(reply_integer(ended ? 1 : 0));
+  for (auto& [unblocker, reply] : std::exchange(unblocked_, {})) unblocker.answer(std::move(reply));
 }
 
 void OtherNodes::forget(ClientId client) {
-  end_unblocking(client, false);
+  if (unblockers_.contains(client)) end_unblocking(client, reply_integer(0));
   inquiries_.erase(client);
   owed_.erase(owed_.lower_bound({client, 0}), owed_.upper_bound({client, UINT64_MAX}));
 }

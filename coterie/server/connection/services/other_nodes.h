@@ -2,8 +2,8 @@
 // UNBLOCK, and below feature level 5 the count of PUBLISH. Their functions answer for one node. The
 // same words go to the other nodes as a question (server/node/control/questions.h), each runs the same function, and
 // the replies are merged: numbers are added, lists joined. For a node that is linked to this one and
-// does not answer in time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node without a link
-// counts as down, except for CLIENT KILL USER.
+// does not answer in time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node that has lost
+// its link or is silent for seconds counts as down, except for CLIENT KILL USER.
 #pragma once
 
 #include <cstdint>
@@ -66,7 +66,7 @@ class OtherNodes {
   std::optional<std::vector<std::string>> inquire(Client& asker,
                                                   const std::vector<std::string>& words);
   // As Pipeline::unblock. If it returns true, `call` is answered when the log has decided: 1, or 0 if the
-  // target was served first or has left. REQUIRES: !call.in_transaction
+  // target was served first or has left. If that takes seconds, it gets an error. REQUIRES: !call.in_transaction
   bool unblock(LocalCall& call, Client& target, Reply its_reply);
   void forget(ClientId client);
   // This node's part of SCRIPT KILL or FUNCTION KILL.
@@ -88,10 +88,15 @@ class OtherNodes {
     Reply own;  // empty: not there yet
   };
 
+  struct Unblocker {
+    std::function<void(Payload)> answer;
+    Instant due;
+  };
+
   void add(ReplyId id, size_t place, const MergeRule* rule, std::vector<std::string> words);
   void answer_when_complete(Client& client, Reply own);
   Reply merged(const Owed& owed) const;
-  void end_unblocking(ClientId target, bool has_ended_wait);
+  void end_unblocking(ClientId target, Reply reply);
 
   const NodeContext& context_;
   const Clients& clients_;
@@ -101,9 +106,8 @@ class OtherNodes {
   std::map<ReplyId, Owed> owed_;
   std::map<node::Ticket, std::shared_ptr<Question>> open_;
   std::map<ClientId, std::shared_ptr<Question>> inquiries_;
-  std::map<ClientId, std::function<void(Payload)>> unblockers_;  // by target: how each is answered
-  std::vector<std::pair<std::function<void(Payload)>, bool>>
-      unblocked_;  // to be answered in a turn
+  std::map<ClientId, Unblocker> unblockers_;            // by target
+  std::vector<std::pair<Unblocker, Reply>> unblocked_;  // to be answered in a turn
   // Frames leave after the turn, so equal questions of one turn can be one.
   std::map<std::vector<std::string>, std::shared_ptr<Question>> of_this_turn_;
 };
