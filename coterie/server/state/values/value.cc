@@ -201,7 +201,9 @@ Footprint Value::footprint() const {
                               : with_content(*this, [](const auto& content) {
                                   return Footprint{content.content_bytes(), content.heap_bytes()};
                                 });
-  if (is(ValueType::vector_set)) bytes.derived = as<VectorSetValue>().derived_bytes();
+  // A summary lacks this, and replicas must agree whether they have stored the set or not.
+  if (is(ValueType::vector_set) && !can_be_stored())
+    bytes.derived = as<VectorSetValue>().derived_bytes();
   if (is(ValueType::stream)) {
     bytes.storable = stream().get().entries.storable_bytes();
     bytes.unstored = stream().get().entries.unstored_bytes();
