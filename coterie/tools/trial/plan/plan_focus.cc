@@ -224,6 +224,7 @@ void focus_on_sessions(Draft& draft) {
   draft.plan.absence = draft.random.chance(0.3);
   if (draft.random.chance(0.3)) draw_lagging_nodes(draft.random, true, draft.plan);
   if (draft.random.chance(0.1)) draft.make_calm();
+  if (draft.random.chance(0.4)) make_distant(draft.plan);  // early commits concern reads
 }
 
 void focus_on_sites(Draft& draft) {
@@ -283,13 +284,15 @@ void focus_on_contention(Draft& draft) {
   for (uint32_t number = 0; number < 4; ++number) plan.clients[number].across = hotspot;
   plan.clients[4].across = plan.clients[5].across = waiters;
   plan.pause_us = draft.some(3'000, 8'000);
-  plan.duration = seconds(1);
   plan.shard_changes.clear();
-  std::erase_if(plan.faults, [&](const PlannedFault& fault) { return fault.at >= plan.duration; });
   if (draft.random.chance(0.4)) make_distant(plan);
-  if (draft.random.chance(0.4)) return draft.make_calm();
+  if (draft.random.chance(0.3)) {
+    plan.duration = seconds(1);
+    return draft.make_calm();
+  }
+  // It outlasts the second after which others resolve its transactions.
   const uint64_t frozen = draft.some(1, plan.nodes);
-  draft.add(pause, frozen, draft.random.between(100, 500), 800);
+  draft.add(pause, frozen, draft.random.between(200, 500), 1'500);
 }
 
 // The chores make a few slots busy, so that a rebalance has loads to weigh.

@@ -32,6 +32,7 @@ void draw_kills(Plan& plan) {
 workload::DataShape shape_of(const Plan& plan) {
   if (!plan.shapes) return {};
   workload::DataShape shape = workload::draw_data_shape(plan.seed);
+  shape.large_elements |= plan.tiny_blocks && !plan.tiering;  // few runs have such increments
   // These limits are drawn for a state of a few KiB.
   const Knobs& knobs = plan.knobs;
   for (const uint64_t limit : {knobs.snapshot_chunk_bytes, knobs.snapshot_step_bytes,

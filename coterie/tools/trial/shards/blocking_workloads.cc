@@ -9,16 +9,17 @@ namespace coterie::trial {
 
 namespace {
 
-// Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs
-// they come in bursts, so that there are backlogs.
+// Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs,
+// and in all with Plan::shapes, they come in bursts, so that there are backlogs.
 class WaitersWorkload final : public Workload {
  public:
   bool takes_any_database() const override { return true; }
 
   void converse(Talk& talk) override {
-    const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0;
+    const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0 || talk.plan().shapes;
     if (talk.random().chance(has_backlogs ? 0.12 : 0.5))
-      return push(talk, has_backlogs && talk.random().chance(0.15) ? 50 : 1);
+      return push(talk,
+                  has_backlogs && talk.random().chance(talk.plan().shapes ? 0.4 : 0.15) ? 50 : 1);
     Talk::Words pop = on_tagged("BLPOP", lists, "line");
     pop.emplace_back(talk.random().chance(0.7) ? "0.05" : "0.3");
     talk.ask({pop}, [this, &talk](const Told& told) {

@@ -19,8 +19,8 @@ class HotspotWorkload final : public Workload {
     const std::string other = tagged(1 + talk.random().below(shared_tags - 1), "beside");
     const uint64_t what = talk.random().below(10);
     if (what < 3) return raise(talk, {{"INCR", hot_}});
-    if (what < 7) return raise(talk, in_multi({{"INCR", other}, {"INCR", hot_}}));
-    raise(talk, {{"EVAL", both_source, "2", other, hot_}});
+    if (what < 6) return raise(talk, in_multi({{"INCR", other}, {"INCR", hot_}}));
+    raise(talk, {{"EVAL", both_source, "2", hot_, other}});
   }
 
   void close(Talk& talk) override {
@@ -35,7 +35,7 @@ class HotspotWorkload final : public Workload {
  private:
   // Unlike the MULTI, it takes its locks first.
   static constexpr const char* both_source =
-      "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
+      "redis.call('INCR', KEYS[2]) return redis.call('INCR', KEYS[1])";
 
   int64_t highest() const { return given_.empty() ? 0 : *given_.rbegin(); }
 
