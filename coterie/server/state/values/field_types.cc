@@ -27,43 +27,30 @@ uint64_t NameTraits::place(Probe name) {
   return prefix;
 }
 
-namespace {
-
-// With fewer dimensions, outlines would add too much to the memory.
-bool may_have_outline(const VectorParts& parts) {
-  return parts.dimensions >= 2 * outlined_dimensions_least;
-}
-
-// It depends on the element alone, so it includes an outline that the set may do without.
-uint64_t derived_bytes_of(std::string_view name, const VectorParts& parts) {
-  constexpr uint64_t in_names = 29, in_outlines = 137;
-  const uint64_t slab = estimate::slab_bytes(name.size());
-  return in_names + slab + (may_have_outline(parts) ? in_outlines + slab : 0);
-}
-
-}  // namespace
-
 struct VectorSetValue::Shared : FromMalloc {
   uint32_t references = 1;
   HashValue fields;
   CowTree<NameTraits> names;
   CowTree<OutlinedElementTraits> outlines;
-  uint64_t with_attributes = 0, derived_bytes = 0;
+  uint64_t with_attributes = 0;
 
-  // The first element decides.
-  void set_outline(std::string_view name, const VectorParts& parts) {
-    if (!may_have_outline(parts)) return outlines.clear();
+  // The first element decides. With fewer dimensions, outlines would add too much to the memory.
+  void set_outline(const Bytes& name, const VectorParts& parts) {
+    if (parts.dimensions < 2 * outlined_dimensions_least) return outlines.clear();
     if (outlines.size() < names.size()) return;
     const OutlineSketch outline = outline_of_sketch(parts.sketch);
     if (outlines.empty() && !is_telling(outline)) return;
-    *outlines.find_or_insert(name, NameTraits::place(name)).first = {Bytes(name), outline};
+    *outlines.find_or_insert(name.view(), NameTraits::place(name.view())).first = {name, outline};
+  }
+  // Only a short one is a copy, because shared bytes cannot be defragmented. REQUIRES: `fields` has it
+  Bytes name_to_keep(std::string_view name) const {
+    constexpr size_t copied_bytes_max = 56;
+    if (name.size() <= copied_bytes_max || fields.is_packed()) return Bytes(name);
+    return fields.persistent_tree().find(name)->field;
   }
   void uncount(std::string_view name) {
     const auto old = fields.find(name, 0);
-    if (!old) return;
-    const VectorParts parts(old->view());
-    if (!parts.attributes.empty()) --with_attributes;
-    derived_bytes -= derived_bytes_of(name, parts);
+    if (old && !VectorParts(old->view()).attributes.empty()) --with_attributes;
   }
 };
 
@@ -93,16 +80,16 @@ const HashValue& VectorSetValue::fields() const { return get().fields; }
 const CowTree<NameTraits>& VectorSetValue::names() const { return get().names; }
 const CowTree<OutlinedElementTraits>& VectorSetValue::outlines() const { return get().outlines; }
 uint64_t VectorSetValue::with_attributes() const { return get().with_attributes; }
-uint64_t VectorSetValue::derived_bytes() const { return get().derived_bytes; }
 
 bool VectorSetValue::set(std::string_view name, std::string_view bytes) {
   Shared& own = change();
   own.uncount(name);
   const VectorParts parts(bytes);
   if (!parts.attributes.empty()) ++own.with_attributes;
-  own.derived_bytes += derived_bytes_of(name, parts);
-  own.set_outline(name, parts);
-  return own.fields.set(name, bytes) && own.names.insert(Bytes(name)).second;
+  const bool is_new = own.fields.set(name, bytes);
+  const Bytes kept = own.name_to_keep(name);
+  own.set_outline(kept, parts);
+  return is_new && own.names.insert(kept).second;
 }
 
 bool VectorSetValue::erase(std::string_view name) {

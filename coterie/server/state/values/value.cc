@@ -192,10 +192,29 @@ uint64_t Value::content_bytes() const {
   return with_content(*this, [](const auto& content) { return content.content_bytes(); });
 }
 
+namespace {
+
+// Footprint::derived of a vector set. A stored one has nothing but these three numbers, so it guesses from
+// the average element. That is format (docs/formats/estimate.md).
+uint64_t derived_bytes_of(uint64_t elements, uint64_t nominal, uint64_t heap) {
+  constexpr uint64_t in_names = 29, of_usual_name = 32, in_outlines = 137;
+  constexpr uint64_t beside_name = 68, outlined_least = beside_name + 511, packed_name_max = 127;
+  const uint64_t each = std::max(nominal / std::max<uint64_t>(elements, 1), beside_name);
+  const uint64_t of_name = heap < nominal
+                               ? estimate::slab_bytes(std::min(each - beside_name, packed_name_max))
+                               : of_usual_name;
+  return elements * (in_names + of_name + (each >= outlined_least ? in_outlines : 0));
+}
+
+}  // namespace
+
 Footprint Value::footprint() const {
   if (stored_) {
     const uint64_t saved = storable::saving(stored().heap);
-    return {stored().nominal, stored().heap, saved, 0, stored().has_deadlines ? saved : 0};
+    Footprint bytes{stored().nominal, stored().heap, saved, 0, stored().has_deadlines ? saved : 0};
+    if (is(ValueType::vector_set))
+      bytes.derived = derived_bytes_of(elements(), bytes.nominal, bytes.heap);
+    return bytes;
   }
   Footprint bytes = embedded_ ? Footprint{content_bytes(), estimate::slab_bytes(embedded_bytes_)}
                               : with_content(*this, [](const auto& content) {
@@ -203,7 +222,7 @@ Footprint Value::footprint() const {
                                 });
   // A summary lacks this, and replicas must agree whether they have stored the set or not.
   if (is(ValueType::vector_set) && !can_be_stored())
-    bytes.derived = as<VectorSetValue>().derived_bytes();
+    bytes.derived = derived_bytes_of(elements(), bytes.nominal, bytes.heap);
   if (is(ValueType::stream)) {
     bytes.storable = stream().get().entries.storable_bytes();
     bytes.unstored = stream().get().entries.unstored_bytes();
