@@ -130,7 +130,10 @@ void State::prefetch(std::span<const CommandView> commands) const {
 
 Reply State::rehearse(const Rehearse& request) const {
   if (dry_runs_ == nullptr) dry_runs_ = std::make_unique<DryRunCopies>();
-  return GroupExecutor::rehearse(*impl_, request, *dry_runs_);
+  Reply reply;
+  const bool is_complete = completes_without_loss(
+      impl_->stored_values, [&] { reply = GroupExecutor::rehearse(*impl_, request, *dry_runs_); });
+  return is_complete ? reply : reply_error(unreadable_value_error);
 }
 
 size_t State::dry_run_copies() const { return dry_runs_ != nullptr ? dry_runs_->size() : 0; }

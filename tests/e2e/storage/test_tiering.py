@@ -214,6 +214,18 @@ class Tiering(ClusterTest):
         cluster.wait_settled()
         self.assertEqual(client.dbsize(), 2500)
 
+    def test_a_write_across_groups_that_meets_a_damaged_value_is_refused(self):
+        node = self.tiered(1, ALL_COLD, shards=2)[1]
+        client = node.client()
+        client.rpush("{a}small", value(1000, 4000))
+        client.sadd("{a}large", *(value(number, 4000) for number in range(300)))
+        client.save()
+        for key, number in ("{a}small", 1000), ("{a}large", 150):
+            damage(node, value(number, 4000))
+            with self.assertRaisesRegex(redis.ResponseError, "damaged"):
+                client.rename(key, "{b}new")
+            self.assertEqual(client.delete(key, "{b}new"), 1)
+
     @long_test
     def test_lost_files_of_groups_are_repaired(self):
         cluster = self.tiered(3, ALL_COLD, shards=2)

@@ -130,8 +130,8 @@ void OwnerQueries::take(GroupId group, const Query& query, const Response& reply
   constexpr uint64_t bytes_of_any_reply = 192;
   const GroupReply<state::Rehearsed> got(reply);
   if (!got.answer) {
-    const bool is_refused =
-        got.failure == Failure::rejected || got.failure == Failure::out_of_memory;
+    const bool is_refused = got.failure == Failure::rejected ||
+                            got.failure == Failure::out_of_memory || tells_of_damage(reply);
     trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group,
                 static_cast<const Reply&>(reply), got.failure};
     return;
