@@ -45,6 +45,9 @@ void Output::release_slice() {
   Payload slice =
       protocol ? resp::convert_front(rest, *protocol, slice_bytes) : std::exchange(rest, {});
   held_bytes_ += rest.size();
+  // Limits count only the rest, so it must not keep all that has been sent alive.
+  if (!rest.empty() && rest.slab_bytes() > 2 * rest.size() + slice_bytes)
+    rest = Payload::copy_of(rest.view());
   if (protocol) total_bytes_ += slice.size();
   hand_over(std::move(slice));
   if (rest.empty()) held_.pop_front();

@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -18,6 +19,12 @@ constexpr size_t small_bytes = 512;  // copying that much is cheaper than one mo
 constexpr size_t scratch_bytes = 64 << 10;
 constexpr size_t iovecs_max = 1024;    // IOV_MAX
 constexpr size_t kept_parts_max = 64;  // capacity an idle queue keeps
+
+// Limits count only what is not sent yet, and a reader may never take the end of a large reply.
+bool pins_too_much(const Payload& part, size_t left_bytes) {
+  constexpr size_t harmless_bytes = 256u << 10;
+  return part.slab_bytes() > 2 * left_bytes + harmless_bytes;
+}
 
 // The bytes of one system call, by reference or gathered.
 class Gathering {
@@ -144,9 +151,12 @@ void SendQueue::drop(size_t sent_bytes) {
     offset_ = 0;
     parts_[head_++] = {};
   }
-  if (bytes_ == 0) {
-    clear();
-  } else if (head_ > kept_parts_max && head_ * 2 > parts_.size()) {
+  if (bytes_ == 0) return clear();
+  if (const size_t left = parts_[head_].size() - offset_; pins_too_much(parts_[head_], left))
+    parts_[head_] = Payload::copy_of(parts_[head_].view().substr(std::exchange(offset_, 0)));
+  if (pins_too_much(parts_.back(), parts_.back().size()) && head_ + 1 < parts_.size())
+    parts_.back() = Payload::copy_of(parts_.back().view());
+  if (head_ > kept_parts_max && head_ * 2 > parts_.size()) {
     parts_.erase(parts_.begin(), parts_.begin() + static_cast<ptrdiff_t>(head_));
     head_ = 0;
   }

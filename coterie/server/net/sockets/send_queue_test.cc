@@ -37,6 +37,18 @@ class SendQueueTest : public testing::Test {
   SendQueue queue_;
 };
 
+TEST_F(SendQueueTest, TheEndOfALargePartDoesNotKeepAllOfItAlive) {
+  const Payload part = Payload::copy_of(std::string(4 << 20, 'a') + "end");
+  queue_.push(part);
+  queue_.drop(1 << 20);
+  EXPECT_EQ(part.slab()->references, 2u);
+  queue_.drop(3 << 20);
+  EXPECT_EQ(part.slab()->references, 1u);
+  std::string left(queue_.bytes(), ' ');
+  queue_.copy_to(left);
+  EXPECT_EQ(left, "end");
+}
+
 TEST_F(SendQueueTest, ManySmallPartsAndALargeOneLeaveInOneCall) {
   open(SOCK_SEQPACKET);
   std::string all;
