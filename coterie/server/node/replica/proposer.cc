@@ -30,6 +30,15 @@ int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
   const Entry* last = raft.entry_at(raft.last_index());
   return std::max(state.now_ms(), last == nullptr ? 0 : last->stamp_ms);
 }
+// Every replica keeps the last entry in memory, which would add up in many idle groups.
+bool ends_with_large_entry(const ReplicaCore& core) {
+  constexpr uint64_t idle_entry_bytes_max = 128u << 10;
+  if (core.raft.log_bytes() <= idle_entry_bytes_max) return false;
+  const Entry* last = core.raft.entry_at(core.raft.last_index());
+  return last != nullptr &&
+         last->bytes.size() > std::max(log_memory_limit(core), idle_entry_bytes_max);
+}
+
 }  // namespace
 
 void Proposer::follow_role() {
@@ -69,7 +78,8 @@ void Proposer::applied(const Entry& entry) {
 
 void Proposer::after_applying(Now now) {
   follow_time_reset(now);
-  if (may_propose() && !core_.majority_space.is_last() && is_stamp_too_old(now))
+  if (ends_with_large_entry(core_) && may_propose() && !core_.majority_space.is_last() &&
+      is_stamp_too_old(now))
     core_.io.want_turn();
   room_by_guard();  // it lets go of the values that the entries have used
   // A transaction or a slot has brought a much later time from another group. Deadlines count from
@@ -255,12 +265,7 @@ bool Proposer::is_stamp_too_old(Now now) const {
   if (core_.options.remote_sessions == nullptr || !proposals_.empty() ||
       core_.state.applied() != core_.raft.last_index() || !core_.state.has(Feature::resting_groups))
     return false;
-  // Every replica keeps the last entry in memory, which would add up in many idle groups.
-  constexpr uint64_t idle_entry_bytes_max = 128u << 10;
-  if (const Entry* last = core_.raft.entry_at(core_.raft.last_index());
-      last != nullptr &&
-      last->bytes.size() > std::max(log_memory_limit(core_), idle_entry_bytes_max))
-    return true;
+  if (ends_with_large_entry(core_)) return true;
   const auto spread_ms = static_cast<int64_t>(core_.options.raft.seed >> 1) % resting_stamp_age_ms;
   return log_time_.reading_ms(now) - newest_stamp_ms_ >=
          (core_.raft.rests() ? resting_stamp_age_ms + spread_ms : awake_stamp_age_ms);
