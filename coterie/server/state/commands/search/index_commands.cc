@@ -8,6 +8,7 @@
 #include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/data/index_definitions.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/search/limits.h"
 #include "coterie/server/state/search/query/unindexed.h"
@@ -18,6 +19,18 @@ namespace coterie::state::search {
 namespace {
 
 constexpr std::string_view unknown_index_error = "Unknown index name";  // clients compare it
+
+// The numbers are format. Aliases weigh more, because each group of a node has its own.
+uint64_t bytes_of_definitions(const std::vector<Index>& all) {
+  constexpr uint64_t bytes_of_any_word = 160, copies_of_alias = 32;
+  uint64_t bytes = 0;
+  for (const Index& index : all) {
+    for (const std::string& word : index.schema->words)
+      bytes += bytes_of_any_word + 2 * word.size();
+    for (const std::string& alias : index.aliases) bytes += copies_of_alias * (32 + alias.size());
+  }
+  return bytes;
+}
 
 // The definitions of all indexes, while a command changes them.
 class Definitions {
@@ -38,6 +51,14 @@ class Definitions {
     std::erase_if(all, [&](const Index& one) { return one.is_named(name); });
   }
   Result<void> store() {
+    constexpr uint64_t room_bytes_least = 8u << 20;
+    const uint64_t bytes = bytes_of_definitions(all);
+    if (x_.has(Feature::charged_indexing) &&
+        bytes > std::max(working_bytes(x_.state()), room_bytes_least) &&
+        bytes > bytes_of_definitions(x_.keyspace().empty_indexes()))
+      return refusal(
+          "OOM the definitions of all indexes would exceed the working memory: drop an index or an "
+          "alias, or give the smallest node more memory");
     Keyspace& keys = x_.keyspace_for_indexes();
     const BuildRules rules = build_rules(x_.state());
     keys.set_indexes(std::move(all), rules);

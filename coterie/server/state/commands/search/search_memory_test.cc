@@ -42,6 +42,15 @@ class SearchMemory : public Search {
   int last_id_ = 100'000;
 };
 
+TEST_F(SearchMemory, TheDefinitionsOfAllIndexesAreBounded) {
+  std::string fields = " PREFIX 1 none: SCHEMA";
+  for (int i = 0; i < 1'000; ++i) fields += " f" + std::to_string(i) + " TAG";
+  for (int i = 0; i < 25; ++i) ASSERT_EQ(run("ft.create n" + std::to_string(i) + fields), "+OK");
+  expect_refused("ft.create more" + fields);
+  EXPECT_EQ(run("ft.dropindex n0"), "+OK");
+  EXPECT_EQ(run("ft.create more" + fields), "+OK");
+}
+
 TEST_F(SearchMemory, AWriteThatTheIndexesHaveNoRoomForChangesNothing) {
   expect_refused("hset a w", {ids(20'000)});
   expect_refused(
