@@ -71,7 +71,8 @@ class Standby(Feature):
 
     def _follow(self, source, target):
         with open(self.log, "w") as log:
-            command = self.stage.command_line("standby", "follow", "--interval", "100ms", *self._direction(source, target))
+            # A feature that is set up later does not protect the standby.
+            command = self.stage.command_line("standby", "follow", "--interval", "100ms", "--drop-safeguards", "all", *self._direction(source, target))
             self.follower = subprocess.Popen(command, stdout=log, stderr=log)
         wait_until(lambda: self.follower.poll() is not None or "is up to date" in self.log.read_text(), "the first round of the follower")
 
