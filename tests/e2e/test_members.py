@@ -253,10 +253,10 @@ class Members(ClusterTest):
         wait_until(lambda: not cluster[1].status()["leader"], "node 1 to know no leader")
         self.assert_refused(cluster.member("set", cluster.addresses()), "there is no majority", 75)
         client = cluster[1].client()
-        newest = client.client_id()
+        client.config_resetstat()
         command = [BINARY, "member", "set", cluster.addresses(), "--url", cluster[1].url()]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
-            wait_until(lambda: any(int(one["id"]) > newest and "coterie" in one["cmd"] for one in client.client_list()), "the first request")
+            wait_until(lambda: any("coterie" in name for name in client.info("commandstats")), "the first request")
             run.send_signal(signal.SIGSTOP)  # so that the election may take any time
             try:
                 cluster[2].resume()
