@@ -220,8 +220,7 @@ Footprint Value::footprint() const {
                               : with_content(*this, [](const auto& content) {
                                   return Footprint{content.content_bytes(), content.heap_bytes()};
                                 });
-  // A summary lacks this, and replicas must agree whether they have stored the set or not.
-  if (is(ValueType::vector_set) && !can_be_stored())
+  if (is(ValueType::vector_set))
     bytes.derived = derived_bytes_of(elements(), bytes.nominal, bytes.heap);
   if (is(ValueType::stream)) {
     bytes.storable = stream().get().entries.storable_bytes();

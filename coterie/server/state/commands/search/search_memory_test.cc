@@ -168,15 +168,16 @@ TEST(SearchBelowLevel19, AKeyThatWasLeftOutIsNamedWhenTheLevelRises) {
   EXPECT_THAT(log.run(session, {"ft.search", "i", "*"}), HasSubstr("search-omit-unindexable"));
 }
 
-TEST(SearchBelowLevel19, AVectorSetCountsItsNamesOnce) {
+TEST(SearchBelowLevel19, AVectorSetCountsAsAHash) {
   LogDriver log;
   log.feature_level = 18;
   const SessionId session = log.open(1);
-  log.run(session, {"vadd", "v", "VALUES", "1", "1", std::string(10'000, 'n')});
-  EXPECT_LT(log.state.memory_bytes(), 20'000u);
+  log.run(session, {"vadd", "v", "VALUES", "1", "1", std::string(200, 'n')});
+  log.run(session, {"hset", "h", std::string(200, 'n'), std::string(28, 'v')});
+  const auto usage = [&](const char* key) { return log.run(session, {"memory", "usage", key}); };
+  EXPECT_EQ(usage("v"), usage("h"));
   log.feature_level = 19;
-  log.stamp(log.now_ms);
-  EXPECT_GT(log.state.memory_bytes(), 20'000u);
+  EXPECT_NE(usage("v"), usage("h"));
 }
 
 TEST_F(SearchMemory, SlotsLeaveAnIndexAsTheirKeysWould) {
