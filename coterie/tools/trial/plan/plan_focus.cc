@@ -87,6 +87,7 @@ struct Draft {
   // Then no request may be refused, or stay without an answer.
   void make_calm() {
     plan.calm = true;
+    plan.freeze = false;  // clients would be taken from the other nodes
     plan.faults.clear();
     plan.knobs.request_timeout_ms = 0;
     for (auto& [number, client] : plan.clients) client.hurry_permille = 0;

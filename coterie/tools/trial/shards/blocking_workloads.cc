@@ -3,23 +3,28 @@
 
 #include <fmt/format.h>
 
+#include "coterie/tools/trial/plan/plan_variety.h"
 #include "coterie/tools/trial/shards/workloads.h"
 
 namespace coterie::trial {
 
 namespace {
 
-// Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs,
-// and in all with Plan::shapes, they come in bursts, so that there are backlogs.
+// Unique elements are pushed onto three lists, and popped from all three at once. In half of the runs
+// they come in bursts, so that there are backlogs.
 class WaitersWorkload final : public Workload {
  public:
   bool takes_any_database() const override { return true; }
 
+  // Short runs of another database would hardly come to a backlog behind empty lists.
+  void set_up(Talk& talk) override {
+    if (shape_of(talk.plan()).database != 0) push(talk, 60, lists - 1);
+  }
+
   void converse(Talk& talk) override {
-    const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0 || talk.plan().shapes;
+    const bool has_backlogs = mix_seed(talk.plan().seed, 113) % 2 == 0;
     if (talk.random().chance(has_backlogs ? 0.12 : 0.5))
-      return push(talk,
-                  has_backlogs && talk.random().chance(talk.plan().shapes ? 0.4 : 0.15) ? 50 : 1);
+      return push(talk, has_backlogs && talk.random().chance(0.15) ? 50 : 1);
     Talk::Words pop = on_tagged("BLPOP", lists, "line");
     pop.emplace_back(talk.random().chance(0.7) ? "0.05" : "0.3");
     talk.ask({pop}, [this, &talk](const Told& told) {
@@ -51,10 +56,10 @@ class WaitersWorkload final : public Workload {
     std::optional<Instant> taken;  // when its taker asked
   };
 
-  void push(Talk& talk, size_t count) {
+  void push(Talk& talk, size_t count, std::optional<uint64_t> chosen = {}) {
     Talk::Words pushed(count);
     for (std::string& element : pushed) elements_[element = talk.unique()];
-    const uint64_t list = talk.random().below(lists);
+    const uint64_t list = chosen ? *chosen : talk.random().below(lists);
     Talk::Pipeline pipeline{{"RPUSH", tagged(list, "line")}};
     pipeline[0].insert(pipeline[0].end(), pushed.begin(), pushed.end());
     if (talk.random().chance(0.4))
