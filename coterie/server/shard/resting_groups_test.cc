@@ -6,6 +6,7 @@
 #include "coterie/server/node/messages/bundle.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::shard {
 namespace {
@@ -241,6 +242,25 @@ TEST(RestingGroups, NoFaultLosesAWriteOrMakesAnOldStateSeemFresh) {
     ASSERT_GE(behind.status().applied, written) << round;
     ASSERT_TRUE(cluster.comes_to_rest()) << round;
   }
+}
+
+TEST(RestingGroups, ReplicasThatDifferServeNobodyUntilAThirdDecides) {
+  RestingCluster cluster;
+  cluster.simulation.crash(NodeId(3));
+  EXPECT_EQ(cluster.run(1, {"set", "key", "1"}), RestingCluster::ok);
+  state::Keyspace& keys =
+      const_cast<state::StateData&>(cluster.group(2).catalog()->data()).keyspace;
+  keys.put(0, state::KeyPlace("{key}wrong"), std::string_view("1"), Revision(1),
+           state::no_deadline);
+  cluster.simulation.run_for(seconds(2));
+  cluster.run(1, {"set", "key", "2"});
+  cluster.simulation.run_for(seconds(20));
+  for (uint64_t id = 1; id <= 2; ++id)
+    EXPECT_TRUE(cluster.run(id, {"get", "{key}wrong"}).starts_with("-")) << id;
+  cluster.simulation.start(NodeId(3));
+  EXPECT_TRUE(
+      cluster.simulation.run_until([&] { return cluster.group(2).has_diverged(); }, seconds(120)));
+  EXPECT_EQ(cluster.run(1, {"exists", "{key}wrong"}), ":0\r\n");
 }
 
 }  // namespace

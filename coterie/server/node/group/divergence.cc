@@ -11,7 +11,8 @@ namespace coterie::node {
 
 namespace {
 
-// The digests of the other nodes come with their next Hellos.
+// The digests of the other nodes come with their next Hellos. A data group does not wait for
+// them, because it may come to rest meanwhile, and would then go on serving reads.
 constexpr Duration majority_patience = seconds(3);
 
 auto same_check_as(const StateDigest& wanted) {
@@ -52,6 +53,7 @@ void Divergence::update_dispute() {
 
 void Divergence::on_own_digest(const StateDigest& digest) {
   remember(members_[options_.node], digest);
+  update_dispute();
 }
 
 void Divergence::on_hello(const Hello& hello) {
@@ -117,7 +119,8 @@ void Divergence::compare(const StateDigest& wanted) {
     Member& member = members_[node];
     if (value == own->second || member.differs_at || member.diverged_at) continue;
     member.differs_at = wanted.index;
-    member.disputed_from = io_.now().monotonic + majority_patience;
+    member.disputed_from =
+        io_.now().monotonic + (io_.group() == only_group ? majority_patience : Duration());
     io_.log(world::LogLevel::error,
             fmt::format("the data of node {} and node {} differ at index {}, and no majority has "
                         "said yet which is right: see \"Replicas that differ\" in the manual",
