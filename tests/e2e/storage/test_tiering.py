@@ -224,7 +224,14 @@ class Tiering(ClusterTest):
             damage(node, value(number, 4000))
             with self.assertRaisesRegex(redis.ResponseError, "damaged"):
                 client.rename(key, "{b}new")
-            self.assertEqual(client.delete(key, "{b}new"), 1)
+            self.assertEqual(client.delete(key), 1)
+        client.execute_command("FEED", "CREATE", "changes", "PREFIX", "7")
+        fill(node, [7], 500)
+        wait_until(lambda: client.xlen("changes"), "the feed to have the change")
+        client.save()
+        for path in node.data.glob("*.values"):
+            path.write_bytes(path.read_bytes().replace(value(7, 500), bytes(500)))
+        self.assertEqual(client.execute_command("FEED", "DROP", "changes"), 1)
 
     @long_test
     def test_lost_files_of_groups_are_repaired(self):

@@ -86,8 +86,11 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
   }
   if (first && with_all_groups_) lock_all_groups(locks);
   if (locks.empty()) locks[routing_.owner_of(0)];
+  // FEED DROP is the way out if a block of the feed is damaged, so it must not read any.
+  const bool spares_feed =
+      with_all_groups_ && !plan_.collects && routing_.control().settings.tiering;
   const bool fetches =
-      !watches_ && known_.fetched_bytes < fetched_bytes_max(routing_.control()) / 2;
+      !watches_ && !spares_feed && known_.fetched_bytes < fetched_bytes_max(routing_.control()) / 2;
   asked_.clear();
   for (auto& [group, lock] : locks) {
     asked_[group] = lock.keys;
