@@ -25,7 +25,7 @@ class ViewTest(ClusterTest):
         client = self.cluster(1).leader().client()
         client.hset("user:1", "name", "Ada")
         view = as_dict(client.execute_command("VIEW", "OPEN", "PREFIX", "user:"))
-        self.assertEqual((list(view), view["ttl"], view["position"]), (["id", "revision", "time", "ttl", "position"], 60_000, None))
+        self.assertEqual((list(view), view["ttl"], view["position"]), (["id", "revision", "time", "ttl", "position", "detailed"], 60_000, None))
         client.hset("user:1", "name", "Grace")
         self.assertEqual(client.execute_command("VIEW", "SCAN", view["id"], 0),
                          ["0", [["key", "user:1", "type", "hash", "revision", str(view["revision"]), "+name", "Ada"]]])
