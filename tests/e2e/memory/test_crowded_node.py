@@ -154,6 +154,7 @@ class ManyGroups(ClusterTest):
         fill(self.client, 0.8)
         for key in self.keys:
             self.assertIsNone(self.client.set(key, "v" * 4_000_000, xx=True))
+        self.restart()
 
     def test_libraries_users_and_indexes(self):
         fill(self.client, 0.5)

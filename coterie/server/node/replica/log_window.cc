@@ -137,10 +137,19 @@ void LogWindow::queue_committed() {
 
 // Committed entries do not change, so only a snapshot from the leader can overtake the read.
 void LogWindow::read_to_apply() {
-  if (std::exchange(*reads_to_apply_, true)) return;
+  // One entry may be as large as a request, and at a start all groups of a node read at once.
+  thread_local const ReadSeats seats_of_process;
+  if (*reads_to_apply_) return;
+  ReadSeats::Seat seat;
+  if (core_.options.reply_pace != nullptr && core_.replicas_of_node > 1) {
+    if (!to_apply_.empty()) return;
+    seat = seats_of_process.take();
+    if (seat == nullptr) return core_.io.want_turn();
+  }
+  *reads_to_apply_ = true;
   COTERIE_COVERAGE_MARK("replica: entries are read back to be applied");
   const Index first = queued_.next();
-  const auto done = [this, alive = std::weak_ptr(reads_to_apply_),
+  const auto done = [this, seat, alive = std::weak_ptr(reads_to_apply_),
                      first](Result<std::vector<Entry>> read) {
     if (alive.expired()) return;
     core_.io.want_turn();
