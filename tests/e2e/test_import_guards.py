@@ -379,6 +379,17 @@ class Sources(ImportTest):
         self.assertEqual((code, [one["count"] for one in report["left_out"]]), (1, [1]), report)
         self.imported(Importer(self, source.url, node, "--scan", "--force").result())
 
+    @long_test
+    def test_replace_at_the_cluster_port_reaches_all_groups(self):
+        cluster, source, ports = self.cluster(3, start=False, shards=3), self.redis(), free_ports(3)
+        for node, port in zip(cluster.nodes, ports):
+            node.flags = ["--cluster-port", str(port)]
+        cluster.start().wait_planned_leaders()
+        run(self.target(cluster[1]), *(f"SET old{i} 1" for i in range(60)))
+        fill(source.client)
+        self.imported(Importer(self, source.url, types.SimpleNamespace(resp_port=ports[0]), "--replace").result())
+        self.assertEqual(contents(self.target(cluster[1])), contents(source.client))
+
     def test_the_first_node_that_answers_is_used(self):
         node, source = self.cluster(1)[1], self.redis()
         run(source.client, "SET k v", "PING")

@@ -276,7 +276,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     const std::string error = nested_error(services.commands(), command, words);
     if (!error.empty()) return refused(client, error);
   }
-  if (info.direct) {
+  if (info.direct && !info.reads_import) {
     const std::string error =
         cluster_port_error(services, services.primaries(), client, command, words);
     if (!error.empty()) return rejected(services, client, command, error);

@@ -25,6 +25,9 @@ RequestKind request_kind_of(const PendingReply& reply) {
 }
 
 node::Asker asker_of(const Primaries& primaries, const ClientInfo& client) {
+  // An import replaces and compares the keys of all groups, at whichever port.
+  if (client.reads_import) [[unlikely]]
+    return {client.id, false, false, {}, &client.bounded_reads};
   std::span<const GroupId> shown;
   if (client.only_groups != nullptr) shown = *client.only_groups;
   return {client.id, client.direct || !shown.empty(), client.has_order_per_group(),
