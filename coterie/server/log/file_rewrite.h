@@ -13,8 +13,8 @@
 
 namespace coterie::store {
 
-// At most so much of the file is in memory at once.
-inline constexpr uint64_t rewrite_piece_bytes = 16u << 20;
+// At most so much of the file is in memory at once. After a crash, all groups of a node rewrite a file.
+inline constexpr uint64_t rewrite_piece_bytes = 1u << 20;
 
 struct FileRewrite {
   std::string name;

@@ -274,7 +274,13 @@ void conclude(RecoveredDirectory& out) {
 
 Result<void> load_newest_entries(const FileLoader& load, const ReplicaId& replica, uint64_t bytes,
                                  RecoveredDirectory& out) {
-  const Index first = out.log.places.reach_back(out.log.next.previous(), bytes);
+  constexpr uint64_t small_entry_bytes_max = 256u << 10;
+  const Index last = out.log.next.previous();
+  Index first = out.log.places.reach_back(last, bytes);
+  // A large entry would exceed the limit by far, and perhaps in every group of the node.
+  if (first < last &&
+      out.log.places.bytes_between(first, first.next()) > std::max(bytes, small_entry_bytes_max))
+    first = first.next();
   COTERIE_TRY(entries, load_entries(out.log, first, replica, load));
   out.recovery.entries = std::move(entries);
   LogOutline& outline = out.recovery.outline = std::move(out.log.outline);
