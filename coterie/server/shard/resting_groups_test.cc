@@ -248,8 +248,12 @@ TEST(RestingGroups, ReplicasThatDifferServeNobodyUntilAThirdDecides) {
   RestingCluster cluster;
   cluster.simulation.crash(NodeId(3));
   EXPECT_EQ(cluster.run(1, {"set", "key", "1"}), RestingCluster::ok);
+  struct Opened : node::Group {
+    using Group::replica;
+  };
   state::Keyspace& keys =
-      const_cast<state::StateData&>(cluster.group(2).catalog()->data()).keyspace;
+      const_cast<state::StateData&>((cluster.group(2).*&Opened::replica)()->state().data())
+          .keyspace;
   keys.put(0, state::KeyPlace("{key}wrong"), std::string_view("1"), Revision(1),
            state::no_deadline);
   cluster.simulation.run_for(seconds(2));

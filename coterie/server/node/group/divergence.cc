@@ -122,9 +122,11 @@ void Divergence::compare(const StateDigest& wanted) {
     member.disputed_from =
         io_.now().monotonic + (io_.group() == only_group ? majority_patience : Duration());
     io_.log(world::LogLevel::error,
-            fmt::format("the data of node {} and node {} differ at index {}, and no majority has "
-                        "said yet which is right: see \"Replicas that differ\" in the manual",
-                        options_.node, node, wanted.index));
+            fmt::format(
+                "the data of node {} and node {} differ at index {}, and no majority has "
+                "said yet which is right. Until then, only a node with --accept-differing-replicas "
+                "serves them: see \"Replicas that differ\" in the manual",
+                options_.node, node, wanted.index));
   }
 }
 
