@@ -359,8 +359,8 @@ TEST(FailedSync, ALargeSegmentIsCopiedInPieces) {
     disk.run_completions();
     disk.on_submission(nullptr);
     ASSERT_TRUE(opened.log().recovered_is_durable());
-    ASSERT_EQ(asked.sizes.size(), 3u);
-    EXPECT_EQ(*std::max_element(asked.sizes.begin(), asked.sizes.end()), 16u << 20);
+    ASSERT_EQ(asked.sizes.size(), 41u);
+    EXPECT_EQ(*std::max_element(asked.sizes.begin(), asked.sizes.end()), 1u << 20);
   }
   lose_power(disk);
   OpenedLog opened(disk, small);
