@@ -82,6 +82,7 @@ set_tests_properties(sim.governor sim.governor_and_shards sim.tiering sim.tierin
 add_test(NAME sim.search COMMAND coterie sim --seeds 1..10 --duration 3 --search --tiering)
 add_test(NAME sim.search_and_shards COMMAND coterie sim --seeds 1..10 --search --everything --shards 2 --nodes 3 --clients 8 --duration 1 --shard-first)
 set_tests_properties(sim.search sim.search_and_shards PROPERTIES TIMEOUT 300)
+add_test(NAME sim.index_waits_for_room_in_a_snapshot COMMAND coterie sim --seed 15 --search --shards 2 --nodes 3 --clients 6 --shard-first --duration 2 --quiet)
 set(tiered_search --everything --search --shards 3 --tiering --quiet)
 add_test(NAME sim.search_while_keys_expire COMMAND coterie sim --seed 880055 ${tiered_search})
 add_test(NAME sim.slots_arrive_at_maxmemory COMMAND coterie sim --seed 880135 ${tiered_search})

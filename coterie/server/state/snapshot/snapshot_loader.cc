@@ -456,6 +456,10 @@ Result<State> SnapshotLoader::finish() {
     return fail(Fault::corrupt, "snapshot that ends too early");
   if (!impl_->saved_indexes.hand_over(impl_->state.keyspace))
     return fail(Fault::corrupt, "snapshot with an index of other keys");
+  // As the next entry would. Whether a paused index asks for that entry depends on it.
+  if (const auto& shard = impl_->state.shard;
+      shard != nullptr && shard->keeps_names && shard->map == nullptr)
+    impl_->state.groups_with_names = std::max<uint64_t>(shard->data_groups, 1);
   if (has_keys && (!impl_->merger.is_done() || !impl_->parts.add_up_to(impl_->state.keyspace)))
     return fail(Fault::corrupt, "snapshot whose parts do not add up to its keys");
   if (impl_->state.sessions.last_id().value > impl_->last_session ||
