@@ -35,7 +35,7 @@ TEST(Everything, AShortCampaignHasEveryFeature) {
   for (options.draws_focus = true; options.seed <= 200; ++options.seed) {
     for (const std::string_view feature : features_of(draw_plan(options))) drawn.insert(feature);
   }
-  EXPECT_EQ(drawn.size(), 39u) << testing::PrintToString(drawn);
+  EXPECT_EQ(drawn.size(), 40u) << testing::PrintToString(drawn);
 }
 
 TEST(Everything, EachFocusMeetsDistanceAndShapes) {
