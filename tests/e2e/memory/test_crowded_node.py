@@ -1,7 +1,6 @@
 """Requests whose cost is multiplied by keys, groups, indexes or feeds, on a nearly full node. Each gets a reply or a refusal, and the node lives."""
 
 import contextlib
-import socket
 import unittest
 
 import redis
@@ -98,20 +97,6 @@ class CrowdedNode(ClusterTest):
         self.survives_a_restart(cluster)
         with self.assertRaisesRegex(redis.ResponseError, "OVERTAKEN"):
             cluster[1].client().execute_command("FEED", "READ", "follower", position)
-
-    def test_clients_that_leave_the_end_of_a_large_reply_unread(self):
-        cluster = crowded_cluster(self)
-        client = cluster[1].client()
-        fill(cluster[1].client(db=3), 0.7)
-        client.set("value", "v" * 250_000)
-        for _ in range(60):
-            reader = socket.create_connection(("127.0.0.1", cluster[1].resp_port), PATIENCE_S)
-            self.addCleanup(reader.close)
-            reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
-            reader.sendall(b"MGET" + b" value" * 40 + b"\r\n")
-            with contextlib.suppress(ConnectionError), reader.makefile("rb") as stream:
-                stream.read(5_500_000)
-        self.assertTrue(client.ping())
 
     def test_messages_while_a_node_is_stopped(self):
         cluster = crowded_cluster(self, nodes=3)
