@@ -196,9 +196,8 @@ class Search(ImportTest):
         node = cluster[1]
         node.wait_exit()
         cluster.flags.clear()
-        node.start().wait_exit()
         client = cluster.start()[1].client()
-        self.assertIn("uses the disk", node.log_text())
+        self.assertIn("the last process of this node ended while it applied entry", node.log_text())
         wait_until(lambda: client.info("memory")["mem_counted_for_evict"] < 100 << 20, "the indexes to give way")
         self.assertEqual(count(client, "0x7"), 1)
 
