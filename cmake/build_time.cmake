@@ -60,7 +60,7 @@ function(coterie_link_hot_first target)
   target_sources(${target} INTERFACE "$<BUILD_INTERFACE:$<${is_program}:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/unity_hot_>>>")
 endfunction()
 
-# With COTERIE_UNITY, compiles the sources of a library up to 48 at a time. Each unit parses the module's headers and instantiates their
+# With COTERIE_UNITY, compiles up to 48 hot or 72 cold sources of a library at a time. Each unit parses the module's headers and instantiates their
 # templates once, which takes as long as compiling several sources. A name in an anonymous namespace must then be unique within its library.
 function(coterie_unite target)
   if(NOT COTERIE_UNITY)
@@ -78,11 +78,13 @@ function(coterie_unite target)
       list(APPEND of_${kind} ${source})
     endif()
   endforeach()
+  set(most_hot 48)
+  set(most_cold 72)
   foreach(kind hot cold)
     list(LENGTH of_${kind} count)
     set(position 0)
     foreach(source ${of_${kind}})
-      coterie_unit_size(size ${count} 48)
+      coterie_unit_size(size ${count} ${most_${kind}})
       math(EXPR unit "${position} / ${size}")
       math(EXPR position "${position} + 1")
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${kind}_${unit})

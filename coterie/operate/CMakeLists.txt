@@ -6,5 +6,5 @@ coterie_module(backup DIR operate/backup UNITY HEADERS node USES coterie_os cote
                coterie_encryption coterie_failover coterie_shard TEST_USES coterie_sim)
 coterie_module(import DIR operate/import UNITY HEADERS state USES coterie_os coterie_client coterie_failover coterie_resp coterie_state)
 coterie_module(standby DIR operate/standby UNITY HEADERS node USES coterie_backup coterie_import TEST_USES coterie_sim)
-coterie_module(certs DIR operate/certs UNITY USES coterie_os coterie_tls)
+coterie_module(certs DIR operate/certs UNITY NO_CATCH USES coterie_os coterie_tls)
 coterie_module(export DIR operate/export USES coterie_os coterie_client coterie_failover coterie_import coterie_state)

@@ -9,7 +9,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
-coterie_module(compression DIR server/compression UNITY USES coterie_base PkgConfig::ZSTD)
+coterie_module(compression DIR server/compression UNITY NO_CATCH USES coterie_base PkgConfig::ZSTD)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET GLOBAL spdlog)
 set_source_files_properties(net/sockets/name_lookup_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it defines NamedForTest
 coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_os coterie_world coterie_tls coterie_compression PkgConfig::SPDLOG)
@@ -18,7 +18,7 @@ target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
 set_source_files_properties(net/sockets/socket_batch.cc net/files/read_batch.cc PROPERTIES UNITY_GROUP uring)  # liburing.h has macros with common names
 coterie_module(log DIR server/log UNITY NO_CATCH RARE_PATHS USES coterie_world TEST_USES coterie_sim)
 coterie_module(journal DIR server/journal UNITY NO_CATCH USES coterie_log TEST_USES coterie_sim)
-coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
+coterie_module(encryption DIR server/encryption UNITY NO_CATCH USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
 pkg_check_modules(RE2 REQUIRED re2)

@@ -8,9 +8,9 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)  # etcd speaks gRPC, which is HTTP/2
-coterie_module(load DIR tools/load UNITY USES coterie_os coterie_net coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)
+coterie_module(load DIR tools/load UNITY NO_CATCH USES coterie_os coterie_net coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)
 find_package(Threads REQUIRED)
-coterie_module(relay DIR tools/relay UNITY RARE_PATHS USES coterie_os Threads::Threads)
+coterie_module(relay DIR tools/relay UNITY NO_CATCH RARE_PATHS USES coterie_os Threads::Threads)
 add_subdirectory(picture/plot plot)
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)
