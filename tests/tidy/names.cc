@@ -26,7 +26,7 @@ constexpr std::string_view surroundings =
     "coterie/server/net/ coterie/server/serve/ coterie/server/http/ "
     "coterie/client/redis_link cli/ tests/ bench/";
 // Memory that waits to be freed, with the watcher that frees it, belongs to the thread, as the counts of references, the heap of
-// scripts and the allowance for one step of a digest do; no result depends on it.
+// scripts, the allowance for one step of a digest and the objects that groups share do; no result depends on it.
 constexpr std::string_view thread_memory =
     "coterie/server/net/ coterie/server/serve/ coterie/server/http/ "
     "coterie/client/redis_link cli/ tests/ bench/ "
@@ -34,7 +34,7 @@ constexpr std::string_view thread_memory =
     "coterie/server/script/interpreter.cc coterie/server/script/run.h "
     "coterie/server/script/fiber.cc "
     "coterie/server/state/containers/tree_digest.h coterie/server/state/values/record.cc "
-    "coterie/server/state/write_watch.cc";
+    "coterie/server/state/containers/one_copy.h coterie/server/state/write_watch.cc";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name

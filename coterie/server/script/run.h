@@ -49,8 +49,8 @@ struct Run {
   const Invocation* invocation = nullptr;          // nullptr while a source is loaded
   bool knows_server = false;                       // Valkey's name for the table `redis`
   bool has_named_server = false;
-  const void* unused_cjson =
-      nullptr;  // the settings of the global table, if set since its last use
+  // The settings of the global table, if they have been set since its last use.
+  const void* unused_cjson = nullptr;
 
   Ending ending = Ending::answered;
   std::jmp_buf exit;

@@ -140,8 +140,8 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory, 
   const MemoryLimit limit = system_memory_limit();
   last_words_ = fmt::format(
       "coterie serve: out of memory again: {} needs more than the {} MiB that this node may use "
-      "(set "
-      "by {}). Nothing is lost. Start the node with a higher limit, delete what does not fit, and "
+      "(set by {}). Nothing is lost. Start the node with a higher limit, delete what does not fit, "
+      "and "
       "send SAVE. Then the limit can be lowered again (docs/operate/recovery.md)\n",
       name_of_entry(deadly_entry_), limit.bytes >> 20, limit.source);
   if (!death || death->times < 2) return;

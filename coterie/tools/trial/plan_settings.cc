@@ -12,6 +12,7 @@
 #include "coterie/tools/trial/clients/zone_clients.h"
 #include "coterie/tools/trial/cluster/strikes.h"
 #include "coterie/tools/trial/long_work.h"
+#include "coterie/tools/trial/operations/drills.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
 
 namespace coterie::trial {
@@ -101,8 +102,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
     options.named[NodeId(i)] = fmt::format("node-{}:7579", i);
   options.resp_address = fmt::format("node-{}:7379", node.value);
   // The oracle's time only rises, so only a drill may set it back.
-  options.replica.resets_time = plan.clock_error && std::ranges::count(plan.faults, FaultKind::step,
-                                                                       &PlannedFault::kind) == 0;
+  options.replica.resets_time = corrects_clocks(plan);
   options.zone = planned_zone(plan, node);
   if (plan.shards > 0 && !plan.zones) options.zone = node.value == 1 ? "far" : near_zone;
   // A run writes little: of larger segments it would hold, and read at each start, mostly zeros.

@@ -223,8 +223,8 @@ bool Pipeline::unblock(Reply reply, std::function<void(bool)> tell) {
   if (waiting.ready || waiting.plan != nullptr ||
       !shared_.context.gateway().unblock(waiting.ticket))
     return false;
-  const bool counts =
-      waiting.route != Route::log;  // WAIT is given nothing, and ends with its count
+  // WAIT is given nothing, and ends with its count.
+  const bool counts = waiting.route != Route::log;
   waiting.plan = std::make_unique<ReplyPlan>(
       FunctionPlan{[counts, reply = std::move(reply), tell = std::move(tell)](Reply answer) {
         const bool withdrawn = node::Response(answer).failure() == node::Failure::withdrawn;

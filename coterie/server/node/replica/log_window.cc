@@ -137,13 +137,11 @@ void LogWindow::queue_committed() {
 
 // Committed entries do not change, so only a snapshot from the leader can overtake the read.
 void LogWindow::read_to_apply() {
-  // One entry may be as large as a request, and at a start all groups of a node read at once.
-  thread_local const ReadSeats seats_of_process;
   if (*reads_to_apply_) return;
   ReadSeats::Seat seat;
   if (core_.options.reply_pace != nullptr && core_.replicas_of_node > 1) {
     if (!to_apply_.empty()) return;
-    seat = seats_of_process.take();
+    seat = core_.options.reply_pace->log_seats.take();
     if (seat == nullptr) return core_.io.want_turn();
   }
   *reads_to_apply_ = true;

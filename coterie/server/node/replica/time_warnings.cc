@@ -38,8 +38,7 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
   if (is_warning_due(silent_ms > import_silence_ms_tolerated, import_at_, now)) {
     lines.push_back(fmt::format(
         "an unfinished import has been silent for {} s. {}. Run `coterie import` again, or give it "
-        "up with COTERIE "
-        "IMPORT END",
+        "up with COTERIE IMPORT END",
         silent_ms / 1'000,
         import->is_alone
             ? "Clients get LOADING and READONLY"

@@ -96,9 +96,8 @@ class Reads {
   // Commands that `state` does not know yet, and will at `level_to_come`, are asked again soon: so
   // a new cluster has all commands from its first moment on.
   void serve(const state::State& state, uint16_t level_to_come = 0, Now now = {});
-  void share_pace(ReplyPace& pace, GroupId group) {
-    pace_ = &pace, group_ = group;
-  }  // it outlives this
+  // `pace` outlives this.
+  void share_pace(ReplyPace& pace, GroupId group) { pace_ = &pace, group_ = group; }
   bool wants_turn() const { return more_to_serve_ || (!long_reads_.empty() && !long_reads_wait()); }
 
   void tick(Now now);

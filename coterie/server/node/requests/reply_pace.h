@@ -43,6 +43,8 @@ class ReplyPace {
   void note_read(uint64_t bytes) { read_bytes_ += bytes; }
 
   ReadSeats read_seats;
+  // For reading a log back. One entry may be as large as a request, and at a start all groups read at once.
+  ReadSeats log_seats;
 
  private:
   struct Kept {

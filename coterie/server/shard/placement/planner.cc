@@ -118,8 +118,7 @@ class ChangePlanner {
     if (state::most_groups_on_node(map_) > facts_.groups_of_node_max)
       return refuse_plan(fmt::format(
           "each group keeps all subscriptions and the prefixes of all feeds and views, and a node "
-          "has "
-          "room for {} such copies: add fewer groups, add nodes, or give them more memory",
+          "has room for {} such copies: add fewer groups, add nodes, or give them more memory",
           facts_.groups_of_node_max));
     replicas.spread_leaders();
     return {};

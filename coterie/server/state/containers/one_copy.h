@@ -2,10 +2,10 @@
 // kept only once in a thread, for as long as anybody holds it. No result may depend on that.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 
 #include "coterie/base/digest.h"
@@ -20,7 +20,7 @@ Result<std::shared_ptr<const T>> one_copy_of(std::string_view bytes, const Make&
     std::string bytes;
     T object;
   };
-  thread_local std::unordered_map<uint64_t, std::weak_ptr<const Made>> all;
+  thread_local std::map<uint64_t, std::weak_ptr<const Made>> all;
   thread_local size_t sweep_at = 0;
   if (all.size() >= sweep_at) {
     std::erase_if(all, [](const auto& one) { return one.second.expired(); });

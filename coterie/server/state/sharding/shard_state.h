@@ -88,8 +88,8 @@ inline constexpr char cursor_of_share = '@';
 int64_t removal_time_ms(const StateData& state);
 // Its equal part of the working memory, for a buffer that each group of a node has. It is format.
 uint64_t working_bytes_of_group(const StateData& state);
-uint64_t most_groups_on_node(
-    const ShardMap& map);  // of the data groups, once they are where they should be
+// Of the data groups, once they are where they should be.
+uint64_t most_groups_on_node(const ShardMap& map);
 // What the clients of all nodes may subscribe to. Each group keeps all names, and all copies on a node may take
 // twice subscriber_bytes_max(). For the control group.
 uint64_t subscribed_bytes_of_nodes(const StateData& control);

@@ -65,7 +65,6 @@ class VectorSetValue {
   // Of all elements, or of none if that would not pay. Replicas can differ in that.
   const CowTree<OutlinedElementTraits>& outlines() const;
   uint64_t with_attributes() const;
-  uint64_t derived_bytes() const;  // the estimate for names() and outlines(), which is format
 
   // As those of a hash.
   bool set(std::string_view name, std::string_view bytes);

@@ -14,7 +14,6 @@
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/cluster/stall.h"
-#include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {
 
@@ -79,7 +78,7 @@ class Drills {
     if (plan_.self_repair && !broken_) break_a_link();
     if (plan_.absence && !broken_) cut_off_for_long();
     if (plan_.recovery && !broken_) lose_a_majority();
-    if (node_options(plan_, nodes_[0]).replica.resets_time && !broken_) correct_the_clocks();
+    if (corrects_clocks(plan_) && !broken_) correct_the_clocks();
     return broken_;
   }
 

@@ -11,6 +11,7 @@
 //                       and no key may go early. Not in a run with steps of clocks.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -19,6 +20,11 @@
 #include "coterie/tools/trial/plan/plan.h"
 
 namespace coterie::trial {
+
+inline bool corrects_clocks(const Plan& plan) {
+  return plan.clock_error &&
+         std::ranges::count(plan.faults, FaultKind::step, &PlannedFault::kind) == 0;
+}
 
 // Nothing is staged with a witness, with changes of members, or with fewer than three nodes.
 inline bool has_drills(const Plan& plan) {

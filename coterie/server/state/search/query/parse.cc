@@ -344,8 +344,8 @@ class QueryParser {
   }
 
   Condition of_field() {
-    const bool checks =
-        options_.dialect > 1 || options_.is_exact;  // or a wrong field finds nothing
+    // Without the checks, a wrong field finds nothing.
+    const bool checks = options_.dialect > 1 || options_.is_exact;
     std::vector<uint16_t> fields;
     do {
       if (const auto field = field_name(checks)) fields.push_back(searched(*field));
