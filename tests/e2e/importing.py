@@ -116,7 +116,7 @@ class ImportTest(ClusterTest):
         return server
 
     def stop_writers(self):
-        """An import takes a client for a writer as long as its last command is a write."""
+        """An import waits for a client whose last command is a write."""
         for client in self.source_clients:
             with contextlib.suppress(redis.RedisError):
                 client.ping()

@@ -95,16 +95,31 @@ class EarlySwitch(ImportTest):
                 self.assertIn("still being written", Importer(self, self.source.url, self.node, *flags).result()[1]["unfinished"])
         self.imported(Importer(self, self.source.url, self.node).result())
 
-    def test_a_writer_that_pauses_must_leave_or_be_locked_out(self):
+    def test_a_writer_that_stays_connected_is_awaited(self):
         writer = self.enterContext(redis.Redis(port=self.source.port, single_connection_client=True))
-        address = writer.client_info()["addr"]
-        writer.set("order", 1)
-        for flags in [], ["--scan"]:
-            self.assertIn(address, Importer(self, self.source.url, self.node, *flags).result()[1]["unfinished"])
-        run(self.source.client, "ACL SETUSER default -client")
-        self.assertIn("refuses CLIENT LIST", Importer(self, self.source.url, self.node).result()[1]["unfinished"])
+
+        def waiting_import(*flags):
+            importer = Importer(self, self.source.url, self.node, "--follow", *flags).wait_following()
+            number = writer.incr("orders")
+            wait_until(lambda: run(self.client, "GET orders") == [b"%d" % number], "the write to arrive")
+            self.stop_writers()
+            importer.process.send_signal(signal.SIGINT)
+            wait_until(lambda: "may still be connected" in importer.log.read_text(), "the import to wait")
+            return importer
+
+        importer = waiting_import()
+        writer.incr("orders")
+        self.assertIn("still being written", importer.result()[1]["unfinished"])
+        importer = waiting_import()
         run(self.source.client, "CONFIG SET min-replicas-to-write 99")
-        self.imported(Importer(self, self.source.url, self.node).result())
+        self.imported(importer.result())
+        self.assertEqual(run(self.client, "GET orders"), [b"3"])
+
+    def test_a_client_that_has_only_written_before_holds_no_import_up(self):
+        self.enterContext(redis.Redis(port=self.source.port, single_connection_client=True)).set("order", 1)
+        importer = Importer(self, self.source.url, self.node)
+        self.imported(importer.result())
+        self.assertNotIn("may still be connected", importer.log.read_text())
 
     @long_test
     def test_a_writer_that_connects_for_each_write_is_awaited_by_its_rhythm(self):

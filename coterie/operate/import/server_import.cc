@@ -73,6 +73,9 @@ class ServerImport {
   Result<void> compare_configuration(bool may_write);
   Result<void> copy_configuration();
   Result<void> follow_and_compare();
+  Result<void> note_calls();
+  Result<bool> has_further_calls();
+  Result<void> outwait_pausing_writers();
   Result<void> look_for_writers(Instant quiet_until, uint64_t writes_before);
   void note_loss(const std::string& what);
   uint64_t writes() const;
@@ -95,7 +98,7 @@ class ServerImport {
   std::vector<std::unique_ptr<Replication>> replications_;
   std::vector<Bookmark> marks_;  // where their streams begin
   std::vector<Replay> replays_;
-  WriterWatch watch_;
+  uint64_t calls_before_ = 0;  // calls_of_writes() when the source should have become quiet
   // While it followed: when the last write came, and the longest time between two.
   std::optional<Instant> written_at_;
   Duration longest_pause_;
@@ -151,7 +154,7 @@ Result<void> ServerImport::attempt() {
   COTERIE_CHECK(discover());
   COTERIE_TRY(replicates, options_.scan ? Result<bool>(false) : open_replications());
   report_.method = replicates ? "psync" : "scan";
-  if (!replicates) COTERIE_CHECK(watch_.begin(source_));
+  if (!replicates) COTERIE_CHECK(note_calls());
   if (!replicates || replications_[0]->has_full_copy()) {
     COTERIE_TRY(written, write_copies());
     if (!written) return options_.dry_run ? compare_configuration(false) : Result<void>();
@@ -438,7 +441,7 @@ Result<void> ServerImport::follow_and_compare() {
     if (!*options_.switch_over) COTERIE_CHECK(follow());
     COTERIE_CHECK(catch_up());
   }
-  COTERIE_CHECK(watch_.begin(source_));
+  COTERIE_CHECK(note_calls());
   const uint64_t writes_before = writes();
   Instant quiet_until =
       client::after(report_.commands > 0 ? watch_time_after_writes : watch_time_least);
@@ -450,12 +453,38 @@ Result<void> ServerImport::follow_and_compare() {
   return look_for_writers(quiet_until, writes_before);
 }
 
+Result<void> ServerImport::note_calls() {
+  COTERIE_TRY(calls, calls_of_writes(source_));
+  calls_before_ = calls;
+  return {};
+}
+
+Result<bool> ServerImport::has_further_calls() {
+  COTERIE_TRY(calls, calls_of_writes(source_));
+  return calls != calls_before_;
+}
+
+// A client that stays connected may have stopped for good, so that alone is no reason to refuse.
+Result<void> ServerImport::outwait_pausing_writers() {
+  const Instant end = written_at_.value_or(client::Stream::now()) + watched_pause_max;
+  for (bool has_told = false; client::Stream::now() < end; pause_for(watch_time_least)) {
+    COTERIE_TRY(may_pause, may_have_pausing_writer(source_));
+    COTERIE_TRY(has_written, has_further_calls());
+    if (!may_pause || has_written) break;
+    if (!std::exchange(has_told, true))
+      options_.say("a writer may still be connected to the source, so this waits for up to 10 s");
+  }
+  return {};
+}
+
 Result<void> ServerImport::look_for_writers(Instant quiet_until, uint64_t writes_before) {
   pause_for(std::max(quiet_until - client::Stream::now(), Duration()));
+  if (report_.commands > 0) COTERIE_CHECK(outwait_pausing_writers());
   COTERIE_CHECK(catch_up());
-  COTERIE_TRY(finding, watch_.finding(source_));
-  if (writes() > writes_before) finding = still_written;  // also by commands that Coterie lacks
-  if (!finding.empty()) note_loss(finding);
+  COTERIE_TRY(has_written, has_further_calls());
+  // The stream also has the writes of commands that Coterie lacks.
+  if (has_written || writes() > writes_before)
+    note_loss("the source is still being written, and its later writes are not copied");
   return {};
 }
 

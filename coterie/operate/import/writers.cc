@@ -38,7 +38,32 @@ Result<std::optional<resp::Value>> ask_if_allowed(Primary& primary,
   return std::nullopt;
 }
 
-// Expiry and eviction are no calls. Those within scripts and transactions are.
+Result<bool> refuses_all_writes(Primary& primary) {
+  COTERIE_TRY(setting, ask_if_allowed(primary, {"CONFIG", "GET", "min-replicas-to-write"}));
+  if (!setting || setting->elements.size() != 2) return false;
+  COTERIE_TRY(info, primary.ask({"INFO", "replication"}));
+  // It is absent if the rule is switched off.
+  const auto good = state::parse_integer(info_fields(info.text)["min_slaves_good_slaves"]);
+  const auto connected = state::parse_integer(info_fields(info.text)["connected_slaves"]);
+  return good && state::parse_integer(setting->elements[1].text) > connected;
+}
+
+// A server remembers only the last command of each client.
+bool lists_a_writer(const std::string& clients) {
+  constexpr std::string_view may_write[] = {"eval", "evalsha", "fcall", "exec", "wait", "waitaof"};
+  std::istringstream lines(clients);
+  for (std::string line; std::getline(lines, line);) {
+    const std::string_view last = value_behind(line, " cmd=");
+    if (last == "restore-asking") continue;  // another node keeps its connection after MIGRATE
+    const bool is_in_transaction = value_behind(line, " flags=").find('x') != line.npos;
+    if (is_name_of_write(last) || std::ranges::count(may_write, last) > 0 || is_in_transaction)
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
+
 Result<uint64_t> calls_of_writes(Source& source) {
   constexpr std::string_view prefix = "cmdstat_";
   uint64_t calls = 0;
@@ -53,60 +78,14 @@ Result<uint64_t> calls_of_writes(Source& source) {
   return calls;
 }
 
-Result<bool> refuses_all_writes(Primary& primary) {
-  COTERIE_TRY(setting, ask_if_allowed(primary, {"CONFIG", "GET", "min-replicas-to-write"}));
-  if (!setting || setting->elements.size() != 2) return false;
-  COTERIE_TRY(info, primary.ask({"INFO", "replication"}));
-  // It is absent if the rule is switched off.
-  const auto good = state::parse_integer(info_fields(info.text)["min_slaves_good_slaves"]);
-  const auto connected = state::parse_integer(info_fields(info.text)["connected_slaves"]);
-  return good && state::parse_integer(setting->elements[1].text) > connected;
-}
-
-// A server remembers only the last command of each client.
-Finding writers_among(const std::string& clients) {
-  constexpr std::string_view may_write[] = {"eval", "evalsha", "fcall", "exec", "wait", "waitaof"};
-  Finding writers;
-  std::istringstream lines(clients);
-  for (std::string line; std::getline(lines, line);) {
-    const std::string_view last = value_behind(line, " cmd=");
-    if (last == "restore-asking") continue;  // another node keeps its connection after MIGRATE
-    const bool is_in_transaction = value_behind(line, " flags=").find('x') != line.npos;
-    if (is_name_of_write(last) || std::ranges::count(may_write, last) > 0 || is_in_transaction)
-      writers.add(value_behind(line, " addr="));
-  }
-  return writers;
-}
-
-}  // namespace
-
-Result<void> WriterWatch::begin(Source& source) {
-  COTERIE_TRY(calls, calls_of_writes(source));
-  calls_ = calls;
-  return {};
-}
-
-Result<std::string> WriterWatch::finding(Source& source) const {
-  Finding writers;
-  bool is_unknown = false;
+Result<bool> may_have_pausing_writer(Source& source) {
   for (Primary& primary : source.primaries) {
     COTERIE_TRY(clients, ask_if_allowed(primary, {"CLIENT", "LIST", "TYPE", "normal"}));
-    const Finding own = clients ? writers_among(clients->text) : Finding();
-    if (clients && own.count == 0) continue;
+    if (clients && !lists_a_writer(clients->text)) continue;
     COTERIE_TRY(is_closed, refuses_all_writes(primary));
-    if (is_closed) continue;
-    writers.add(own);
-    is_unknown |= !clients;
+    if (!is_closed) return true;
   }
-  // Last, so that a client which writes and then leaves or reads is in one of the two.
-  COTERIE_TRY(calls, calls_of_writes(source));
-  if (calls != calls_) return std::string(still_written);
-  if (!is_unknown && writers.count == 0) return std::string();
-  return (is_unknown ? "the source refuses CLIENT LIST, so a writer may only be pausing. Allow it"
-                     : "the source has " +
-                           describe({"clients whose last command may have written", writers}) +
-                           ", which may only be pausing. Disconnect them") +
-         ", or make the source refuse writes with CONFIG SET min-replicas-to-write 99";
+  return false;
 }
 
 }  // namespace coterie::importer

@@ -3,25 +3,14 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <string_view>
 
 #include "coterie/operate/import/source.h"
 
 namespace coterie::importer {
 
-inline constexpr std::string_view still_written =
-    "the source is still being written, and its later writes are not copied";
-
-class WriterWatch {
- public:
-  Result<void> begin(Source& source);
-  // Why the source may get further writes, with what to do. Empty: no client has written since
-  // begin(), and none that is connected looks like a writer or could write.
-  Result<std::string> finding(Source& source) const;
-
- private:
-  uint64_t calls_ = 0;  // of commands that write
-};
+// Over all primaries. Expiry and eviction do not count, and neither does a server that refuses to tell.
+Result<uint64_t> calls_of_writes(Source& source);
+// False: the source refuses writes, or none of its clients has ended with a write.
+Result<bool> may_have_pausing_writer(Source& source);
 
 }  // namespace coterie::importer
