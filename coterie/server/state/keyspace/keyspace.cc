@@ -344,7 +344,8 @@ auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footpr
   SlotTable& own = page.tables[slot % page_slots];
   page.records += table.size() - own.size();
   databases_[db].records += table.size() - own.size();
-  const Footprint growth = bytes - std::exchange(page.bytes[slot % page_slots], bytes);
+  const Footprint growth = bytes - page.footprint(slot % page_slots);
+  page.grow(slot % page_slots, growth);
   databases_[db].footprint += growth;
   footprint_ += growth;
   return std::exchange(own, std::move(table));
@@ -364,7 +365,7 @@ Keyspace Keyspace::records_of(uint8_t db) const {
 // REQUIRES: the slot's page was taken for writing
 void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth) {
   if (growth.is_zero()) return;
-  databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots] += growth;
+  databases_[db].directory->entries[slot / page_slots]->grow(slot % page_slots, growth);
   databases_[db].footprint += growth;
   footprint_ += growth;
   if (meter_ != nullptr && growth != Footprint()) [[unlikely]]
@@ -524,7 +525,7 @@ uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {
 
 Footprint Keyspace::footprint(uint8_t db, uint16_t slot) const {
   if (page_empty(db, slot)) return {};
-  return databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots];
+  return databases_[db].directory->entries[slot / page_slots]->footprint(slot % page_slots);
 }
 
 uint16_t Keyspace::next_used_slot(uint8_t db, uint16_t slot) const {

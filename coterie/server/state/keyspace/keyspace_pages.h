@@ -1,7 +1,9 @@
 // How a Keyspace finds the table of a slot. Only for the sources that implement keyspace.h.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <vector>
 
 #include "coterie/server/state/containers/from_malloc.h"
 #include "coterie/server/state/keyspace/keyspace.h"
@@ -15,8 +17,25 @@ struct Keyspace::Page : FromMalloc {
   uint64_t digest = 0;
   uint64_t records = 0;
   SlotTable tables[page_slots];
-  Footprint bytes[page_slots] = {};  // the share of each table in footprint()
+  // The share of each table in footprint(). Few have derived bytes, and with them a page would exceed 8 KiB.
+  std::array<uint64_t, 6> bytes[page_slots] = {};
+  std::vector<uint64_t> derived_bytes;  // empty: all are 0
   unsigned tables_freed = 0;
+
+  Footprint footprint(unsigned table) const {
+    const auto& [nominal, heap, storable, unstored, lately_storable, directory] = bytes[table];
+    const uint64_t derived = derived_bytes.empty() ? 0 : derived_bytes[table];
+    return {nominal, heap, storable, unstored, lately_storable, directory, derived};
+  }
+
+  void grow(unsigned table, Footprint growth) {
+    const auto [nominal, heap, storable, unstored, lately_storable, directory, derived] =
+        footprint(table) + growth;
+    bytes[table] = {nominal, heap, storable, unstored, lately_storable, directory};
+    if (growth.derived == 0) return;
+    derived_bytes.resize(page_slots);
+    derived_bytes[table] = derived;
+  }
 
   static bool free_next_table(void* garbage) {
     auto* page = static_cast<Page*>(garbage);
