@@ -145,8 +145,12 @@ TEST(PipeMiddle, LetsTheProgramDecideDeletesOnRequest) {
     });
     const Result<PipeState> ran = process.run(batches, store);
     ASSERT_EQ(ran.has_value(), passes_deletes);
-    if (ran) EXPECT_THAT(store.contents.keys(), ElementsAre(std::pair("new:b", "2")));
-    if (!ran) EXPECT_THAT(ran.error().message, testing::HasSubstr("made up the key 'new:b'"));
+    if (ran) {
+      EXPECT_THAT(store.contents.keys(), ElementsAre(std::pair("new:b", "2")));
+    }
+    if (!ran) {
+      EXPECT_THAT(ran.error().message, testing::HasSubstr("made up the key 'new:b'"));
+    }
   }
 }
 
