@@ -170,7 +170,7 @@ uint64_t copied_prefix_bytes(const StateData& control) {
   uint64_t bytes = 0;
   const auto add = [&](const auto& all) {
     for (const auto& one : all) {
-      for (const std::string& prefix : one.prefixes) bytes += sizeof prefix + prefix.size();
+      for (const std::string& prefix : one.prefixes) bytes += sizeof(std::string) + prefix.size();
     }
   };
   if (control.feeds != nullptr) add(control.feeds->all);
