@@ -76,7 +76,8 @@ def rotate_key(cluster, _):
 def back_up(cluster, _):
     _other_leader(cluster)
     folder = cluster.directory / "backup"
-    done = subprocess.run([BINARY, "backup", "--url", cluster.survivor.url(), "--to", folder, "--verify"], capture_output=True, text=True, timeout=300)
+    done = subprocess.run([BINARY, "backup", "--plaintext", "--url", cluster.survivor.url(), "--to", folder, "--verify"],
+                          capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr
     shutil.rmtree(folder)
 
