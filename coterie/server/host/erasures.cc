@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/erasure_requests.h"
@@ -114,6 +115,7 @@ void Erasures::answer_waiting() {
       if (credited(member.erased_ms) >= std::min(waiter.second, asked_ms_)) continue;
       is_done = false;
       if (member.answers) continue;
+      COTERIE_COVERAGE_MARK("erasure: a node that must erase does not answer");
       answers_.emplace_back(waiter.first,
                             reply_error(fmt::format(
                                 "ERR node {} does not answer, so its files may still hold deleted "

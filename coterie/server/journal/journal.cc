@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::journal {
@@ -57,7 +58,10 @@ void Journal::append(Append append) {
 void Journal::write_directly(Append append) {
   const std::shared_ptr<Segment> segment = append.segment;
   // Whether anything must be taken along depends on how that write ends.
-  if (segment->is_written_back) return waiting_.push_back(std::move(append));
+  if (segment->is_written_back) {
+    COTERIE_COVERAGE_MARK("journal: an append waits for the write-back of its segment");
+    return waiting_.push_back(std::move(append));
+  }
   if (!segment->held.empty()) {
     COTERIE_ASSERT(segment->held.size() == segment->batches.size());
     const std::vector<Payload> held = parts_of(segment->held);
@@ -97,6 +101,7 @@ Instant Journal::end_turn() {
     begin_round();
   } else if (waiting_.size() == 1 && round_.size() <= 1 && syncs_.under_way() == 1) {
     // Waiting would hardly save a sync, and could double the time of a commit across two groups.
+    COTERIE_COVERAGE_MARK("journal: a lone append bypasses the round under way");
     write_directly(std::move(std::exchange(waiting_, {})[0]));
   }
   if (now < retry_at_) return retry_at_;
@@ -128,10 +133,13 @@ void Journal::begin_round() {
     quiet_at_ = world_.now().monotonic + quiet_time;
     if (ring_->has_room(batch.size_bytes())) return write_batch(batch);
   }
+  if (!in_round_)
+    COTERIE_COVERAGE_MARK("journal: the ring is full, and a round is written directly");
   for (Append& append : round_) write_directly(std::move(append));
   round_.clear();
   // The ring is full. Room that has become free counts once a batch says so.
   if (!in_round_ && first_needed() > ring_->first_needed()) {
+    COTERIE_COVERAGE_MARK("journal: the full ring gets an empty batch to free room");
     BatchEncoder empty;
     write_batch(empty);
   }
@@ -157,6 +165,7 @@ void Journal::batch_written(const Payload& bytes, const Result<void>& result) {
   in_round_ = false;
   std::vector<Append> round = std::exchange(round_, {});
   if (!went_well(result)) {
+    COTERIE_COVERAGE_MARK("journal: a batch fails, and its appends wait again");
     phase_ = Phase::draining;  // a further batch would make this one look like damage
     for (Append& append : round) waiting_.push_back(std::move(append));
     return;

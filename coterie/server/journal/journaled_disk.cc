@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::journal {
@@ -24,6 +25,7 @@ Result<void> JournaledDisk::open() {
                            "nor lead until they have been repaired from their peers",
                            journal_file, redo_->damage));
   }
+  if (!redo_->patches.empty()) COTERIE_COVERAGE_MARK("journal: a start writes its records again");
   begin_redo();
   return {};
 }
@@ -36,6 +38,7 @@ void JournaledDisk::begin_redo() {
     } else if (result.error().fault != Fault::no_space) {
       world_.stop("the log cannot be written: " + result.error().message);
     } else if (!std::exchange(redo_again_at_, world_.now().monotonic + redo_retry_interval)) {
+      COTERIE_COVERAGE_MARK("journal: a redo waits for room on the disk");
       world_.log(world::LogLevel::error, "the start waits for room: " + result.error().message);
     }
   });

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/journal/ring.h"
 #include "coterie/server/log/disk_steps.h"
@@ -57,6 +58,8 @@ void drop_up_to_last_gap(std::vector<Patch>& patches) {
   for (size_t i = 1; i < patches.size(); ++i) {
     if (patches[i - 1].end() != patches[i].offset) first = i;
   }
+  if (first > 0)
+    COTERIE_COVERAGE_MARK("journal: a redo drops records before a write that bypassed it");
   patches.erase(patches.begin(), patches.begin() + static_cast<ptrdiff_t>(first));
 }
 
@@ -71,6 +74,7 @@ Result<void> mark_damaged(world::Disk& disk, const std::string& prefix, Redo& re
   COTERIE_TRY(bytes, disk.load(name));
   COTERIE_TRY(found, store::scan_state(bytes.view(), owner.identity->replica));
   if (!found.state) return {};
+  COTERIE_COVERAGE_MARK("journal: its damage marks a replica as damaged");
   found.state->hard_state.damaged = true;
   ++found.state->counter;
   const Payload slot = store::encode_state_slot(*found.state, owner.identity->replica);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/coverage_mark.h"
 
 namespace coterie::shard {
 
@@ -63,6 +64,8 @@ void ReachWatch::compare_with_peers(size_t missed) {
   looks_behind_ = is_behind && !has_lost_more ? looks_behind_ + 1 : 0;
   const Duration patience =
       node::in_proportion(usual_reach_patience, groups_.control().election_timeout());
+  if (is_behind && looks_behind_ == 1)
+    COTERIE_COVERAGE_MARK("readiness: a peer reaches more leaders than this node");
   gives_way_ = is_behind && (gives_way_ || reach_look_interval * looks_behind_ >= patience);
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/view_leases.h"
@@ -309,8 +310,10 @@ void reset_time(StateData& state, const CommandView& command, int64_t present_ms
   const auto request = static_cast<uint64_t>(number);
   if (request <= resets.done || request > resets.asked) return;
   resets.done = request;
-  if (present_ms > 0 && state.now_ms - present_ms > time_reset_ms_least)
+  if (present_ms > 0 && state.now_ms - present_ms > time_reset_ms_least) {
+    COTERIE_COVERAGE_MARK("time reset: log time is set back");
     TimeShift(state, present_ms).apply();
+  }
   resets.ahead_ms = 0;
   resets.ahead_since = {};
 }

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/state_data.h"
@@ -56,6 +57,7 @@ void Erasure::open(std::span<const world::FileInfo> directory) {
 
 void Erasure::turn(Replica& replica, Instant now) {
   if (done_ms() > 0 && !done_.holds_for(replica)) {
+    COTERIE_COVERAGE_MARK("erasure: old parts of a snapshot undo it");
     done_ = {};
     for (const std::string& name : mark_files_) io_.disk().remove(name, [](const Result<void>&) {});
   }
@@ -152,8 +154,10 @@ std::string_view Erasure::unfinished(const state::StateData& state) const {
     return "the removal of expired keys";
   for (const auto& [id, number] : unfinished_.replies) {
     const state::Session* session = state.sessions.find(id);
-    if (session != nullptr && session->kept_bytes > 0 && session->acknowledged < number)
+    if (session != nullptr && session->kept_bytes > 0 && session->acknowledged < number) {
+      COTERIE_COVERAGE_MARK("erasure: it waits for the replies that are kept for a node");
       return "a node that has not confirmed its replies";
+    }
   }
   for (const state::TransactionId& id : unfinished_.transactions) {
     if (state.shard->locks.find(id) != nullptr) return "a transaction across groups";

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/coverage_mark.h"
 
 namespace coterie::node {
 
@@ -140,6 +141,7 @@ void PeerPaths::take(Purpose purpose, NodeId origin, NodeId hop, Payload body) {
       if (hop == origin || (path.via && path.via != hop) || !links_.connected(hop)) return;
       path.complained_at = world_.now().monotonic;
       if (std::exchange(path.via, hop)) return;
+      COTERIE_COVERAGE_MARK("detour: frames begin to go through a third node");
       world_.log(world::LogLevel::warning,
                  fmt::format("node {} does not hear this node, so frames for it go through node "
                              "{}: check the direct link",
@@ -171,6 +173,7 @@ void PeerPaths::take(Purpose purpose, NodeId origin, NodeId hop, Payload body) {
 void PeerPaths::end_detour(NodeId peer, Path& path) {
   using enum world::LinkChange;
   if (!std::exchange(path.via, {})) return;
+  COTERIE_COVERAGE_MARK("detour: frames take the direct link again");
   world_.log(world::LogLevel::info, fmt::format("the detour to node {} has ended", peer));
   owner_.on_link(peer, links_.connected(peer) ? outgoing_up : outgoing_down);
 }
@@ -186,8 +189,10 @@ void PeerPaths::on_link(NodeId peer, world::LinkChange change) {
   if (next_hop(peer) == peer) owner_.on_link(peer, change);
   for (auto& [node, path] : paths_) {
     if (change == outgoing_down && path.via == peer) end_detour(node, path);
-    if (change == outgoing_up && path.carried_to.contains(peer))
+    if (change == outgoing_up && path.carried_to.contains(peer)) {
+      COTERIE_COVERAGE_MARK("detour: the carrying node reports a possible loss");
       links_.send(node, {header(Purpose::loss, peer, node)});
+    }
   }
 }
 

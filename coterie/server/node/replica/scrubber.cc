@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/coverage_mark.h"
+
 namespace coterie::node {
 
 namespace {
@@ -81,6 +83,7 @@ void Scrubber::end_round(Instant now) {
 }
 
 void Scrubber::give_up() {
+  COTERIE_COVERAGE_MARK("scrub: a check that was asked for fails on damage");
   decided_ = demanded_;
   failure_ = has_damage() ? fmt::format("the file {} is damaged, and could not be replaced",
                                         name_of(damaged_.front()))
@@ -121,6 +124,7 @@ void Scrubber::take(const Result<Payload>& piece) {
     return;
   }
   if (!next) {
+    COTERIE_COVERAGE_MARK("scrub: a damaged file is found");
     core_.io.log(world::LogLevel::error,
                  fmt::format("the file {} is damaged ({}), and is being replaced: check the disk",
                              name_of(check), next.error().message));

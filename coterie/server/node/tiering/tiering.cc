@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/leader_block.h"
@@ -253,8 +254,10 @@ uint64_t Tiering::disk_bytes_of_node() const {
 bool Tiering::must_wait(const state::State& state, bool has_peers) const {
   // A script could need a damaged value without naming it.
   if (!store_.damaged().empty() && has_peers &&
-      (!values().is_beyond_repair || store_.has_fatal_damage()))
+      (!values().is_beyond_repair || store_.has_fatal_damage())) {
+    COTERIE_COVERAGE_MARK("tiering: entries wait for the repair of a value");
     return true;
+  }
   if (changed_bytes(state) <= share_bytes_ / 2 + options_.burst_bytes) return false;
   return store_.files().is_behind() || (sweep_ && pressure_ == MemoryPressure::critical);
 }

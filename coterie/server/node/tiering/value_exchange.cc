@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "coterie/base/coverage_mark.h"
+
 namespace coterie::node {
 
 namespace {
@@ -58,6 +60,7 @@ void ValueExchange::on_sent(NodeId from, const ValuesSent& sent, Instant now) {
   bool has_gained = false;
   for (const Payload& content : sent.contents) has_gained |= store_.supply(content.view());
   if (has_gained) {
+    COTERIE_COVERAGE_MARK("tiering: a peer supplies a missing value");
     passes_in_vain_ = 0;
     in_vain_since_ = Instant::never();
   }
@@ -141,6 +144,7 @@ void ValueExchange::end_pass(size_t peers, Instant now) {
   if (pass.answer) refusals_[pass.peer] = *pass.answer;
   ++passes_;
   if (++passes_in_vain_ < peers) return;
+  COTERIE_COVERAGE_MARK("tiering: no peer supplies a missing value");
   pass_at_ = now + pause_after_vain_round;
   in_vain_since_ = std::min(in_vain_since_, now);
   // The leader then sends its newest snapshot, and what has been fetched counts for that too.

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -78,8 +79,10 @@ void Cut::turn(Instant now) {
   // The other groups must not stay locked while one does not answer.
   const GroupId slow = attempt_->waits_for();
   if (std::exchange(obstacle_, slow) != slow) obstacle_since_ = now;
-  if (now - obstacle_since_ >= bearable_wait() || !groups_.leader(slow))
+  if (now - obstacle_since_ >= bearable_wait() || !groups_.leader(slow)) {
+    COTERIE_COVERAGE_MARK("backup: locks are released because a group does not answer");
     return restart(slow, patience_);
+  }
   enter(stage_, patience_ / 20);
 }
 
@@ -209,7 +212,10 @@ void Cut::lock(const Probes::Answers& probes) {
 void Cut::on_locked(const Attempt::LockResult& result, state::SlotSet slots) {
   using enum state::Locked::Outcome;
   COTERIE_ASSERT(stage_ == Stage::locking);
-  if (result.outcome == busy && !std::exchange(waits_, true)) return restart(result.refused_by, {});
+  if (result.outcome == busy && !std::exchange(waits_, true)) {
+    COTERIE_COVERAGE_MARK("backup: it meets a lock, and begins again in order");
+    return restart(result.refused_by, {});
+  }
   if (result.outcome != granted) return restart(result.refused_by, patience_ / 10);
   if (is_point()) {
     enter(Stage::confirming, bearable_wait());
@@ -217,7 +223,10 @@ void Cut::on_locked(const Attempt::LockResult& result, state::SlotSet slots) {
   }
   for (const auto& [group, locked] : result.granted) slots |= state::slot_set_of(locked.owned);
   // Slots have gone to a group that had none in this node's map.
-  if (!slots.all()) return restart(state::control_group, patience_ / 10);
+  if (!slots.all()) {
+    COTERIE_COVERAGE_MARK("backup: slots have moved to a group that it has not locked");
+    return restart(state::control_group, patience_ / 10);
+  }
   give_up_at_ = groups_.now().monotonic + patience_;
   freeze();
 }
@@ -248,8 +257,10 @@ void Cut::freeze() {
     if (holder.has_frozen) continue;
     obstacle_ = group;
     const NodeId node = own_.can_freeze(group, id_) ? groups_.self() : groups_.leader(group);
-    if (holder.node && holder.node != node)
+    if (holder.node && holder.node != node) {
+      COTERIE_COVERAGE_MARK("backup: another node takes over the copy of a group");
       send_copy_message(groups_, holder.node, {CopyMessage::Kind::release, id_, group});
+    }
     holder.node = node;
     if (node)
       send_copy_message(groups_, node,

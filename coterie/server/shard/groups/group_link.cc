@@ -5,6 +5,7 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/node/replica/free_space.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
@@ -296,8 +297,14 @@ void GroupLink::take_own_replies(Now now) {
   for (; !own_replies_.empty(); own_replies_.pop_front()) {
     OwnReplies& own = own_replies_.front();
     if (own.session != session_.id() || interests().accesses) continue;
-    if (own.published > told_) return;
-    if (own.applied_before > session_.last_applied()) return;
+    if (own.published > told_) {
+      COTERIE_COVERAGE_MARK("early commit: a reply waits for the messages before it");
+      return;
+    }
+    if (own.applied_before > session_.last_applied()) {
+      COTERIE_COVERAGE_MARK("early commit: a reply waits for earlier ones from the leader");
+      return;
+    }
     own_replies_taken_ = std::max(own_replies_taken_, own.index);
     note_reached(own.index);
     std::set<uint64_t> answered;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::shard {
@@ -129,6 +130,8 @@ bool GroupRest::end_turn(node::Replica& replica, ClusterId identity, bool settle
   const bool rests = all_agree(raft, now);
   COTERIE_ASSERT(claim_->index == raft.last_index() && (!rests || raft.leader()));
   if (!rests) {
+    if (!claim_->status.empty())
+      COTERIE_COVERAGE_MARK("rest: a resting leader wakes without a new entry");
     claim_->status = {};
   } else if (claim_->status.empty() && raft.role() == raft::Role::leader) {
     claim_->status = owner_.status();

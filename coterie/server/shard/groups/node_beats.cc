@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::shard {
@@ -54,6 +55,7 @@ void NodeBeats::meet_new_run(NodeId node, uint64_t run,
                              const std::function<void(GroupId)>& before_change) {
   for (auto& [group, claims] : heard_) {
     if (!claims.contains(node) || COTERIE_MUTANT("rest-claim-outlives-process")) continue;
+    COTERIE_COVERAGE_MARK("rest: a restarted peer's claim is dropped");
     before_change(group);
     claims.erase(node);
   }
@@ -73,10 +75,14 @@ void NodeBeats::on_beat(NodeId from, Beat&& beat, Now now,
   const bool answers = beat.heard_run == run_ && beat.heard <= number_;
   // Once in a round trip, or the repetitions would fill a slow link.
   if (answers && beat.wanted_from != 0 && beat.heard >= peer.repeated_in) {
+    COTERIE_COVERAGE_MARK("rest: claims are repeated for a peer that has missed them");
     peer.told = std::min(peer.told, beat.wanted_from - 1);
     peer.repeated_in = number_ + 1;
   }
-  if (beat.since > peer.complete && !COTERIE_MUTANT("rest-beat-skips-gap")) return;
+  if (beat.since > peer.complete && !COTERIE_MUTANT("rest-beat-skips-gap")) {
+    COTERIE_COVERAGE_MARK("rest: a beat follows a gap");
+    return;
+  }
   for (IdleClaim& change : beat.changes) {
     before_change(change.group);
     Claims& claims = heard_[change.group];

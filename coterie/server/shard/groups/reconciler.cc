@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -115,8 +116,14 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
     all_vote = all_vote && member->voter;
   }
   if (!all_vote && !COTERIE_MUTANT("shard-replica-removed-before-successor-votes")) return false;
-  if (!surplus.empty()) return ask(remove, surplus.front());
-  if (witness && !membership.witness()) return ask(add, witness);
+  if (!surplus.empty()) {
+    COTERIE_COVERAGE_MARK("placement: a voter is removed once its successor votes");
+    return ask(remove, surplus.front());
+  }
+  if (witness && !membership.witness()) {
+    COTERIE_COVERAGE_MARK("placement: a data group gets a witness");
+    return ask(add, witness);
+  }
   return !is_among(record.nodes, groups_.self());
 }
 
@@ -137,6 +144,8 @@ void Reconciler::hand_over(const state::GroupRecord& record, DataGroup& own, Dut
   if (duty.hand_overs > 0 && now - duty.hand_over_at > scaled(usual_calm_time)) duty.hand_overs = 0;
   duty.hand_over_at = now + scaled(usual_hand_over_pause);
   own.touch();
+  if (!is_among(record.nodes, groups_.self()))
+    COTERIE_COVERAGE_MARK("placement: a leader hands over in order to leave its group");
   own.transfer_leadership(heirs[duty.hand_overs++ % heirs.size()]);
 }
 

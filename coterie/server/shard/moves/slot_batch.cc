@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/shard/moves/handover.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
@@ -76,6 +77,7 @@ void SlotBatch::begin_import() {
 
 void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
   if (const auto used = reply.answer) {  // by an earlier leader
+    COTERIE_COVERAGE_MARK("move: an earlier leader has used the number of the import");
     source_.last_import = std::max(source_.last_import, *used);
     return begin_import();
   }
@@ -131,6 +133,7 @@ void SlotBatch::turn() {
   const GroupId silent = stage_ == Stage::locking       ? attempt_->waits_for()
                          : stage_ == Stage::catching_up ? plan_.from
                                                         : plan_.to;
+  COTERIE_COVERAGE_MARK("move: a handover waits too long for a group");
   end("the handover has waited too long for group " + std::to_string(silent.value));
 }
 
@@ -251,6 +254,7 @@ void SlotBatch::commit() {
   }
   attempt_->commit(std::move(parts), [this](Attempt::Fate fate, const Reply& error) {
     moved_ = fate == Attempt::Fate::committed;
+    if (!moved_) COTERIE_COVERAGE_MARK("move: the commit of a handover fails or is in doubt");
     end(moved_ || error.empty() ? "" : reason_in_reply(error));
   });
 }
@@ -262,7 +266,10 @@ void SlotBatch::unlock() {
 }
 
 void SlotBatch::give_up() {
-  if (stage_ != Stage::committing && !ended()) end({});
+  if (stage_ != Stage::committing && !ended()) {
+    COTERIE_COVERAGE_MARK("move: a batch is given up before its handover");
+    end({});
+  }
 }
 
 void SlotBatch::end(std::string error) {

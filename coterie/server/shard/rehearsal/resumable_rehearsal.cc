@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/shard/rehearsal/rehearser.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -55,6 +56,8 @@ bool ResumableRehearsal::pause(const script::Invocation& invocation) {
   computing_ = &invocation;
   const bool is_abandoned = suspend() == nullptr;
   computing_ = nullptr;
+  if (!is_abandoned && kills_long_scripts_)
+    COTERIE_COVERAGE_MARK("kill: a paused script across groups is stopped");
   return !is_abandoned && !kills_long_scripts_;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -50,6 +51,7 @@ void BacklogPop::turn(Instant now) {
   if (earlier_.keys.empty()) return send();
   const auto take = [this](std::optional<Backlogs::Proof> proof, bool key_exists) {
     if (!proof) return end(key_exists ? Outcome() : Outcome::with_locks());
+    COTERIE_COVERAGE_MARK("backlog: a pop relies on locks on empty queues in other groups");
     terms_.locks = proof->locks;
     terms_.time_ms = proof->time_ms;
     send();
@@ -81,7 +83,10 @@ void BacklogPop::on_reply(RoutedReply reply) {
   }
   // A pop does not ask for the time, so a group that has executed it sends the plain reply.
   const Refusal refusal = reply.answer->refusal;
-  if (refusal == Refusal::drained) backlogs_.forget(earlier_.db, queue_);
+  if (refusal == Refusal::drained) {
+    COTERIE_COVERAGE_MARK("backlog: a pop finds its queue drained");
+    backlogs_.forget(earlier_.db, queue_);
+  }
   end(refusal == Refusal::drained || refusal == Refusal::spans ? Outcome() : Outcome::with_locks());
 }
 

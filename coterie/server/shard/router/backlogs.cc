@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
 #include "coterie/server/state/data/transaction.h"
@@ -86,7 +87,10 @@ void Backlogs::on_locks(Held::iterator entry, const Attempt::LockResult& result)
       remember(queues.db, keys[i]);
     }
   }
-  if (key_exists) return end(entry, true);
+  if (key_exists) {
+    COTERIE_COVERAGE_MARK("backlog: an earlier queue is no longer empty");
+    return end(entry, true);
+  }
   // So each worker can pop twice, and a push to one of the keys waits only for a few round trips.
   locks.ends_at = now + std::min(*locks.round_trip * 3 / 2, routing_.options.patience / 4);
   locks.attempt->lend_to_home();

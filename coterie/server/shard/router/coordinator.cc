@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -240,7 +241,10 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
     ++participants_[group];
     has_waited_ |= locked->has_waited;
     // The groups that it has locked before may still have the old time (state/time_reset.h).
-    if (coordinator_.time_resets() != time_resets_) locked->outcome = LockOutcome::aborted;
+    if (coordinator_.time_resets() != time_resets_) {
+      COTERIE_COVERAGE_MARK("time reset: it aborts a transaction that is taking its locks");
+      locked->outcome = LockOutcome::aborted;
+    }
   }
   if (locked && locked->outcome == LockOutcome::granted) {
     time_ms_ = std::max(time_ms_, locked->time_ms);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/shard/router/lane.h"
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/state/all_commands.h"
@@ -167,6 +168,7 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
     case Refusal::drained:
       return;
     case Refusal::moved:
+      COTERIE_COVERAGE_MARK("move: a request is sent again because its slot has left");
       ++routing_.counters.redirected;
       if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
       return;
@@ -199,6 +201,7 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
 }
 
 void Lane::on_interruption(Request& request, const state::RoutedOutcome& outcome) {
+  COTERIE_COVERAGE_MARK("move: a blocked request is interrupted and sent again");
   const Instant now = routing_.groups.now().monotonic;
   request.deadline_ms = outcome.deadline_ms;
   if (outcome.deadline_ms) {
@@ -223,6 +226,7 @@ void Lane::on_lock(Request& request, uint64_t holder) {
 
 // The group cannot confirm that they have left the queue for their locks.
 void Lane::give_up_waiting(Batch& batch) {
+  COTERIE_COVERAGE_MARK("locks: a request waits for a lock in a group that is down");
   routing_.groups.cancel(std::exchange(batch.call, 0));
   --open_;
   for (Request* request : batch.requests) {

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -75,6 +76,7 @@ void ReadDriver::turn(Instant now) {
   const bool is_held_up = (lost && !plan_.stale) || rounds_.refusals() > pipeline_refusals_max;
   if (is_held_up && plan_.requests.size() > 1) return perform(Outcome::one_by_one());
   if (locks_ != nullptr && (lost || now >= unlock_at_ + excused)) {
+    COTERIE_COVERAGE_MARK("locks: a read gives its shared locks up before it is done");
     locks_.reset();
     if (phase_ == Phase::locking) enter(Phase::pausing);
   }
@@ -218,7 +220,10 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
     obstacle_ = group;
     const auto refused = state::decode_answer<state::RoutedOutcome>(reply.bytes);
     if (!refused) return perform(method_->outcome_of(reply.failure, reply.bytes));
-    if (refused->refusal == state::Refusal::moved) return plan_again();
+    if (refused->refusal == state::Refusal::moved) {
+      COTERIE_COVERAGE_MARK("move: a read across groups is planned again");
+      return plan_again();
+    }
     if (refused->refusal == state::Refusal::behind)
       routing_.coordinator.send_catalog(group, [](const Reply& /*reply*/) {});
     rounds_.take(group, *refused);
@@ -267,6 +272,7 @@ void ReadDriver::escape_writers() {
   ignores_locks_ = stale_ && plan_.bounds == nullptr;
   stale_ = ignores_locks_;
   if (ignores_locks_ || group_without_leader()) return pause(Phase::pausing);
+  COTERIE_COVERAGE_MARK("locks: a read that writers overtake takes shared locks");
   enter(Phase::locking);
   ++routing_.counters.locking_reads;
   unlock_at_ = routing_.groups.now().monotonic + routing_.options.patience * ++lockings_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 
 namespace coterie::shard {
 
@@ -97,6 +98,8 @@ ReadRounds::Verdict ReadRounds::end_round(bool stale) {
       (is_decisive_ && changed == 0))
     return Verdict::valid;
   if (++conflicts_ >= read_conflicts_max) return Verdict::overtaken;
+  if (is_decisive_)
+    COTERIE_COVERAGE_MARK("transaction: a read has changed, and is validated again");
   ask_all_but(pivot);
   return Verdict::changed;
 }

@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
@@ -120,6 +121,8 @@ void Resolver::ask_home(const Key& key, const state::GroupTransaction& transacti
 }
 
 void Resolver::carry_out(const Key& key, GroupId home, const state::Decision& decision) {
+  if (decision.committed)
+    COTERIE_COVERAGE_MARK("transaction: a resolver finishes what the home has committed");
   std::vector<state::Part> parts = decision.parts;
   if (key.first != home && std::ranges::count(parts, key.first, &state::Part::group) == 0)
     parts.push_back({key.first});
@@ -146,8 +149,10 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
   for (const state::Participant& one : staged.participants) {
     if (!has_left(one.group)) ballot->groups.push_back(one.group);
   }
-  if (transaction.stage == state::GroupTransaction::Stage::committed)
+  if (transaction.stage == state::GroupTransaction::Stage::committed) {
+    COTERIE_COVERAGE_MARK("transaction: a resolver spreads a verdict that was applied here");
     return carry_out(key, ballot->groups, {key.second, true, staged.terms});
+  }
   if (ballot->groups.size() < staged.participants.size() ||
       COTERIE_MUTANT("shard-lock-released-by-timeout"))
     return carry_out(key, ballot->groups, {key.second});
@@ -157,6 +162,8 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     COTERIE_ASSERT(ballot->answers < ballot->groups.size());
     const std::optional<state::Vote> vote = GroupReply<state::Vote>(reply).answer;
     if (vote && vote->outcome != Outcome::staged) {
+      if (vote->outcome != Outcome::applied)
+        COTERIE_COVERAGE_MARK("transaction: a resolver aborts because a vote is missing");
       ballot->is_decided = true;
       return carry_out(key, ballot->groups,
                        {key.second, vote->outcome == Outcome::applied, vote->terms});
@@ -164,6 +171,7 @@ void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transac
     if (vote) ballot->votes.push_back(vote->terms);
     if (++ballot->answers < ballot->groups.size()) return;
     if (ballot->votes.size() < ballot->groups.size()) return try_again(key);
+    COTERIE_COVERAGE_MARK("transaction: a resolver decides from the votes of all groups");
     carry_out(key, ballot->groups, state::verdict_of(key.second, ballot->votes));
   };
   for (const state::Participant& one : staged.participants)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 
@@ -60,6 +61,7 @@ std::vector<GroupId> VoteTally::begin_withdrawal() {
   COTERIE_ASSERT(!withdraws_);
   withdraws_ = true;
   std::vector<GroupId> groups = stages_.participants();
+  if (delegate_) COTERIE_COVERAGE_MARK("transaction: a withdrawal follows a delegated verdict");
   if (delegate_ && !COTERIE_MUTANT("distance-delegated-votes-withdrawn")) groups = {delegate_};
   missing_ += groups.size();
   return groups;

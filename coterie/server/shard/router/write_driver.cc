@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/shard/rehearsal/reply_parts.h"
@@ -245,12 +246,15 @@ void WriteDriver::watch_votes(Instant now) {
   votes_->suspect(obstacle_);
   const Duration excused =
       groups.busy_time() - busy_before_round_ + groups.slow_sync() * syncs_of_a_request;
-  if (lost != silent.end() || now >= staged_at_ + routing_.options.patience + excused)
+  if (lost != silent.end() || now >= staged_at_ + routing_.options.patience + excused) {
+    COTERIE_COVERAGE_MARK("transaction: votes are withdrawn because a group is silent");
     perform(write_step::Withdraw{});
+  }
 }
 
 void WriteDriver::perform(const write_step::Delegate& step) {
   COTERIE_ASSERT(phase_ == Phase::voting);
+  COTERIE_COVERAGE_MARK("transaction: a verdict is delegated to a group that waits");
   send_staging(routing_.groups, step.group, state::Delegate{votes_->id(), step.others},
                [](const Reply& /*reply*/) {});
 }
@@ -288,8 +292,10 @@ void WriteDriver::abort_votes() {
 
 void WriteDriver::perform(write_step::StageAgain /*step*/) {
   const auto is_led = [&](GroupId group) { return bool{routing_.groups.leader(group)}; };
-  if (tries_ == staged_attempts_max || !std::ranges::all_of(stages_->participants(), is_led))
+  if (tries_ == staged_attempts_max || !std::ranges::all_of(stages_->participants(), is_led)) {
+    COTERIE_COVERAGE_MARK("transaction: staging is given up for locks");
     return perform(write_step::Abort{Outcome::with_locks()});
+  }
   abort_votes();
   restart();
 }
@@ -353,6 +359,8 @@ void WriteDriver::drop_latecomers_if_keys_expire(const Attempt::LockResult& resu
   const size_t count = plan_.requests.size() - std::exchange(latecomers_, 0);
   if (std::ranges::none_of(result.granted, [](const auto& one) { return one.second.may_expire; }))
     return;
+  if (count < plan_.requests.size())
+    COTERIE_COVERAGE_MARK("locks: pops that joined late are dropped, as a key may expire");
   plan_.requests.resize(count);
   plan_.tickets.resize(count);
   takes_latecomers_ = false;
@@ -367,7 +375,10 @@ void WriteDriver::watch_locks(Instant now) {
   // It may have waited by rank for a long transaction. In order, it holds fewer locks meanwhile.
   if (!may_take_long && is_led && work_->locks().waiting() == Waiting::by_rank)
     work_->locks().queue_from_now_on();
-  if (!may_take_long || !is_led) return perform(write_step::AwaitGroup{obstacle_});
+  if (!may_take_long || !is_led) {
+    COTERIE_COVERAGE_MARK("locks: an attempt that waits for a group is aborted");
+    return perform(write_step::AwaitGroup{obstacle_});
+  }
   due_at_ = now + routing_.options.patience;
 }
 
@@ -378,6 +389,7 @@ void WriteDriver::perform(const write_step::LockMore& step) {
 void WriteDriver::perform(write_step::Retry step) {
   using enum write_step::Retry::Cause;
   if (step.cause == moved_slots) {
+    COTERIE_COVERAGE_MARK("move: a transaction begins again because its slots have left");
     routing_.catch_up([](const Reply& /*reply*/) {});
     return restart(Routing::backoff(++tries_));
   }
@@ -457,9 +469,15 @@ void WriteDriver::perform(write_step::Commit step) {
 
 void WriteDriver::on_fate(Attempt::Fate fate, const Reply& error) {
   COTERIE_ASSERT(phase_ == Phase::committing);
-  if (fate == Attempt::Fate::unknown) return perform(Outcome::failed(Failure::unknown, error));
+  if (fate == Attempt::Fate::unknown) {
+    COTERIE_COVERAGE_MARK("transaction: the outcome of a commit is unknown");
+    return perform(Outcome::failed(Failure::unknown, error));
+  }
   if (fate == Attempt::Fate::aborted) {
-    if (error.empty()) return perform(write_step::Retry{write_step::Retry::Cause::suspicion});
+    if (error.empty()) {
+      COTERIE_COVERAGE_MARK("transaction: a commit comes after a resolver's abort");
+      return perform(write_step::Retry{write_step::Retry::Cause::suspicion});
+    }
     return perform(
         Outcome::failed(attempt_->failure(), not_executed_because_of(attempt_->failure(), error)));
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
@@ -108,6 +109,7 @@ bool BlockWriter::put(std::string_view frame, std::string_view tail, bool is_las
 void BlockWriter::put_references(PayloadBuilder& out) {
   const uint32_t first = std::exchange(run_first_, run_end_);
   if (first == run_end_ || !is_increment_) return;
+  COTERIE_COVERAGE_MARK("increment: it refers to blocks of its base");
   snapshot::FrameWriter frame(out);
   frame.begin(snapshot::FrameKind::kept_blocks);
   frame.put(first);

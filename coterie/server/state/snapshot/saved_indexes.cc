@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/coverage_mark.h"
+
 namespace coterie::state {
 
 namespace {
@@ -127,7 +129,10 @@ bool SavedIndexReader::read_document(snapshot::FrameReader& in, const SnapshotPa
   if (fields > reading_->schema->fields.size() || !document.fits(fields) ||
       document.id <= std::exchange(reading_->last_document, document.id))
     return false;
-  if (parts.is_replaced(document.key())) return reading_->left_out.push_back(document.id), true;
+  if (parts.is_replaced(document.key())) {
+    COTERIE_COVERAGE_MARK("search: an increment replaces a document of saved postings");
+    return reading_->left_out.push_back(document.id), true;
+  }
   return count_words(document) &&
          reading_->postings.restore(*reading_->schema, std::move(document));
 }
@@ -194,6 +199,7 @@ bool SavedIndexReader::complete() {
 // Takes over one of the documents that were made while loading. False: there is no further one.
 bool SavedIndexReader::merge_next(const search::Index& index, Complete& saved) {
   if (saved.merged == index.postings.documents().size()) return false;
+  COTERIE_COVERAGE_MARK("search: a newer document is merged into saved postings");
   const search::Document document =
       index.postings.plain(*index.schema, *index.postings.documents().at(saved.merged++));
   saved.postings.set(*index.schema, document.key(), &document);
