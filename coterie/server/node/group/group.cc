@@ -373,7 +373,9 @@ void Group::finish_turn() {
     if (replica_) replica_->snapshotter().retire();
     log_.close(std::exchange(shut_down_done_, nullptr));
   }
-  Instant next = std::min(hello_at_, replica_ ? history_->next_deadline() : early_.next_deadline());
+  Instant next = replica_ ? history_->next_deadline() : early_.next_deadline();
+  if (introduces_itself())
+    next = std::min(next, hello_at_);  // otherwise the Hello waits for the disk
   if (awake()) {
     next = std::min({next, replica_->next_deadline(), replica_->state_checks().next_deadline(),
                      erasure_.next_deadline()});

@@ -238,8 +238,7 @@ void DataGroup::end_turn(Instant now) {
     rest_or_wake(now);
     finish_turn();
     files_.set_joining(replica_ == nullptr);
-    // Its first Hello is due, but must wait for the disk.
-    if (files_.waits_for_space()) wakes_at_ = std::max(wakes_at_, files_.next_deadline());
+    if (files_.waits_for_space()) wakes_at_ = std::min(wakes_at_, files_.next_deadline());
   }
   if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
   served_ = service_.serves();
