@@ -3,12 +3,16 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdio>
 #include <deque>
+#include <fstream>
 #include <mutex>
 #include <utility>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include "coterie/os/files.h"
 #include "coterie/server/audit/chained_file.h"
 #include "coterie/server/net/loop/signal_events.h"
 
@@ -26,6 +30,14 @@ size_t bytes_of_lines(const std::deque<std::string>& lines) {
   return bytes;
 }
 
+// False: the file does not hold them.
+bool keep_spare_lines(const std::string& path, const std::deque<std::string>& lines) {
+  if (lines.empty()) return std::remove(path.c_str()), true;
+  std::string text;
+  for (const std::string& line : lines) text.append(line) += '\n';
+  return os::replace_durably(path, text, {::geteuid(), ::getegid(), 0600, true}).error == 0;
+}
+
 }  // namespace
 
 struct AuditLog::Shared {
@@ -33,18 +45,24 @@ struct AuditLog::Shared {
 
   void write_until_closed() {
     std::deque<std::string> lines;  // taken from the queue, and not yet written
+    bool is_spare_current = false;
     std::unique_lock lock(mutex);
     for (bool last = false; !last;) {
       changed.wait(lock, [&] { return closing || reopen || !queue.empty() || !lines.empty(); });
       last = closing;
       reopen = false;
+      const bool has_news = !queue.empty();
+      const std::string spare = spare_path;
       for (std::string& line : std::exchange(queue, {})) lines.push_back(std::move(line));
       lock.unlock();
       const size_t count = lines.size(), bytes = bytes_of_lines(lines);
       const Result<void> followed = file.follow_path();
       const Result<void> appended = file.append(lines);
       const size_t bytes_left = bytes_of_lines(lines);
+      if (has_news || lines.size() != count) is_spare_current = false;
+      if (!spare.empty() && !is_spare_current) is_spare_current = keep_spare_lines(spare, lines);
       lock.lock();
+      is_spared = is_spare_current;
       written += count - lines.size();
       waiting_bytes -= bytes - bytes_left;
       is_stuck = !appended;
@@ -61,8 +79,9 @@ struct AuditLog::Shared {
   std::deque<std::string> queue;
   size_t waiting_bytes = 0;  // in the queue and with the writer
   uint64_t written = 0;
-  std::string problem;
-  bool is_stuck = false;  // the last attempt to append has failed
+  std::string problem, spare_path;
+  bool is_stuck = false;   // the last attempt to append has failed
+  bool is_spared = false;  // the spare file has what that attempt has left
   bool reopen = false;
   bool closing = false;
   bool closed = false;
@@ -103,6 +122,18 @@ Result<void> AuditLog::close() {
                                      cause.empty() ? std::string("the disk is too slow") : cause));
 }
 
+void AuditLog::use_spare_file(const std::string& path) {
+  std::ifstream left(path);
+  const std::lock_guard lock(shared_->mutex);
+  if (!shared_->spare_path.empty()) return;
+  shared_->spare_path = path;
+  for (std::string line; std::getline(left, line); ++queued_) {
+    shared_->waiting_bytes += line.size();
+    shared_->queue.push_back(std::move(line));
+  }
+  shared_->changed.notify_all();
+}
+
 bool AuditLog::enqueue(std::string line, size_t bytes_max) {
   const std::lock_guard lock(shared_->mutex);
   if (shared_->waiting_bytes + line.size() > bytes_max) return false;
@@ -120,8 +151,9 @@ void AuditLog::add(const Record& record, WallTime now, size_t bytes_max) {
 
 bool AuditLog::has_room(bool in_reserve) const {
   const std::lock_guard lock(shared_->mutex);
-  if (in_reserve) return shared_->waiting_bytes < limits_.bytes_max + limits_.reserved_bytes / 2;
-  return !shared_->is_stuck && shared_->waiting_bytes < limits_.bytes_max / 2;
+  if (shared_->is_stuck && !(in_reserve && shared_->is_spared)) return false;
+  return shared_->waiting_bytes <
+         (in_reserve ? limits_.bytes_max + limits_.reserved_bytes / 2 : limits_.bytes_max / 2);
 }
 
 void AuditLog::write(const Record& record, WallTime now) { add(record, now, limits_.bytes_max); }

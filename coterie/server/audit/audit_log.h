@@ -1,6 +1,6 @@
 // The audit log of one node. Its caller only queues records, and a thread of its own writes them, so
-// a slow or full disk never holds up the event loop. Records wait in memory while they cannot be
-// written. The caller asks has_room() before it does what needs a record, and frequent ones are only
+// a slow or full disk never holds up the event loop. Records wait in memory and in a spare file while they
+// cannot be written. The caller asks has_room() before it does what needs a record, and frequent ones are only
 // counted meanwhile. What exceeds a limit all the same is lost, which a later record says.
 //
 // All calls come from one thread.
@@ -33,8 +33,12 @@ class AuditLog {
   // no record there says so. REQUIRES: this is the last call
   Result<void> close();
 
+  // From now on, records that cannot be written are also kept in this file, which outlasts a crash. Those
+  // that it holds already are queued.
+  void use_spare_file(const std::string& path);
+
   // Whether to begin something that will need write(), or write_reserved(). Half of their room is left
-  // for what is under way. The reserve also takes records while the file cannot be written.
+  // for what is under way. The reserve also takes records while only the spare file can be written.
   bool has_room(bool in_reserve) const;
   void write(const Record& record, WallTime now);
   // For changes of users, settings and members, which a flood of other records must not push out.

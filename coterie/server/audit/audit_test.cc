@@ -154,6 +154,7 @@ TEST_F(AuditFile, CountsFrequentRecordsWithoutRoomAndSaysHowManyOthersAreLost) {
   const world::Descriptor reader(::open(path_.c_str(), O_RDWR));
   ASSERT_GT(::fcntl(reader.fd(), F_SETPIPE_SZ, 4'096), 0);
   auto log = *AuditLog::open(path_, NodeId(1), {.frequent_bytes_max = 2'000, .bytes_max = 200'000});
+  log->use_spare_file(path_ + ".spare");
   for (int i = 0; i < 1'000; ++i) log->write({.event = "command"}, {});  // more than a pipe takes
   for (int i = 0; i < 7; ++i) log->write_frequent({.event = "denial"}, {});
   log->write({.event = "members"}, {});

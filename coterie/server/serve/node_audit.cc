@@ -93,8 +93,7 @@ void NodeAudit::tick() {
   if (problem == problem_) return;
   problem_ = std::move(problem);
   if (problem_.empty()) return world_.log(world::LogLevel::info, "the audit log is written again");
-  world_.log(world::LogLevel::error,
-             problem_ + "; records wait in memory, and are lost if the node stops");
+  world_.log(world::LogLevel::error, problem_ + "; its records wait (docs/secure/audit.md)");
 }
 
 bool NodeAudit::may_run(const Command& command) const {

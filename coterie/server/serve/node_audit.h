@@ -46,6 +46,10 @@ class NodeAudit final : public Audit {
     context_ = &context;
     logins_ = &logins;
   }
+  // When the node has accepted its data directory.
+  void use_spare_file(const std::string& directory) {
+    log_->use_spare_file(directory + "/audit-waiting");
+  }
   // Once in every turn: records the committed members when they have changed.
   void watch_members(const node::ControlGroup& node);
 

@@ -212,6 +212,8 @@ class Server {
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
     tend_protection(world_->now().monotonic);
     claim_watch_.emplace(*world_, node_->control(), hub_->logins(), options_);
+    // Records name keys, which must not reach an encrypted node's disk in the clear.
+    if (audit_ && !options_.read_keys) audit_->use_spare_file(options_.data);
     guard_.start(*world_, options_.data, static_cast<bool>(options_.read_keys));
     return {};
   }

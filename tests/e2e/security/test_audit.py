@@ -232,6 +232,30 @@ class Audit(ClusterTest):
         self.assertEqual(replies[-2:], [":0", ":1"])
         self.assertEqual(node.terminate(), 74)
 
+    def test_records_that_wait_for_the_disk_outlast_a_crash(self):
+        node = self.cluster(1, start=False)[1]
+        node.start("--audit-log", "/dev/full").cluster.wait_ready()
+        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        node.client().execute_command("ACL", "SETUSER", "ann")
+        spare, log = node.data / "audit-waiting", node.cluster.directory / "audit.log"
+        wait_until(lambda: spare.exists() and "ann" in spare.read_text(), "the record to reach a disk")
+        node.kill()
+        node.start("--audit-log", str(log)).cluster.wait_ready()
+        wait_until(lambda: not spare.exists(), "the records to be written")
+        self.assertEqual(len(matching(log, command="ACL SETUSER", outcome="ok")), 1)
+        self.assertEqual(coterie("audit", "verify", log).returncode, 0)
+
+    def test_users_do_not_change_while_no_disk_takes_the_record(self):
+        node = self.cluster(1, start=False)[1]
+        node.start().cluster.wait_ready()
+        node.terminate()
+        (node.data / "audit-waiting" / "in-the-way").mkdir(parents=True)
+        node.start("--audit-log", "/dev/full").cluster.wait_ready()
+        wait_until(lambda: "cannot write the audit log" in node.log_text(), "a line in the node's log")
+        wire = Wire(self, node)
+        wire.send(["ACL", "SETUSER", "ann"])
+        self.assertIn("--audit-accept-loss", wire.read())
+
     @long_test
     def test_a_log_that_cannot_be_written_holds_up_nothing_if_that_is_accepted(self):
         node = self.cluster(1, start=False)[1]
