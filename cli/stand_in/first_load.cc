@@ -62,13 +62,13 @@ pid_t start_loading_node(server::ServeOptions options) {
 
 bool imports_everything(const std::string& source, const std::string& socket) {
   const client::RedisUrl url{.host = socket, .port = 0, .password = ""};
-  const pid_t child =
-      os::start_child({.command = {os::own_program(), "import", "--from", source, "--url",
-                                   url.text_with_password(), "--accept-torn-end"},
-                       .name = "coterie",
-                       .output = STDOUT_FILENO,
-                       .errors = STDERR_FILENO,
-                       .death_signal = SIGKILL});
+  const pid_t child = os::start_child(
+      {.command = {os::own_program(), "import", "--from", source, "--url", url.text_with_password(),
+                   "--accept-torn-end", "--accept-clients"},
+       .name = "coterie",
+       .output = STDOUT_FILENO,
+       .errors = STDERR_FILENO,
+       .death_signal = SIGKILL});
   return child > 0 && os::reap(child) == 0;
 }
 

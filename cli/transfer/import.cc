@@ -64,7 +64,7 @@ struct ImportFlags {
   std::string compare = "end", spool = "/var/tmp";
   uint64_t patience_s = 60;
   bool follow = false, scan = false, replace = false, merge = false, force = false, dry_run = false;
-  bool copy_settings = false, copy_users = false, accepts_torn_end = false;
+  bool copy_settings = false, copy_users = false, accepts_torn_end = false, accepts_clients = false;
 };
 
 ImportFlags::ImportFlags(Flags& flags) {
@@ -84,6 +84,9 @@ ImportFlags::ImportFlags(Flags& flags) {
       "or the source may still be written");
   flags.on("--accept-torn-end", accepts_torn_end,
            "leave out the incomplete last command of an append-only file, as Redis does");
+  flags.on("--accept-clients", accepts_clients,
+           "import although the target is below feature level 19, where its clients can read the "
+           "incomplete copy and write to it");
   flags.choice("--compare", {"end", "early", "never"}, compare,
                "when both sides are compared; early: before following, for a short switch");
   flags.on("--copy-settings", copy_settings,
@@ -149,6 +152,7 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
   if (given.compare == "never") options.compare = importer::Options::Compare::never;
   options.force = given.force;
   options.accepts_torn_end = given.accepts_torn_end;
+  options.accepts_clients = given.accepts_clients;
   options.dry_run = given.dry_run;
   options.patience = seconds(static_cast<int64_t>(given.patience_s));
   options.copy_settings = given.copy_settings;

@@ -165,14 +165,14 @@ class Servers(ImportTest):
         node, source = self.cluster(1, ["--feature-level-max", "18"])[1], self.redis()
         target = self.target(node)
         fill(source.client)
-        importer = Importer(self, source.url, node, "--follow").wait_following()
+        importer = Importer(self, source.url, node, "--follow", "--accept-clients").wait_following()
         run(target, "DEL plain", "SET stray 1", "HSET wide f7 other", "PERSIST expiring")
         code, report = importer.switch()
         self.assertEqual((code, {one["what"]: one["examples"] for one in report["comparison"]["differences"]}),
                          (1, {"keys that are missing in the target": ["'plain'"], "keys that only the target has": ["'stray'"],
                               "keys with another value": ["'wide'"], "keys with another expiry time": ["'expiring'"]}))
 
-        importer = Importer(self, source.url, node, "--follow", "--replace").wait_following()
+        importer = Importer(self, source.url, node, "--follow", "--replace", "--accept-clients").wait_following()
         restart_without_data(source)
         code, report = importer.result()
         self.assertEqual((code, node.status()["keys"]), (1, 17), report)

@@ -183,13 +183,20 @@ class LeftRunning(ImportTest):
         self.client = self.target(self.node)
         run(self.source.client, "MSET a old b old c old", "PING")
 
+    def start(self, *flags, node=None, **options):
+        return Importer(self, self.source.url, node or self.node, "--accept-clients", *flags, **options)
+
     def follow(self, *flags):
-        return Importer(self, self.source.url, self.node, "--follow", *flags).wait_following()
+        return self.start("--follow", *flags).wait_following()
 
     def assert_stops(self, importer, cause):
         code, report = importer.result()
         self.assertEqual(code, 1, report)
         self.assertIn(cause, report.get("error") or report["refusals"][0])
+
+    def test_it_begins_only_if_that_is_accepted(self):
+        self.assert_stops(Importer(self, self.source.url, self.node), "--accept-clients")
+        self.assertEqual(run(self.client, "DBSIZE"), [0])
 
     @long_test
     def test_replace_covers_only_the_first_copy(self):
@@ -200,16 +207,16 @@ class LeftRunning(ImportTest):
         run(self.client, "SET order 1")
         restart(self.source)
         self.assert_stops(importer, "would delete what others have written")
-        self.assert_stops(Importer(self, self.source.url, self.node, "--follow", "--replace"), "COTERIE IMPORT END")
+        self.assert_stops(self.start("--follow", "--replace"), "COTERIE IMPORT END")
         self.assertEqual(run(self.client, "EXISTS order", "COTERIE IMPORT END"), [1, b"OK"])
-        self.imported(Importer(self, self.source.url, self.node, "--replace").result())
+        self.imported(self.start("--replace").result())
         self.assertEqual(contents(self.client), contents(self.source.client))
 
     def test_replace_can_be_added_to_an_interrupted_import(self):
         self.follow().kill()
         run(self.client, "SET trial 1")
         restart(self.source)
-        self.imported(Importer(self, self.source.url, self.node, "--replace").result())
+        self.imported(self.start("--replace").result())
         self.assertEqual(contents(self.client), contents(self.source.client))
 
     @long_test
@@ -232,11 +239,11 @@ class LeftRunning(ImportTest):
         run(self.source.client, "MULTI", "SET a old PX 1", "DEL a", "EXEC")
         self.assert_stops(importer, "--merge")
         self.assertEqual(run(self.client, "GET a"), [b"renewed"])
-        self.assertTrue(self.imported(Importer(self, self.source.url, self.node, "--merge").result())["resumed"])
+        self.assertTrue(self.imported(self.start("--merge").result())["resumed"])
 
     def follow_through_cutter(self):
         cutter = self.enterContext(contextlib.closing(Cutter(self.node.resp_port)))
-        return cutter, Importer(self, self.source.url, types.SimpleNamespace(resp_port=cutter.port), "--follow").wait_following()
+        return cutter, self.start("--follow", node=types.SimpleNamespace(resp_port=cutter.port)).wait_following()
 
     def assert_spares_a_write_during_a_failover(self, word, cause_removal):
         cutter, importer = self.follow_through_cutter()
@@ -292,7 +299,7 @@ class LeftRunning(ImportTest):
         importer = self.follow("--replace")
         restart(self.source, "--appendonly", "no", "--dir", pathlib.Path(self.saved(other)).parent)
         self.assert_stops(importer, "does not seem to be the one")
-        self.assert_stops(Importer(self, self.source.url, self.node, "--follow", "--replace"), "does not seem to be the one")
+        self.assert_stops(self.start("--follow", "--replace"), "does not seem to be the one")
         self.assertEqual(run(self.client, "DBSIZE", "GET a"), [3, b"old"])
 
     @long_test
@@ -311,7 +318,7 @@ class LeftRunning(ImportTest):
         self.imported(importer.result())
         self.assertFalse(has_unfinished_import(self.client))
 
-        importer = Importer(self, self.source.url, self.node, "--follow", "--replace", started_by=["nohup"]).wait_following()
+        importer = self.start("--follow", "--replace", started_by=["nohup"]).wait_following()
         importer.process.send_signal(signal.SIGHUP)
         for count in range(1, 20):
             run(self.source.client, "INCR count")
@@ -320,8 +327,8 @@ class LeftRunning(ImportTest):
 
     def test_closing_the_terminal_ends_the_import(self):
         terminal, its_end = pty.openpty()
-        process = subprocess.Popen(["setsid", "--ctty", BINARY, "import", "--from", self.source.url, "--url", self.node.url(), "--follow"],
-                                   stdin=its_end, stdout=its_end, stderr=its_end)
+        process = subprocess.Popen(["setsid", "--ctty", BINARY, "import", "--from", self.source.url, "--url", self.node.url(), "--follow",
+                                    "--accept-clients"], stdin=its_end, stdout=its_end, stderr=its_end)
         self.addCleanup(process.kill)
         os.close(its_end)
         shown = b""

@@ -27,6 +27,7 @@ struct Options {
   Compare compare = Compare::at_end;
   bool force = false;               // go on in spite of obstacles and failed commands
   bool accepts_torn_end = false;    // of the last append-only file; `force` does too
+  bool accepts_clients = false;     // of a target that cannot keep them out; `force` does too
   bool dry_run = false;             // stop before the first write
   Duration patience = seconds(60);  // with a source or a target that does not answer
 

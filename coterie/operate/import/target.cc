@@ -128,8 +128,15 @@ Result<TargetStatus> Target::begin(const std::string& source, bool resumes) {
   Result<resp::Value> reply;
   if (!merges) reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how, "ALONE"});
   // Below Feature::guarded_imports, only spare_others() protects the writes of clients.
-  if (merges || (reply && reply->is_error() && reply->text.starts_with("ERR syntax")))
-    reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how});
+  const bool is_open =
+      !merges && reply && reply->is_error() && reply->text.starts_with("ERR syntax");
+  if (is_open && !options_.accepts_clients && !options_.force) {
+    return fail(Fault::refused,
+                "the target is below feature level 19, so its clients could read the incomplete "
+                "copy, and lose their writes. Upgrade all its nodes, or stop its clients and add "
+                "--accept-clients");
+  }
+  if (merges || is_open) reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how});
   if (!reply) return tl::unexpected(reply.error());
   COTERIE_TRY(found, status_in(*reply));
   owner_ = owner;
