@@ -317,6 +317,24 @@ TEST(TransactionLimits, RefusesTooManyWatchedKeys) {
             "-EXECABORT Transaction discarded because WATCH could not be answered.\r\n");
 }
 
+TEST(TransactionLimits, BoundTheWatchedKeysOfAllClients) {
+  Settings settings;
+  settings.limits.output.total_bytes_max = 20'000;
+  FakeNode node(settings);
+  TestClient first(node.hub), second(node.hub);
+  size_t asked = 0;
+  const auto watch = [&](TestClient& client, size_t key_bytes) {
+    client.ask({"WATCH", std::string(key_bytes, 'k')});
+    node.gateway.answer(asked++, "*1\r\n:1\r\n");
+    return client.take();
+  };
+  EXPECT_EQ(watch(first, 9'800), "+OK\r\n");
+  EXPECT_TRUE(watch(second, 5'000).starts_with("-OOM "));
+  EXPECT_EQ(watch(second, 10), "+OK\r\n");
+  first.call({"UNWATCH"});
+  EXPECT_EQ(watch(second, 5'000), "+OK\r\n");
+}
+
 TEST(TransactionLimits, FitIntoAnEntry) {
   const ConnectionLimits limits;
   EXPECT_LT(limits.transaction_bytes_max + limits.watched_bytes_max + limits.watched_max * 16 +

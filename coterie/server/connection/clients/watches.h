@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,8 +14,15 @@ namespace coterie::server {
 
 using WatchedKey = std::pair<uint8_t, std::string>;  // the database and the key
 
-// Of all clients of a node, each with the number of clients that watch it.
-using WatchedKeys = std::map<WatchedKey, size_t>;
+// Of all clients of a node.
+struct WatchedKeys {
+  using Counts = std::map<WatchedKey, size_t>;
+
+  size_t size() const { return counts.size(); }
+
+  Counts counts;            // of the clients that watch each
+  size_t memory_bytes = 0;  // as if no two watched the same
+};
 
 // Of one client.
 class Watches {
@@ -26,6 +34,8 @@ class Watches {
 
   // A key that is already watched keeps its earlier revision.
   void add(WatchedKey key, uint64_t revision);
+  // Whether they fit into what all clients may watch together. A client may always watch a few.
+  bool has_room_for(std::span<const WatchedKey> keys, size_t of_node_bytes_max) const;
   // A WATCH was answered with an error: EXEC must not succeed unguarded.
   void fail() { failed_ = true; }
   void clear();
@@ -40,7 +50,7 @@ class Watches {
 
  private:
   struct Watch {
-    WatchedKeys::iterator shared;
+    WatchedKeys::Counts::iterator shared;
     uint64_t revision;
   };
 

@@ -17,11 +17,16 @@ namespace coterie::server {
 
 namespace {
 
-Reply reply_to_watch(Watches& watches, WatchPlan& plan, const Reply& answer) {
+Reply reply_to_watch(Watches& watches, WatchPlan& plan, const Reply& answer,
+                     const ConnectionLimits& limits) {
   const auto revisions = state::array_elements(answer.view());
   if (!revisions) {
     watches.fail();
     return is_error(answer) ? answer : reply_error("ERR WATCH could not be answered");
+  }
+  if (!watches.has_room_for(plan.keys, limits.output.total_bytes_max / 2)) {
+    watches.fail();
+    return reply_error("OOM the clients of this node watch too many keys: watch fewer at once");
   }
   std::string_view rest = *revisions;
   for (WatchedKey& key : plan.keys) {
@@ -93,7 +98,7 @@ Reply resolve(Services& services, Client& client, ReplyPlan& plan, Reply answer)
   if (const auto* exec = std::get_if<ExecPlan>(&plan))
     return reply_to_exec(services, client, *exec, answer);
   if (auto* watch = std::get_if<WatchPlan>(&plan))
-    return reply_to_watch(client.watches(), *watch, answer);
+    return reply_to_watch(client.watches(), *watch, answer, services.limits());
   if (const auto* publish = std::get_if<PublishPlan>(&plan)) {
     if (is_error(answer)) return answer;
     return reply_integer(services.subscriptions().receivers(publish->channel, publish->kind));
