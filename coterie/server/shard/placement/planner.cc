@@ -115,11 +115,6 @@ class ChangePlanner {
       map_.groups[i].founders = map_.groups[i].nodes;
       std::ranges::sort(map_.groups[i].founders);
     }
-    if (state::most_groups_on_node(map_) > facts_.groups_of_node_max)
-      return refuse_plan(fmt::format(
-          "each group keeps all subscriptions and the prefixes of all feeds and views, and a node "
-          "has room for {} such copies: add fewer groups, add nodes, or give them more memory",
-          facts_.groups_of_node_max));
     replicas.spread_leaders();
     return {};
   }
@@ -264,6 +259,13 @@ Result<state::ShardMap> plan_change(const state::ShardMap& map, const ClusterFac
   state::ShardMap next = map;
   COTERIE_CHECK(ChangePlanner(next, facts, change).plan());
   COTERIE_CHECK(check_memory(map, next, facts));
+  if (state::most_groups_on_node(next) >
+      std::max(facts.groups_of_node_max, state::most_groups_on_node(map))) {
+    return refuse_plan(fmt::format(
+        "each group keeps all subscriptions and the prefixes of all feeds and views, and a node "
+        "has room for {} such copies: use fewer groups or more nodes, or give them more memory",
+        facts.groups_of_node_max));
+  }
   // A new rate must not hide which command the moves belong to.
   const bool moves_something = next.groups != map.groups || next.moves != map.moves;
   if (moves_something) next.cause = change.words;

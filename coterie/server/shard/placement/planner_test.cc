@@ -350,5 +350,13 @@ TEST(Planner, AddsNoGroupsWhoseCopiesOfSubscriptionsWouldNotFit) {
   EXPECT_EQ(cluster.run({.count = 6}), "");
 }
 
+TEST(Planner, RemovesNoNodeIfTheOthersHadNoRoomForTheCopiesOfSubscriptions) {
+  Planned cluster(6);
+  cluster.facts.groups_of_node_max = 4;
+  EXPECT_EQ(cluster.run({.count = 8}), "");
+  EXPECT_THAT(cluster.run({.kind = Action::vacate, .node = NodeId(6)}),
+              HasSubstr("room for 4 such copies"));
+}
+
 }  // namespace
 }  // namespace coterie::shard
