@@ -406,6 +406,19 @@ void raise_level(StateData& state, uint16_t level) {
   if (state.shard != nullptr) trim_outboxes(state);
 }
 
+// A full table takes over a megabyte, and each group has one. The numbers are format.
+void trim_creations(StateData& state) {
+  constexpr uint64_t bucket_bytes = 144, buckets_least = RecentCreations::count_max * 3 / 2;
+  const uint64_t buckets = state.creations.buckets();
+  if (buckets <= buckets_least || !state.has(Feature::bounded_outboxes) ||
+      buckets * bucket_bytes <= 2 * working_bytes_of_group(state))
+    return;
+  Creations newest;
+  newest.adopt(state.creations.recent());
+  for (uint8_t db = 0; db < databases; ++db) newest.note_swap(db, state.creations.last_swap(db));
+  state.creations = std::move(newest);
+}
+
 void advance_to(StateData& state, const Entry& entry) {
   state.applied = entry.index;
   state.applied_term = entry.term;
@@ -435,6 +448,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
       .run(entry,
            salvage != nullptr ? salvage->stopped_steps() : EntrySteps::listed_in(*impl_, entry));
   if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
+  if (impl_->shard != nullptr) trim_creations(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
   if (dry_runs_ != nullptr) dry_runs_->drop_ended(*impl_);

@@ -1,6 +1,7 @@
 """Requests whose cost is multiplied by keys, groups, indexes or feeds, on a nearly full node. Each gets a reply or a refusal, and the node lives."""
 
 import contextlib
+import random
 import unittest
 
 import redis
@@ -112,6 +113,42 @@ class CrowdedNode(ClusterTest):
         self.survives_a_restart(cluster)
 
 
+class SmallNodes(ClusterTest):
+    def small_cluster(self, count, shards):
+        cluster = self.cluster(count, start=False, shards=shards)
+        for node in cluster.nodes:
+            node.started_by = ["prlimit", f"--data={160 << 20}"]
+            node.flags = ["--peer-listen", node.peer_address()]
+        return cluster.start()
+
+    def test_snapshots_of_all_groups(self):
+        client = self.small_cluster(1, 32)[1].client()
+        noise = random.Random(1).randbytes(14_000)
+        with self.assertRaisesRegex(redis.ResponseError, "memory ceiling"):
+            for number in range(10_000):
+                client.set(number, noise)
+        self.assertTrue(client.save())
+
+    def test_replies_for_a_frozen_node(self):
+        cluster = self.small_cluster(3, 24)
+        client, readers = cluster[1].client(), cluster[3].client().connection_pool
+        streams = [f"stream{number}" for number in range(60)]
+        for stream in streams:
+            reader = readers.make_connection()
+            self.addCleanup(reader.disconnect)
+            reader.send_command("XREAD", "BLOCK", 0, "STREAMS", stream, 0)
+        wait_until(lambda: cluster[3].client().info("clients")["blocked_clients"] == len(streams), "the readers to wait")
+        self.assertEqual(cluster[3].client().exists(*streams), 0)
+        cluster[3].pause()
+        wait_until(lambda: all(group["unreachable"] for group in cluster[1].shard_list()["groups"]), "the node to be missed")
+        for stream in streams:
+            client.xadd(stream, {"field": "v" * 2_500_000})
+            client.delete(stream)
+        self.assertLess(client.info("memory")["used_memory"], 80 << 20)
+        cluster[3].resume()
+        wait_until(lambda: cluster[3].client().set("key", 1), "the node to serve again")
+
+
 class ManyGroups(ClusterTest):
     """What is modest in one group, and more than the node has in all of them together."""
 
@@ -128,6 +165,25 @@ class ManyGroups(ClusterTest):
     def restart(self):
         self.node.kill()
         self.nodes.start()
+
+    def used_bytes(self):
+        return self.client.info("memory")["used_memory"]
+
+    def test_keys_that_come_and_go(self):
+        """Each group remembers some of them for WATCH."""
+        watcher = self.client.pipeline()
+        before = self.used_bytes()
+        for key in self.keys:
+            for first in range(0, 9_000, 1_000):
+                self.come_and_go(key, first, 1_000)
+            watcher.watch(key + "0")
+            self.come_and_go(key, 0, 900)
+            watcher.multi()
+            self.assertRaises(redis.WatchError, watcher.set(key, 1).execute)
+        self.assertLess(self.used_bytes() - before, 20 << 20)
+
+    def come_and_go(self, key, first, count):
+        self.client.eval("for i = ARGV[1], ARGV[2] do redis.call('set', KEYS[1] .. i, 1) redis.call('del', KEYS[1] .. i) end", 1, key, first, first + count)
 
     def test_scripts(self):
         fill(self.client, 0.8)

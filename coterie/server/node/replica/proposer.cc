@@ -23,6 +23,7 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration housekeeping_interval = seconds(1);
+constexpr uint64_t small_replies_bytes_max = 16u << 10;  // of a session
 constexpr int64_t awake_stamp_age_ms = 5'000, resting_stamp_age_ms = 60'000;
 constexpr Duration overdue_interval = milliseconds(1);
 
@@ -282,6 +283,7 @@ void Proposer::propose_housekeeping(Now now) {
     reserve_entry_header(body);
     propose(EntryKind::stamp, body);
   }
+  close_costly_sessions(now.monotonic);
   if (now.monotonic < housekeeping_at_) return;
   housekeeping_at_ = now.monotonic + housekeeping_interval;
   const int64_t now_ms = log_time_.stamp_ms(now);
@@ -299,11 +301,34 @@ void Proposer::propose_housekeeping(Now now) {
   for (SessionId silent : core_.state.silent_sessions(known_ms)) {
     if (silence_is_excused(silent, now.monotonic)) continue;
     COTERIE_COVERAGE_MARK("replica: a silent session closed");
-    PayloadBuilder body;
-    reserve_entry_header(body);
-    state::encode_leader_block(body, state::number::close_session, silent.value);
-    propose(EntryKind::commands, body);
+    propose_close(silent);
   }
+}
+
+// Every group may keep the whole working memory of replies for a node that is gone. Together they cannot
+// afford that until its sessions count as silent.
+void Proposer::close_costly_sessions(Instant now) {
+  const RemoteSessions* remote = core_.options.remote_sessions;
+  if (remote == nullptr || core_.options.reply_pace == nullptr || now < closing_at_) return;
+  const state::StateData& data = core_.state.data();
+  for (const auto& [id, session] : data.sessions.all()) {
+    if (session.kept_bytes <= small_replies_bytes_max || remote->reaches(session.node) ||
+        session.kept_bytes * std::max<uint64_t>(core_.replicas_of_node / 2, 1) <=
+            state::working_bytes(data))
+      continue;
+    core_.io.log(world::LogLevel::info, "drops the large replies that it keeps for node " +
+                                            std::to_string(session.node.value) +
+                                            ", which is unreachable");
+    closing_at_ = now + housekeeping_interval;
+    propose_close(id);
+  }
+}
+
+void Proposer::propose_close(SessionId session) {
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  state::encode_leader_block(body, state::number::close_session, session.value);
+  propose(EntryKind::commands, body);
 }
 
 // A node sends nothing while it is busy, and what it sends waits while writes are held back.

@@ -68,6 +68,8 @@ class Proposer {
   bool may_build_ahead() const;
   bool is_stamp_too_old(Now now) const;
   void propose_housekeeping(Now now);
+  void close_costly_sessions(Instant now);
+  void propose_close(SessionId session);
   bool silence_is_excused(SessionId session, Instant now) const;
   void propose_revision_skip();
   void propose_time_note(Now now);
@@ -92,7 +94,7 @@ class Proposer {
   LeaderClock leader_clock_;
   TimeWarnings time_warnings_;
   int64_t newest_stamp_ms_ = 0;  // in the log, as far as this leader has proposed
-  Instant housekeeping_at_{0};
+  Instant housekeeping_at_{0}, closing_at_{0};
   std::pair<Term, uint64_t> reset_proposed_;  // when it last proposed a reset of time, and which
   uint64_t resets_followed_ = 0;
   std::optional<int64_t> ahead_proposed_ms_;  // TimeResets::ahead_ms after this leader's entries

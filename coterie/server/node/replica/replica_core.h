@@ -39,6 +39,8 @@ class RemoteSessions {
   virtual void holds_writes() = 0;
   // Whether the node of this session has lately shown, outside the log, that it still uses it.
   virtual bool is_in_use(SessionId session, Instant now) const = 0;
+  virtual bool reaches(
+      NodeId node) const = 0;  // this one, or one that was heard in the last seconds
 
  protected:
   ~RemoteSessions() = default;

@@ -8,6 +8,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/witness.h"
 #include "coterie/server/node/tiering/tiering.h"
+#include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::node {
 
@@ -28,6 +29,8 @@ constexpr Duration failed_rewrite_pause = seconds(10);
 constexpr Duration last_check_patience = seconds(5);
 // With their padding, small batches may take so many times the room that the limits give to entries.
 constexpr uint64_t padding_factor_max = 3;
+constexpr uint64_t working_bytes_a_snapshot = 2u << 20;
+constexpr Duration seat_retry = milliseconds(10);
 
 std::string base_in_words(const std::optional<store::SnapshotFile>& file) {
   if (!file || file->base == nullptr) return {};
@@ -170,8 +173,8 @@ bool Snapshotter::compact(Now now) {
                     core_.raft.hard_state().damaged, now.monotonic)) {
     callbacks_.wants_entry(now.monotonic);
   }
-  snapshot_if_due(now);
   snapshot_step_at_ = Instant::never();
+  snapshot_if_due(now);
   if (!snapshots_.making()) return false;
   if (core_.entries_wait) snapshot_pace_.hurry();
   const size_t step_bytes = std::min(snapshot_pace_.step(applied_bytes, now.monotonic),
@@ -227,6 +230,15 @@ void Snapshotter::give_up_copy() {
   frozen_.reset();
 }
 
+// The data groups of a small node take turns. Nothing tells one when another frees a seat.
+bool Snapshotter::take_seat(Instant now) {
+  if (core_.options.reply_pace == nullptr || core_.options.remote_sessions == nullptr) return true;
+  const uint64_t seats = state::working_bytes(core_.state.data()) / working_bytes_a_snapshot;
+  seat_ = core_.options.reply_pace->snapshot_seats.take(std::max(static_cast<long>(seats), 2L));
+  if (seat_ == nullptr) snapshot_step_at_ = now + seat_retry;
+  return seat_ != nullptr;
+}
+
 void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   Tiering& tiering = *core_.tiering;
@@ -254,7 +266,8 @@ void Snapshotter::snapshot_if_due(Now now) {
   if (!makes_room && !wants_rewrite(now.monotonic) &&
       !compaction_.due(data_bytes, asked, now.monotonic))
     return;
-  if (!tiering.is_ready_for_checkpoint(core_.state)) return;
+  if (!take_seat(now.monotonic)) return;
+  if (!tiering.is_ready_for_checkpoint(core_.state)) return seat_.reset();
   compaction_.begun();
   disk_budget_.begun();
   snapshot_pace_ = {};
@@ -270,6 +283,7 @@ void Snapshotter::snapshot_if_due(Now now) {
 }
 
 void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written) {
+  seat_.reset();
   saves_.ended(written, core_.io.now());
   has_failed_ = !written;
   if (has_failed_) rewrite_at_ = core_.io.now().monotonic + failed_rewrite_pause;

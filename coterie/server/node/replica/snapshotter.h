@@ -60,6 +60,7 @@ class Snapshotter {
   void give_up_copy();  // a snapshot that is still reading the state fails
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void snapshot_if_due(Now now);
+  bool take_seat(Instant now);
   bool wants_rewrite(Instant now) const;
   void note_loaded();
   Index first_within_room(uint64_t entry_bytes) const;
@@ -87,6 +88,7 @@ class Snapshotter {
                           core_.options.keep_log_bytes, core_.options.snapshot_replay_time}};
   Index log_needed_from_;  // not 0: the disk keeps older entries only for a follower
   SnapshotPace snapshot_pace_;
+  ReadSeats::Seat seat_;
   FrozenCopies::Handle frozen_;                  // while a snapshot holds a frozen state
   Instant advanced_at_{0};                       // when that was last read
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause

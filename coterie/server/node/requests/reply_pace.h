@@ -17,8 +17,8 @@ class ReadSeats {
   static constexpr long count = 4;
   using Seat = std::shared_ptr<const int>;  // it is free again when this is destroyed
 
-  bool has_free() const { return seats_.use_count() <= count; }
-  Seat take() const { return has_free() ? seats_ : nullptr; }
+  bool has_free(long all = count) const { return seats_.use_count() <= all; }
+  Seat take(long all = count) const { return has_free(all) ? seats_ : nullptr; }
 
  private:
   Seat seats_ = std::make_shared<const int>();
@@ -26,7 +26,8 @@ class ReadSeats {
 
 class ReplyPace {
  public:
-  // Replies that are kept for so long are those of a node that is gone, and hold nobody up.
+  // Replies that are kept for so long are those of a node that is gone, and hold nobody up. The leader drops
+  // them (Proposer::close_costly_sessions).
   static constexpr Duration longest_wait = seconds(2);
 
   // After each entry: what the group keeps of replies that are not acknowledged yet.
@@ -45,6 +46,8 @@ class ReplyPace {
   ReadSeats read_seats;
   // For reading a log back. One entry may be as large as a request, and at a start all groups read at once.
   ReadSeats log_seats;
+  // For making a snapshot, whose pieces take some megabytes on their way to the disk.
+  ReadSeats snapshot_seats;
 
  private:
   struct Kept {

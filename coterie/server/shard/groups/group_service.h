@@ -65,6 +65,7 @@ class GroupService final : public node::RemoteSessions {
   void refused(NodeId from, const node::ForwardRefused& refusal) override;
   void holds_writes() override;
   bool is_in_use(SessionId session, Instant now) const override;
+  bool reaches(NodeId node) const override { return control_.reaches(node); }
 
  private:
   struct Stream {
