@@ -74,6 +74,8 @@ class Download {
       return failure(Fault::refused, said + " Log in with --user and --password-file");
     if (line.starts_with("NOPERM"))
       return failure(Fault::refused, said + ". An export needs %R~* +dump +sync +replconf");
+    // The node has asked all others for the value.
+    if (line.find("no peer has supplied") != line.npos) return failure(Fault::corrupt, said);
     if (importer::is_temporary(line)) return failure(Fault::io, said);
     return failure(Fault::invalid,
                    "an export needs Coterie 0.5 or later on all nodes. The server says: " + said);

@@ -4,7 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "coterie/base/text/readable.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/rdb/linked_vectors.h"
 #include "coterie/server/state/rdb/rdb_file.h"
 #include "coterie/server/state/rdb_survey.h"
@@ -78,6 +82,7 @@ std::string RdbFile::add(std::string keys, bool is_last) {
 
 RdbKeys::RdbKeys(const StateData& state, rdb::Target target)
     : keyspace_(state.keyspace),
+      has_lost_values_(state.stored_values != nullptr && state.stored_values->is_beyond_repair),
       now_ms_(state.now_ms),
       target_(target),
       version_(target.file_version().value_or(rdb::version_of_redis_6)) {
@@ -90,7 +95,7 @@ std::optional<uint16_t> RdbKeys::version() const {
 }
 
 void RdbKeys::survey(size_t bytes) {
-  if (walk(bytes)) return;
+  if (!lost_key_.empty() || walk(bytes) || !lost_key_.empty()) return;
   db_ = 0;
   stage_ = Stage::keys;
 }
@@ -155,6 +160,11 @@ void RdbKeys::take(const Record& record) {
 }
 
 void RdbKeys::survey_record(const Record& record) {
+  // Within the file there is no way to say why it ends.
+  if (has_lost_values_ && has_missing_content(record.value)) {
+    lost_key_ = fmt::format("\"{}\" in database {}", readable(record.key(), 500), db_);
+    return;
+  }
   survey_key(record, db_, now_ms_, target_, manifest_);
   if (target_.file_version()) return;
   if (record.value.is(ValueType::stream)) {

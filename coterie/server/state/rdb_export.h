@@ -31,6 +31,8 @@ class RdbKeys {
   std::optional<uint16_t> version() const;
   const rdb::Manifest& manifest() const { return manifest_; }  // REQUIRES: version()
   bool complete() const { return stage_ == Stage::complete; }
+  // Not empty: the survey has met a key whose value is lost, and never ends. The text names it.
+  const std::string& lost_key() const { return lost_key_; }
 
  private:
   enum class Stage : uint8_t { survey, keys, complete };
@@ -44,6 +46,8 @@ class RdbKeys {
   void continue_value();
 
   Keyspace keyspace_;
+  bool has_lost_values_;
+  std::string lost_key_;
   int64_t now_ms_;
   rdb::Target target_;
   rdb::Manifest manifest_;

@@ -8,6 +8,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/connection/clients/client.h"
+#include "coterie/server/node/messages/tiering_status.h"
 
 namespace coterie::server {
 
@@ -40,6 +41,12 @@ bool RdbTransfer::fetch_values() {
 
 Payload RdbTransfer::next_piece() {
   std::string piece = file_->next(rdb_piece_bytes);
+  if (!file_->keys().lost_key().empty()) {
+    Reply refusal =
+        reply_error(fmt::format("{} {}", node::damaged_value_error, file_->keys().lost_key()));
+    abandon();
+    return refusal;
+  }
   if (std::exchange(has_values_, false)) values_->go_on();
   return framed(std::move(piece), file_->complete());
 }

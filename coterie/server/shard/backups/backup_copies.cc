@@ -80,7 +80,8 @@ void BackupCopies::serve(NodeId from, const CopyMessage& request) {
   CopyMessage loss{lost, request.cut, request.group};
   if (copy.values != nullptr && copy.values->storage() == nullptr)
     return send_copy_message(groups_, from, loss);
-  if ((copy.source && copy.source->is_damaged()) || copy.rdb_values.is_damaged()) {
+  if ((copy.source && copy.source->is_damaged()) || copy.rdb_values.is_damaged() ||
+      (copy.rdb && !copy.rdb->lost_key().empty())) {
     // The pieces are empty until the keys are found.
     const node::StateSnapshot state = groups_.snapshot(request.group);
     if (state != nullptr) copy.lost_keys.step(*state, 1, copy.asked_at);
