@@ -13,6 +13,7 @@
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/lost_values.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/collection_trees.h"
 #include "tests/blocks/collection_requests.h"
 #include "tests/blocks/state_in_blocks.h"
@@ -160,6 +161,86 @@ TEST_P(LostBlocks, HarmNothingAtAnyPlaceInARequest) {
   }
   EXPECT_EQ(cold_.log.state.digest(), plain_.log.state.digest());
   EXPECT_GT(stopped, 30);
+}
+
+// A group without peers, in which the value of "lost" is damaged.
+class LostValueInAGroup : public ::testing::Test {
+ protected:
+  LostValueInAGroup() {
+    for (TieredLog* one : {&plain_, &cold_}) {
+      one->run({"set", "lost", std::string(4'000, 'v')});
+      StateData data = one->log.state.data();
+      auto shard = std::make_shared<ShardState>();
+      shard->group = group;
+      shard->owned.set();
+      data.shard = shard;
+      one->log.state = State(std::move(data));
+    }
+    cold_.sweep(ValueSweep::Goal::store_all);
+    cold_.storage.lost = cold_.value_of("lost").stored().name;
+  }
+
+  // As its leader does it. The plain state stands for a backup. Returns the request's number.
+  uint64_t submit(uint16_t command, LogDriver::Words args) {
+    args.insert(args.begin(), "#" + std::to_string(command));
+    const uint64_t number = cold_.log.last(cold_.session) + 1;
+    const std::string request =
+        block_of({.session = cold_.session, .first_number = number}, {encoded(args)});
+    LogDriver::Words stops{"#1902"};
+    for (const uint64_t step : cold_.log.state.steps_meeting_lost_values(
+             entry_of(cold_.log.state.applied().value + 1, cold_.log.now_ms, request)))
+      stops.push_back(std::to_string(step));
+    for (TieredLog* one : {&plain_, &cold_})
+      one->log.apply(block_of({}, {encoded(stops)}) + request);
+    EXPECT_EQ(cold_.log.state.digest(), plain_.log.state.digest());
+    return number;
+  }
+  uint64_t operate(const Operation& operation) {
+    return submit(number::shard_operation, {encode(operation).text()});
+  }
+  uint64_t route(const LogDriver::Words& words) {
+    return submit(number::routed, {encode(RoutedHeader()).text(), encoded(words)});
+  }
+  void lock(std::vector<std::string> keys) { operate(Lock{.id = id, .keys = std::move(keys)}); }
+  void finish(const std::vector<LogDriver::Words>& commands) {
+    Part part{group};
+    for (const auto& words : commands) {
+      part.steps.emplace_back(CommandStep{Payload::copy_of(encoded(words)), cold_.log.now_ms,
+                                          cold_.log.state.revision()});
+    }
+    EXPECT_EQ(reply(operate(Finish{id, part})), "+OK\r\n");
+    EXPECT_TRUE(cold_.log.state.data().shard->locks.all().empty());
+  }
+  std::string reply(uint64_t number) const { return cold_.log.reply_of(cold_.session, number); }
+  bool is_refused(uint64_t number) const { return reply(number).starts_with("-CLUSTERDOWN"); }
+
+  static constexpr GroupId group{2};
+  static constexpr TransactionId id{NodeId(1), 1, 1}, next_id{NodeId(1), 1, 2};
+  TieredLog plain_, cold_;
+};
+
+TEST_F(LostValueInAGroup, ACommittedStepLosesOnlyTheKeysThatDependOnIt) {
+  route({"set", "derived", "old"});
+  lock({"lost", "derived", "other"});
+  finish(
+      {{"bitop", "NOT", "derived", "lost"}, {"append", "derived", "x"}, {"set", "other", "new"}});
+  EXPECT_EQ(reply(route({"get", "other"})), bulk("new"));
+  EXPECT_TRUE(is_refused(route({"get", "derived"})));
+  EXPECT_EQ(reply(route({"del", "lost", "derived"})), ":2\r\n");
+}
+
+TEST_F(LostValueInAGroup, ThoseWhoWaitForATransactionDoNotKeepItFromEnding) {
+  const uint64_t blocked = route({"blmove", "list", "lost", "LEFT", "LEFT", "0"});
+  lock({"lost", "list"});
+  const uint64_t command = route({"append", "lost", "x"});
+  const uint64_t harmless = route({"llen", "list"});
+  const uint64_t locking =
+      operate(Lock{.id = next_id, .waits = true, .keys = {"lost"}, .fetch_bytes = 10'000});
+  finish({{"rpush", "list", "a"}});
+  EXPECT_FALSE(reply(blocked).empty());
+  EXPECT_TRUE(is_refused(command));
+  EXPECT_EQ(reply(harmless), ":1\r\n");
+  EXPECT_TRUE(is_refused(locking));
 }
 
 constexpr Mix mixes[] = {

@@ -5,7 +5,9 @@
 
 #include "coterie/base/features.h"
 #include "coterie/server/node/replica/state_checks.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/values/stored_values.h"
 
 namespace coterie::backup {
 
@@ -73,6 +75,13 @@ class TimeLimit {
 
 }  // namespace
 
+bool has_lost_keys(const state::State& state) {
+  const auto& values = state.data().stored_values;
+  if (values == nullptr || !values->has_unknown()) return false;
+  state::reclaim_all();  // deleted keys count until they are freed
+  return values->has_unknown();
+}
+
 Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chain,
                              const Moment& moment, bool until_sharded, const Reading& reading,
                              state::State& state) {
@@ -97,6 +106,11 @@ Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chai
   };
   COTERIE_TRY(walk, walk_log(store, chain, reading, apply));
   COTERIE_CHECK(limit.outcome());
+  if (has_lost_keys(state)) {
+    return fail(Fault::refused,
+                "at that moment a transaction had lost keys to a damaged value. Restore an earlier "
+                "moment, or one after the keys that the node's log names were deleted");
+  }
   log.walk = std::move(walk);
   log.restorable = log.differs ? agreed : log.walk.last;
   if (!log.differs) return log;

@@ -20,4 +20,7 @@ Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chai
                              const Moment& moment, bool until_sharded, const Reading& reading,
                              state::State& state);
 
+// Whether the log has left keys without a value (GroupExecutor::lose_keys_of). Such a state cannot be copied.
+bool has_lost_keys(const state::State& state);
+
 }  // namespace coterie::backup

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "coterie/operate/backup/group_shipper.h"
+#include "coterie/operate/backup/log_replay.h"
 #include "coterie/operate/backup/points.h"
 #include "coterie/operate/backup/scratch_values.h"
 #include "coterie/operate/backup/snapshot_reader.h"
@@ -134,6 +135,9 @@ Result<void> Mirror::follow_groups(NodeReader& reader) {
   };
   std::erase_if(groups_, has_left);
   std::erase_if(ends_, has_left);
+  if (std::ranges::any_of(groups_, [](auto& one) { return backup::has_lost_keys(one.second); }))
+    return fail(Fault::io,
+                "a value is damaged: overwrite or delete the keys that its node's log names");
   until_ms_ = piece.about.until_ms;
   return {};
 }

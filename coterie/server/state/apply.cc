@@ -67,7 +67,10 @@ class Application {
 
   EntrySteps& entry_steps() { return executor_.entry_steps(); }
   // That is running, apart from the calls of scripts.
-  uint64_t step() const { return counts_steps_ ? step_ : UINT64_MAX; }
+  uint64_t step() const {
+    if (!counts_steps_) return UINT64_MAX;
+    return group_.inner_step() != 0 ? group_.inner_step() : step_;
+  }
 
   void run(const Entry& entry, std::vector<uint64_t> stopped_steps) {
     if (salvage_ != nullptr) salvage_->begin_entry(state_);

@@ -317,13 +317,21 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
           command_table(), state_, command->caller().user, *definition, waiter.db, args);
       !permission.allowed())
     return answer(waiter, reply_error(permission_error(permission)));
+  // In a group it is a step of its own, since the end of a transaction may be what serves it.
+  const bool is_step = state_.shard != nullptr && state_.has(Feature::lone_lost_values);
+  if (is_step && entry_steps_.stops_next())
+    return answer(waiter, reply_error(unreadable_value_error));
   ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
   if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
   Execution::Context serving = context(*definition);
   serving.serving_key = key;
   Execution execution(serving, *definition, waiter.db, args, reply);
-  run_write(execution);
-  feeds_.end_transaction();
+  const auto run = [&] { run_write(execution), feeds_.end_transaction(); };
+  if (!is_step || state_.stored_values == nullptr || !state_.stored_values->trap.is_set()) {
+    run();
+  } else if (!entry_steps_.completes(state_.stored_values, run)) {
+    state_.stored_values->trap.spring();
+  }
   if (execution.would_block()) {
     COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
     if (waits_to_claim(waiter))

@@ -341,7 +341,9 @@ void GroupExecutor::serve_line_of(const TransactionId& holder) {
       observer->set_origin({state_.sessions.find(waiter.session)->node, waiter.number,
                             waiter.session == observer->own_session});
     }
-    Reply reply = run_routed({waiter.session, waiter.number, request}, false);
+    Reply reply;
+    const auto run = [&] { reply = run_routed({waiter.session, waiter.number, request}, false); };
+    if (!run_inner_step(run)) reply = reply_error(unreadable_value_error);
     if (!reply.empty()) executor_.deliver(waiter, std::move(reply));
     executor_.serve_waiters();
   }

@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -48,6 +49,8 @@ class GroupExecutor {
   static uint8_t database_of_waiter(const CommandView& request);
   // The key in whose line commands wait for a "holder", or a transaction's own request for its "lock".
   static std::string line_of(std::string_view kind, const TransactionId& id);
+  // The step of the entry (lost_values.h) that is running within a request. 0: none is.
+  uint64_t inner_step() const { return inner_step_; }
 
  private:
   // The request that is being executed.
@@ -56,6 +59,18 @@ class GroupExecutor {
     uint64_t number = 0;
     CommandView request;
   };
+
+  // The end of a transaction is repeated until it is applied, so a lost value must not stop it as a whole.
+  // False: the entry stops this part of it.
+  template <class Work>
+  bool run_inner_step(const Work& work) {
+    if (!state_.has(Feature::lone_lost_values)) return work(), true;
+    if (executor_.entry_steps().stops_next()) return false;
+    const uint64_t outer = std::exchange(inner_step_, executor_.entry_steps().count());
+    work();
+    inner_step_ = outer;
+    return true;
+  }
 
   Reply execute_in_group(const Origin& origin);
   Reply run_routed(const Origin& origin, bool may_wait);
@@ -96,7 +111,9 @@ class GroupExecutor {
   bool carry_out(const Verdict& verdict);
   void decide(const TransactionId& id, const Terms& others);
 
-  void apply_part(const TransactionId& id, const Part& part);
+  // `is_decided`: the transaction was committed before this request.
+  void apply_part(const TransactionId& id, const Part& part, bool is_decided);
+  bool lose_keys_of(const Step& step);
   Reply run_step(const Step& step);
   Reply run_command_step(const CommandStep& step);
   // On a copy of the state. Returns an error, or nothing.
@@ -112,6 +129,7 @@ class GroupExecutor {
   Executor& executor_;
   StateData& state_;
   std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
+  uint64_t inner_step_ = 0;
   bool is_dry_run_ = false;  // steps are tried on a copy, within the memory of the nodes
   bool slots_left_ = false;  // since the waiters were last checked
 };

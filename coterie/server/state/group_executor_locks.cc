@@ -213,7 +213,15 @@ void GroupExecutor::grant_waiting() {
     if (!is_granted) shard_for_write(state_).locks.remove(id);
     if (lock == nullptr) continue;
     const auto refusal = is_barred ? Locked::Outcome::aborted : Locked::Outcome::moved;
-    executor_.answer(Waiter(*next), is_granted ? grant(*lock, *locks, true) : refuse_lock(refusal));
+    const Waiter waiter = *next;
+    Reply reply;
+    if (!is_granted) {
+      reply = refuse_lock(refusal);
+    } else if (!run_inner_step([&] { reply = grant(*lock, *locks, true); })) {
+      shard_for_write(state_).locks.remove(id);
+      reply = reply_error(unreadable_value_error);
+    }
+    executor_.answer(waiter, std::move(reply));
   }
 }
 
@@ -253,12 +261,12 @@ void GroupExecutor::serve_commands_after(std::span<const TransactionId> released
 Reply GroupExecutor::commit(const Commit& commit) {
   const GroupTransaction* known = state_.shard->locks.find(commit.id);
   if (known == nullptr && COTERIE_MUTANT("shard-commit-after-abort")) {
-    apply_part(commit.id, commit.own);
+    apply_part(commit.id, commit.own, false);
     return encode_answer(Decision{.committed = true});
   }
   if (known == nullptr || !known->is_home || known->stage != TransactionStage::holding)
     return encode_answer(Decision{});
-  apply_part(commit.id, commit.own);
+  apply_part(commit.id, commit.own, false);
   const bool others_write =
       std::ranges::any_of(commit.others, [](const Part& part) { return !part.steps.empty(); });
   end_transaction(commit.id, others_write && !COTERIE_MUTANT("shard-decision-not-kept")
@@ -283,7 +291,7 @@ Reply GroupExecutor::abort(const Abort& abort) {
 Reply GroupExecutor::finish(const Finish& finish) {
   const GroupTransaction* known = state_.shard->locks.find(finish.id);
   if (known == nullptr || known->stage == TransactionStage::committed) return reply_ok();
-  if (known->stage == TransactionStage::holding) apply_part(finish.id, finish.part);
+  if (known->stage == TransactionStage::holding) apply_part(finish.id, finish.part, true);
   end_transaction(finish.id, {});
   return reply_ok();
 }

@@ -155,8 +155,13 @@ void GroupExecutor::resume_stage(const TransactionId& id) {
   StageCommands commands;
   const StageOutcome outcome =
       read_stage(state_, executor_, *stage, origin.request.arg(1), commands);
-  executor_.answer(waiter, outcome == StageOutcome::staged ? vote(origin, *stage, commands, true)
-                                                           : short_vote(state_, outcome));
+  Reply reply;
+  if (outcome != StageOutcome::staged) {
+    reply = short_vote(state_, outcome);
+  } else if (!run_inner_step([&] { reply = vote(origin, *stage, commands, true); })) {
+    reply = short_vote(state_, StageOutcome::needs_rehearsal);
+  }
+  executor_.answer(waiter, std::move(reply));
   if (!kept.is_delegated || find_staged(state_, id) == nullptr) return;
   decide(id, kept.terms);
   serve_commands_after({&id, 1});  // the caller goes on with the transactions behind it
@@ -226,7 +231,7 @@ bool GroupExecutor::carry_out(const Verdict& verdict) {
   Payload kept;
   if (verdict.commits && known->stage == GroupTransaction::Stage::holding) {
     StagedPart staged = decode_staged_part(known->parts);
-    apply_part(verdict.id, part_of(staged, verdict));
+    apply_part(verdict.id, part_of(staged, verdict), true);
     if (!COTERIE_MUTANT("shard-applied-vote-not-kept"))
       kept = encode_staged_part({std::move(staged.participants), verdict.terms});
   }

@@ -4,11 +4,13 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/index_definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/requests/name_records.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -73,9 +75,20 @@ void keep_reply_of_step(StateData& state, const OnceStep& step) {
   }
 }
 
+// Of the feeds that miss a change of this key, or of all keys of the database. Their readers are overtaken.
+void break_feeds(StateData& state, uint8_t db, std::optional<std::string_view> key) {
+  if (state.feeds == nullptr) return;
+  ShardState& shard = shard_for_write(state);
+  for (const Feed& feed : state.feeds->all) {
+    if (feed.db != db || (key && !feed.has_prefix_of(*key))) continue;
+    FeedOutbox& outbox = shard.outboxes[{feed.db, feed.name}] = {};
+    outbox.lost_until = shard.feed_clock;
+  }
+}
+
 }  // namespace
 
-void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
+void GroupExecutor::apply_part(const TransactionId& id, const Part& part, bool is_decided) {
   // The client's node has counted the commands when it rehearsed them.
   if (state_.observer != nullptr) state_.observer->clear_origin();
   state_.now_ms = std::max(state_.now_ms, part.time_ms);
@@ -84,13 +97,60 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
   if (part.clock > state_.shard->feed_clock) shard_for_write(state_).feed_clock = part.clock;
   if (part.time_ms != 0) end_claim_of(state_, id);
   for (const Step& step : part.steps) {
-    const Reply reply = run_step(step);
+    Reply reply;
+    const auto run = [&] { reply = run_step(step); };
+    if (!is_decided) {
+      run();
+    } else if (!run_inner_step(run)) {
+      if (lose_keys_of(step)) continue;
+      run();  // so the leader stops the whole request
+    }
     const auto* command = std::get_if<CommandStep>(&step);
     if (command != nullptr && command->reply_hash != 0 &&
         command->reply_hash != hash_of(reply.view()))
       ++shard_for_write(state_).mismatches;
   }
-  executor_.feeds().end_part(id, part.clock);
+  const auto record = [&] { executor_.feeds().end_part(id, part.clock); };
+  if (!is_decided || state_.feeds == nullptr) return record();
+  if (run_inner_step(record)) return;
+  executor_.journal()->visit([&](const ChangeNote& note) {
+    const bool is_of_key = note.kind == ChangeNote::Kind::key;
+    break_feeds(state_, note.db, is_of_key ? std::optional(note.key.view()) : std::nullopt);
+  });
+  executor_.journal()->clear();
+}
+
+// Other groups have applied their parts, so the old values must not be seen again. False: it is not known
+// which keys the step writes.
+bool GroupExecutor::lose_keys_of(const Step& step) {
+  const auto lose = [&](uint8_t db, std::string_view key, int64_t time_ms, Revision revision) {
+    if (state_.stored_values == nullptr) state_.stored_values = std::make_shared<StoredValues>();
+    const StepConditions conditions(state_, time_ms, revision);
+    const CommandDefinition& set = *command_by_number(number::set);
+    const std::string_view args[] = {key, ""};
+    ReplyBuilder reply;
+    Execution x(executor_.context(set), set, db, args, reply);
+    x.context().journal = nullptr;  // it would read the value
+    x.put(key, Value(state_.stored_values->unknown()));
+    break_feeds(state_, db, key);
+  };
+  if (const auto* result = std::get_if<ResultStep>(&step); result && result->db < databases)
+    return lose(result->db, result->key, result->time_ms, result->revision), true;
+  const auto* one = std::get_if<CommandStep>(&step);
+  if (one == nullptr) return false;
+  const auto request = CommandView::check(one->command.view());
+  const CommandDefinition* command = request ? executor_.known(request->command()) : nullptr;
+  if (command == nullptr || command->reach != Reach::keys || command->keys.empty() ||
+      command->quota == QuotaUse::moved_key || command->has(trait_names_database))
+    return false;
+  std::vector<std::string_view> args;
+  request->args(args);
+  if (!arity_fits(*command, args.size() + command->name_words)) return false;
+  for (const ArgumentRun& keys : keys_of_request(*command, args).keys) {
+    for (size_t i = 0; i < keys.count && keys.needed != acl::Access::read; ++i)
+      lose(request->db(), args[keys.first + i * keys.step], one->time_ms, one->revision);
+  }
+  return true;
 }
 
 Reply GroupExecutor::run_step(const Step& step) {

@@ -233,6 +233,30 @@ class Tiering(ClusterTest):
             path.write_bytes(path.read_bytes().replace(value(7, 500), bytes(500)))
         self.assertEqual(client.execute_command("FEED", "DROP", "changes"), 1)
 
+    def test_a_committed_transaction_ends_although_its_feed_needs_a_damaged_value(self):
+        node = self.tiered(1, ALL_COLD, shards=2)[1]
+        client = node.client()
+        client.hset("{a}old", "field", value(1, 4000))
+        position = client.execute_command("FEED", "CREATE", "changes", "PREFIX", "{a}")
+        client.save()
+        damage(node, value(1, 4000))
+        self.assertEqual(client.pipeline().rename("{a}old", "{a}new").set("{b}other", 1).execute(), [True, True])
+        self.assertEqual((client.delete("{a}new"), client.get("{b}other")), (1, "1"))
+        with self.assertRaisesRegex(redis.ResponseError, "OVERTAKEN"):
+            client.execute_command("FEED", "READ", "changes", position, "BLOCK", int(PATIENCE_S * 500))
+
+    def test_an_export_names_a_lost_key(self):
+        for shards in 0, 2:
+            node = self.tiered(1, ALL_COLD, shards=shards)[1]
+            fill(node, range(100))
+            node.client().save()
+            damage(node, value(77))
+            export = [BINARY, "export", "--for", "coterie", "--url", node.url(), "--to", node.cluster.directory / "dump.rdb"]
+            failed = subprocess.run(export, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            self.assertEqual((failed.returncode, '"77" in database 0' in failed.stderr), (65, True), failed.stderr)
+            node.client().delete(77)
+            subprocess.run(export, capture_output=True, timeout=PATIENCE_S, check=True)
+
     @long_test
     def test_lost_files_of_groups_are_repaired(self):
         cluster = self.tiered(3, ALL_COLD, shards=2)

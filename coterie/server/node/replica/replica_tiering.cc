@@ -8,6 +8,7 @@
 #include "coterie/server/node/tiering/tiering.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/needed_values.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::node {
 
@@ -38,6 +39,11 @@ void Replica::on_values(NodeId from, NodeMessage&& message) {
 bool Replica::needs_lost_value(const state::CommandDefinition& definition, uint8_t db,
                                std::span<const std::string_view> args) const {
   if (!core_.tiering->store().values()->is_beyond_repair || core_.state.keys_dropped())
+    return false;
+  // The end of a transaction must reach the log, where the guard stops only a part of it.
+  if (core_.tiering->store().values()->has_no_peers && core_.state.has(Feature::lone_lost_values) &&
+      (definition.number == state::number::shard_operation ||
+       definition.number == state::number::staging))
     return false;
   state::WantedValues wanted;
   state::want_values(core_.state.data(), definition, db, args, wanted);

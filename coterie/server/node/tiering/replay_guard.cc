@@ -39,13 +39,13 @@ bool ReplayGuard::prepare(const state::State& state, const Entry& entry) {
 
 void ReplayGuard::applied() {
   state::StoredValues& values = *store_.values();
-  if (std::exchange(values.salvage, nullptr) == nullptr || !salvage_.has_diverged()) return;
-  if (!std::exchange(has_diverged_, true)) {
+  if (std::exchange(values.salvage, nullptr) != nullptr && salvage_.has_diverged() &&
+      !std::exchange(has_diverged_, true)) {
     io_.log(world::LogLevel::error,
             "acknowledged writes have used a value that is damaged now: the keys that they have "
             "computed from it are lost too");
   }
-  // So that it counts as damaged, and its keys are named.
+  // So that it counts as damaged, and its keys are named. A committed transaction can leave it too.
   if (values.has_unknown() && !store_.damaged().contains(state::unknown_value_name))
     store_.try_load(*values.unknown());
 }
