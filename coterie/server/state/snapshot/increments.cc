@@ -45,7 +45,6 @@ bool IncrementWriter::write_next(const Keyspace& keys, snapshot::FrameWriter& fr
 bool SnapshotParts::read_older_header(snapshot::FrameReader& in, Index first) {
   const auto version = in.get<uint32_t>();
   oldest_ = Index(in.get<uint64_t>());
-  if (needs_exact_bases_ && oldest_ != awaited_) return false;
   return version <= snapshot::format_version && oldest_ >= std::exchange(awaited_, {}) &&
          oldest_ < first;
 }

@@ -42,7 +42,7 @@ class SnapshotParts {
   // For all other frames but the last. Of an older part, only the keys count that no newer part covers.
   bool counts(snapshot::FrameKind kind, snapshot::FrameReader in, size_t bytes);
   bool is_replaced(std::string_view key) const;  // by a newer part
-  // The parts from here on must be the very ones on which this one was written.
+  // A part refers to blocks, so a follower must not put it on a snapshot of its own.
   void need_exact_bases() { needs_exact_bases_ = true; }
   bool needs_exact_bases() const { return needs_exact_bases_; }
   void end_part();

@@ -148,6 +148,20 @@ TEST_F(Increments, ThatReferToBlocksFitOnlyOnTheirBase) {
   EXPECT_FALSE(follower.awaited_base());
 }
 
+// As on a follower that has put a leader's increment on its own snapshot, and then makes increments itself.
+TEST_F(Increments, ThatReferToBlocksLoadAboveAnIncrementOnALaterBase) {
+  run({"del", "1"});
+  const std::string own = snapshot_of(log_.state, random_);
+  run({"del", "2"});
+  const std::string received = save(log_.state);
+  parts_ = received + own;
+  for (int i = 0; i < 500; ++i) run({"rpush", "list", std::to_string(i)});
+  save(log_.state);
+  run({"rpop", "list"});
+  EXPECT_EQ(saved_and_loaded(), "equal");
+  EXPECT_TRUE(SnapshotLoader(SnapshotLoader::Keep::header_only).feed(parts_));
+}
+
 TEST_F(Increments, OfALargeValueFollowItsEveryChange) {
   for (int round = 0; round < 200; ++round) {
     const std::string number = std::to_string(random_.below(300));

@@ -132,8 +132,10 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
-  if (parts.awaited()) {
-    begun = parts.read_older_header(in, state.applied);
+  if (const Index base = parts.awaited()) {
+    // References to blocks fit only the very base. Once they are resolved, a later one will do.
+    begun =
+        parts.read_older_header(in, state.applied) && (merger.is_done() || parts.oldest() == base);
     if (!begun) return tl::unexpected(malformed("an increment on the wrong base"));
   } else if (parts.counts(kind, in, whole.size()) && (keep == Keep::all || is_always_read(kind))) {
     COTERIE_CHECK(take(kind, in));
