@@ -60,7 +60,7 @@ function(coterie_link_hot_first target)
   target_sources(${target} INTERFACE "$<BUILD_INTERFACE:$<${is_program}:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/unity_hot_>>>")
 endfunction()
 
-# With COTERIE_UNITY, compiles up to 48 hot or 72 cold sources of a library at a time. Each unit parses the module's headers and instantiates their
+# With COTERIE_UNITY, compiles up to 66 hot or 104 cold sources of a library at a time. Each unit parses the module's headers and instantiates their
 # templates once, which takes as long as compiling several sources. A name in an anonymous namespace must then be unique within its library.
 function(coterie_unite target)
   if(NOT COTERIE_UNITY)
@@ -78,8 +78,8 @@ function(coterie_unite target)
       list(APPEND of_${kind} ${source})
     endif()
   endforeach()
-  set(most_hot 48)
-  set(most_cold 72)
+  set(most_hot 66)
+  set(most_cold 104)
   foreach(kind hot cold)
     list(LENGTH of_${kind} count)
     set(position 0)

@@ -27,17 +27,17 @@ search::Backlog walk_backlog(const Keyspace& keys, const search::Index& index,
   // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): `visit` may change the index
   const search::Backlog backlog = index.due_backlog();
   search::Backlog::Slots left = *backlog.slots;
-  uint64_t place = backlog.next_place, work = 0;
+  uint64_t place = backlog.next_place, done = 0;
   for (uint16_t slot = backlog.begun_slot, turns = 0; turns < slots;
        ++turns, ++slot %= slots, place = 0) {
     const Keyspace::SlotTable* table = left[slot] ? keys.slot_table(0, slot) : nullptr;
     for (uint64_t rank = table != nullptr ? table->rank_of_place(place) : 0;
          table != nullptr && rank < table->size(); ++rank) {
       const uint64_t before = std::exchange(place, table->place_at(rank));
-      if (place != before && work >= rules.bytes_a_step)
+      if (place != before && done >= rules.bytes_a_step)
         return {std::make_shared<const search::Backlog::Slots>(left), slot, place};
       const Record& record = **table->at(rank);
-      work += index.is_about(record) ? Keyspace::record_bytes(record) : bytes_of_passed_key;
+      done += index.is_about(record) ? Keyspace::record_bytes(record) : bytes_of_passed_key;
       if (index.is_about(record) && !visit(slot, place, record))
         return {std::make_shared<const search::Backlog::Slots>(left), slot, place};
     }
