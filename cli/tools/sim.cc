@@ -189,6 +189,9 @@ struct SimFlags {
     flags.on("--reached", many.reached, "print how often each rare path was taken");
     flags.on("--all-reached", many.all_reached,
              "like --reached, and fail if a rare path was never taken");
+    flags.on("--common-reached", many.common_reached,
+             "like --reached, and fail if fewer than 1 % of the seeds took a path that is not "
+             "listed as rare");
     flags.number("--failures", "N", many.failures_max, "stop after this many failures; 0: never");
     flags.number("--jobs", "N", jobs,
                  "run so many seeds at once, up to 256; 0: one for each core with --everything and "
@@ -209,9 +212,9 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
         {"--shrink", "--write", "--html", "--from", "--to", "--picture", "--history"},
         "without --seed");
   }
-  flags.warn_unused(
-      {"--seeds", "--reached", "--all-reached", "--failures", "--jobs", "--shard", "--results"},
-      "on a single run");
+  flags.warn_unused({"--seeds", "--reached", "--all-reached", "--common-reached", "--failures",
+                     "--jobs", "--shard", "--results"},
+                    "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
       {"--seed",      "--nodes",          "--clients",     "--restricted",   "--eventual",
@@ -241,8 +244,10 @@ int merge_shards(Arguments arguments) {
       what.reached = true;
     } else if (argument == "--all-reached") {
       what.all_reached = true;
+    } else if (argument == "--common-reached") {
+      what.common_reached = true;
     } else if (argument.starts_with("-")) {
-      return refuse("merge takes --reached, --all-reached and files");
+      return refuse("merge takes --reached, --all-reached, --common-reached and files");
     } else {
       paths.push_back(argument);
     }

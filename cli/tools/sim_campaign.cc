@@ -11,6 +11,7 @@
 #include "cli/tools/seed_processes.h"
 #include "cli/tools/sim_run.h"
 #include "coterie/tools/checker/timeline.h"
+#include "coterie/tools/trial/checks/reach.h"
 
 namespace coterie::cli {
 
@@ -26,12 +27,17 @@ bool all_paths_reached(const trial::CampaignResults& results) {
                      [](const auto& path) { return path.second > 0; });
 }
 
+bool is_too_seldom(const trial::CampaignResults& results, const std::string& path) {
+  return !trial::is_rare_path(path) &&
+         results.in_seeds.at(path) * 100 < results.runs * trial::common_percent_least;
+}
+
 void tell_reached(const trial::CampaignResults& results) {
   fmt::print("\nrare paths: how often they were taken, and in how many of {} seeds\n",
              results.runs);
   for (const auto& [name, count] : results.reached) {
-    fmt::print("{:>12} {:>8}  {}{}\n", count, results.in_seeds.at(name), name,
-               count == 0 ? "   NEVER REACHED" : "");
+    fmt::print("{:>12} {:>8}  {}{}{}\n", count, results.in_seeds.at(name), name,
+               trial::is_rare_path(name) ? " (rare)" : "", count == 0 ? "   NEVER REACHED" : "");
   }
 }
 
@@ -84,10 +90,16 @@ int tell(const trial::CampaignResults& results, const ManyRuns& what) {
       results.events, static_cast<double>(results.events) / seconds,
       static_cast<double>(results.virtual_ns) / 1e9,
       static_cast<double>(results.virtual_ns) / 1e9 / seconds);
-  if (what.reached || what.all_reached) tell_reached(results);
+  if (what.reached || what.all_reached || what.common_reached) tell_reached(results);
   if (!results.failed.empty()) return exit_no;
   if (what.all_reached && !all_paths_reached(results)) {
     fmt::print("FAILED: a rare path was never reached\n");
+    return exit_no;
+  }
+  for (const auto& [path, count] : results.reached) {
+    if (!what.common_reached || !is_too_seldom(results, path)) continue;
+    fmt::print("FAILED: fewer than {} % of the seeds took the path `{}`\n",
+               trial::common_percent_least, path);
     return exit_no;
   }
   // In a single shard one run may be more than that share.

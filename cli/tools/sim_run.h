@@ -30,11 +30,12 @@ int shrink_one(const trial::Plan& plan, const OneRun& what, uint64_t runs_max);
 int run_scenario(const trial::Scenario& scenario, const OneRun& what);
 
 struct ManyRuns {
-  bool reached = false;       // print how often each rare path was taken
-  bool all_reached = false;   // and fail when one was not
-  std::string results_path;   // for merging
-  uint64_t failures_max = 0;  // end after so many; 0: never
-  uint64_t jobs = 1;          // seeds that run at once
+  bool reached = false;         // print how often each rare path was taken
+  bool all_reached = false;     // and fail when one was not
+  bool common_reached = false;  // or when a common one was too seldom: trial/checks/reach.h
+  std::string results_path;     // for merging
+  uint64_t failures_max = 0;    // end after so many; 0: never
+  uint64_t jobs = 1;            // seeds that run at once
 };
 
 int run_many(const trial::CampaignOptions& options, const ManyRuns& what);

@@ -9,6 +9,7 @@
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::trial {

@@ -39,6 +39,8 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   world::Process* process() { return process_.get(); }
   const std::optional<std::string>& stop_reason() const { return stop_reason_; }
   uint64_t turns() const { return turns_; }
+  // The turns that have sent nothing, since the process has last paused or used its disk.
+  uint64_t empty_turns() const { return empty_turns_; }
 
   // All links there are, by the peer's id; set as nodes are added.
   void add_link(NodeId peer, Link& outgoing, Link& incoming);
@@ -172,6 +174,7 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
 
   uint64_t incarnation_ = 0;
   uint64_t turns_ = 0;
+  uint64_t empty_turns_ = 0;
   bool paused_ = false;
   bool in_turn_ = false;
   bool turn_scheduled_ = false;

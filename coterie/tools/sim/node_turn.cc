@@ -116,6 +116,12 @@ void SimNode::finish_turn() {
   const Duration cost = turn_options_.cost + turn_options_.cost_per_item * items_taken_ +
                         turn_options_.cost_per_kib * static_cast<int64_t>(bytes_moved_ / 1024);
   busy_until_ = kernel_.now() + stretched(cost);
+  const bool goes_on_at_once = turn_wanted_ || wake_at_ <= now().monotonic;
+  if (!goes_on_at_once || !submitted_.empty()) {
+    empty_turns_ = 0;
+  } else if (outbox_.empty()) {
+    empty_turns_ += 1;
+  }
   carry_out(busy_until_);
   if (doomed_) {
     kernel_.took_last_turn(id_);

@@ -14,8 +14,8 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/tools/checker/json_objects.h"
 #include "coterie/tools/checker/json_text.h"
-#include "coterie/tools/trial/checks/out_of_reach.h"
-#include "coterie/tools/trial/plan/plan_everything.h"
+#include "coterie/tools/trial/checks/reach.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 
 namespace coterie::trial {
 
@@ -26,7 +26,7 @@ std::map<std::string, uint64_t> reached_now(const PlanOptions& plan) {
   for (const CoverageMark& site : coverage_marks()) {
     if (std::string_view(site.name).starts_with("lease: ") && !plan.leases && !plan.everything)
       continue;
-    if (counts_in_campaigns(site)) counts[site.name] += site.count->load();
+    if (counts_in_campaigns(site, plan.everything)) counts[site.name] += site.count->load();
   }
   return counts;
 }

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/tools/trial/checks/out_of_reach.h"
+#include "coterie/tools/trial/checks/reach.h"
 
 namespace coterie::trial {
 namespace {
@@ -90,6 +90,15 @@ TEST(Campaign, WhatIsOutOfReachIsThere) {
       return path.name == site.name;
     })) << path.name;
     EXPECT_FALSE(path.reason.empty());
+  }
+}
+
+TEST(Campaign, WhatIsRareIsThere) {
+  const auto marks = coverage_marks();
+  for (const std::string_view name : rare_paths()) {
+    EXPECT_TRUE(std::ranges::any_of(marks, [&](const CoverageMark& site) {
+      return name == site.name && counts_in_campaigns(site, true);
+    })) << name;
   }
 }
 

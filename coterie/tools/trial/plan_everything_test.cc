@@ -1,32 +1,51 @@
 // Plans whose features are drawn from the seed.
 #include "coterie/tools/trial/plan/plan_everything.h"
 
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 #include "coterie/tools/trial/campaign.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_focus.h"
+#include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/scenario.h"
 
 namespace coterie::trial {
 namespace {
 
-TEST(Everything, AnyTwoFeaturesMeetUnlessTheyExcludeEachOther) {
+TEST(Everything, AnyTwoFeaturesMeetUnlessAnExclusionSaysWhy) {
   std::map<std::string_view, std::set<std::string_view>> met;
-  for (PlanOptions options = everything_plan_options(); options.seed <= 5'000; ++options.seed) {
-    const auto features = features_of(draw_plan(options));
+  PlanOptions options = everything_plan_options();
+  for (; options.seed <= 4'000; ++options.seed) {
+    options.draws_focus = options.seed > 2'000;
+    // Rare features would take a million seeds to meet, so each plan gets further draws.
+    Plan plan = draw_plan(options);
+    Random random(options.seed);
+    for (int round = 0; round < 20; ++round) {
+      plan.seed = random.next();
+      draw_features(plan);
+    }
+    const auto features = features_of(plan);
     for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
   }
-  EXPECT_EQ(met.size(), 28u);
-  std::string apart;
-  for (const auto& [one, others] : met) {
-    for (auto other = met.upper_bound(one); other != met.end(); ++other) {
-      if (!others.contains(other->first)) apart.append(one).append("+").append(other->first) += ' ';
+  for (const PlanFeature& one : plan_features()) {
+    for (const PlanFeature& other : plan_features()) {
+      if (one.name > other.name) continue;
+      EXPECT_NE(met[one.name].contains(other.name), exclude_each_other(one.name, other.name))
+          << one.name << " and " << other.name;
     }
   }
-  EXPECT_EQ(apart,
-            "dependent-jobs+eviction eventual+eviction eviction+progress eviction+recipes "
-            "governor+progress logins+witness members+witness progress+quotas progress+sites "
-            "sites+witness ");
+}
+
+TEST(Everything, ExclusionsNameFeatures) {
+  for (const Exclusion& row : exclusions()) {
+    EXPECT_FALSE(row.reason.empty());
+    for (const std::string_view names : {row.some, row.others}) {
+      for (const std::string_view name : words_of(names))
+        EXPECT_EQ(std::ranges::count(plan_features(), name, &PlanFeature::name), 1) << name;
+    }
+  }
 }
 
 TEST(Everything, AShortCampaignHasEveryFeature) {
@@ -35,7 +54,7 @@ TEST(Everything, AShortCampaignHasEveryFeature) {
   for (options.draws_focus = true; options.seed <= 200; ++options.seed) {
     for (const std::string_view feature : features_of(draw_plan(options))) drawn.insert(feature);
   }
-  EXPECT_EQ(drawn.size(), 40u) << testing::PrintToString(drawn);
+  EXPECT_EQ(drawn.size(), plan_features().size()) << testing::PrintToString(drawn);
 }
 
 TEST(Everything, EachFocusMeetsDistanceAndShapes) {

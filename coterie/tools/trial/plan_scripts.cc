@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "coterie/tools/trial/checks/data_commands.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {

@@ -78,6 +78,8 @@ sim::SimOptions simulation_options(const Plan& plan) {
   set(options.link.queue_bytes_max, plan.knobs.queue_kib << 10);
   set(options.link.window_bytes, plan.knobs.window_kib << 10);
   set(options.turn.items_max, plan.knobs.turn_items);
+  if (const auto most = static_cast<int64_t>(plan.knobs.turn_delay_us))
+    options.turn.quantum = sim::Delay::uniform(microseconds(1), microseconds(most));
   if (const Duration least = microseconds(static_cast<int64_t>(plan.knobs.link_delay_us));
       least.ns != 0)
     options.link.delay = sim::Delay::uniform(least, least * 3);
@@ -117,11 +119,11 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
       return random.chance(0.5) ? microseconds(random.between(0, most)) : Duration();
     };
   }
-  options.asks_for_detours = plan.self_repair;
+  options.asks_for_detours = plan.upkeep || plan.self_repair;
   if (knobs.distant_us != 0)
     options.distant_from = microseconds(static_cast<int64_t>(knobs.distant_us));
   options.replica.increments.saved_words_least = plan.seed % 4 == 0 ? UINT64_MAX : 0;
-  if (plan.self_repair) options.replica.scrub_pause = milliseconds(500);
+  if (options.asks_for_detours) options.replica.scrub_pause = milliseconds(500);
   options.replica.raft.witness = node == witness_of(plan);
   set(options.replica.snapshot_log_bytes, knobs.snapshot_log_kib << 10);
   // The next snapshot is always due, whatever the size of the data.

@@ -119,12 +119,14 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.tiny_blocks) text += "tiny-blocks yes\n";
   if (plan.value_damage) text += "value-damage yes\n";
   if (plan.readers) text += "readers yes\n";
+  if (plan.visitors) text += "visitors yes\n";
   if (plan.logins) text += "logins yes\n";
   if (plan.replays) text += "replays yes\n";
   if (plan.many_names) text += "many-names yes\n";
   if (plan.ambushes) text += "ambushes yes\n";
   if (plan.witness) text += "witness yes\n";
   if (plan.reuse) text += "reuse yes\n";
+  if (plan.upkeep) text += "upkeep yes\n";
   if (plan.self_repair) text += "self-repair yes\n";
   if (plan.copy_starts) text += "copy-starts yes\n";
   if (plan.backups) text += "backups yes\n";

@@ -163,6 +163,8 @@ std::vector<Setting> yes_or_no_settings() {
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
+      {"visitors", "yes or no", read_plan_switch<&Plan::visitors>},
+      {"upkeep", "yes or no", read_plan_switch<&Plan::upkeep>},
       {"self-repair", "yes or no", read_plan_switch<&Plan::self_repair>},
       {"copy-starts", "yes or no", read_plan_switch<&Plan::copy_starts>},
       {"backups", "yes or no", read_plan_switch<&Plan::backups>},
@@ -324,10 +326,10 @@ class Reader {
           "at most 10000 for `round-trip-ms`, 1073741824 for `link-kib` and 32768 for `large-kib`");
     if (std::max({plan.knobs.link_delay_us, plan.knobs.sync_delay_us, plan.knobs.local_delay_us,
                   plan.knobs.distant_us, plan.knobs.cold_keys, plan.knobs.ceiling_kib,
-                  plan.knobs.healing_ms}) > 50'000)
+                  plan.knobs.healing_ms, plan.knobs.turn_delay_us, plan.knobs.more_ms}) > 50'000)
       return bad(
           "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys`, "
-          "`ceiling-kib` and `healing-ms`");
+          "`ceiling-kib`, `healing-ms`, `turn-delay-us` and `more-ms`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))
       return bad("`witness` needs three nodes or more, and no zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

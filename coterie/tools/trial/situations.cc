@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "coterie/server/node/testing/inspect.h"
-#include "coterie/tools/trial/checks/out_of_reach.h"
+#include "coterie/tools/trial/checks/reach.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {

@@ -14,6 +14,7 @@
 #include "coterie/tools/trial/checks/clock_check.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
+#include "coterie/tools/trial/checks/reach.h"
 #include "coterie/tools/trial/clients/access_clients.h"
 #include "coterie/tools/trial/clients/collection_client.h"
 #include "coterie/tools/trial/clients/connection_check.h"
@@ -23,12 +24,14 @@
 #include "coterie/tools/trial/clients/replay_clients.h"
 #include "coterie/tools/trial/clients/steady_readers.h"
 #include "coterie/tools/trial/clients/subscribers.h"
+#include "coterie/tools/trial/clients/visitors.h"
 #include "coterie/tools/trial/clients/zone_clients.h"
 #include "coterie/tools/trial/cluster/at_rest.h"
 #include "coterie/tools/trial/cluster/calm_check.h"
 #include "coterie/tools/trial/cluster/copy_starts.h"
 #include "coterie/tools/trial/cluster/frozen_minority.h"
 #include "coterie/tools/trial/cluster/progress_check.h"
+#include "coterie/tools/trial/cluster/readiness_check.h"
 #include "coterie/tools/trial/cluster/script_runner.h"
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
@@ -204,6 +207,7 @@ class Trial {
         return promise_broken(fmt::format(
             "node {} takes its log for damaged, and nothing has damaged it", raft->node()));
     }
+    if (auto reason = spinning_node(simulation_)) return broken(Failure::not_live, *reason);
     if (auto reason = tiered_.look()) return promise_broken(*std::move(reason));
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
     if (auto reason = clocks_.look(touched_)) return promise_broken(*std::move(reason));
@@ -246,6 +250,11 @@ class Trial {
       if (!step()) return false;
     }
     return true;
+  }
+
+  void run_for(Duration time) {
+    const Instant end = simulation_.now() + time;
+    run_until([&] { return simulation_.now() >= end; }, time + seconds(1));
   }
 
   // For conditions that take a look at every slot, and so are asked only now and then.
@@ -295,6 +304,7 @@ class Trial {
     eventual_.start();
     zones_.start();
     readers_.start();
+    visitors_.start();
     logins_.start();
     replays_.start();
     collections_.start();
@@ -315,8 +325,12 @@ class Trial {
     tiered_.start();
     if (shards_) shards_->start();
     long_work_.let_entries_be_slow(true);
-    const Instant end = simulation_.now() + plan_.duration;
-    run_until([&] { return simulation_.now() >= end; }, plan_.duration + seconds(1));
+    const uint64_t rare_before = rare_paths_taken();
+    run_for(plan_.duration);
+    if (report_.passed() && plan_.knobs.more_ms != 0 && rare_paths_taken() != rare_before) {
+      COTERIE_COVERAGE_MARK("trial: more time after a rare path");
+      run_for(milliseconds(static_cast<int64_t>(plan_.knobs.more_ms)));
+    }
     long_work_.let_entries_be_slow(false);
     return report_.passed();
   }
@@ -472,12 +486,15 @@ class Trial {
   // The first two leave no cluster that the checks could follow further.
   void stage_emergencies() {
     calm_.end();
+    const auto await_within = std::bind_front(&Trial::await_for, this);
+    if (plan_.upkeep && !check_readiness(simulation_, plan_, groups_, serving(), await_within))
+      return;
     if (has_drills(plan_)) {
       goes_on(run_drills(simulation_, plan_, groups_, [this] { narrate(); }));
     } else if (shards_ && plan_.freeze) {
       shards_->lose_a_majority();
     } else if (plan_.frozen_minority && await([this] { return groups_.still_awake(); })) {
-      minority_.check(serving(), std::bind_front(&Trial::await_for, this));
+      minority_.check(serving(), await_within);
     }
   }
 
@@ -532,6 +549,7 @@ class Trial {
   EventualClients eventual_{simulation_, plan_, members_};
   ZoneClients zones_{simulation_, plan_};
   SteadyReaders readers_{simulation_, plan_, watched_.control().promises, oracle_};
+  Visitors visitors_{simulation_, plan_, oracle_};
   LoginClients logins_{simulation_, plan_, oracle_};
   ReplayClients replays_{simulation_, plan_, oracle_};
   CollectionClient collections_{simulation_, plan_, oracle_};

@@ -40,7 +40,7 @@ std::string draw_json(Random& random, int levels, double share_of_large) {
 std::string draw_path(Random& random) {
   if (random.chance(0.05)) return any_of(random, {"$", "."});
   std::string path = random.chance(0.75) ? "$" : "";
-  path += any_of(random, {".a", ".a", ".b", ".b", ".c", "['c']", ".*", "..a", "..b", "..*"});
+  path += any_of(random, {".a", ".a", ".b", ".b", ".c", "['c']", ".m9", ".*", "..a", "..b", "..*"});
   for (int left = 2; left > 0 && random.chance(0.5); --left) {
     path +=
         random.chance(0.5)
@@ -56,7 +56,7 @@ std::string draw_argument(Random& random, std::string_view word) {
   if (word == "k") return draw_document_key(random);
   if (word == "p") return draw_path(random);
   if (word == "v") return draw_json(random, static_cast<int>(random.below(3)), 0);
-  if (word == "d") return draw_container(random, true, 4, 0.03);
+  if (word == "d") return draw_container(random, true, 4, random.chance(0.2) ? 0.5 : 0.03);
   if (word == "o") return draw_container(random, true, 2, 0);
   if (word == "i") return any_of(random, {"0", "0", "1", "2", "-1", "-2", "64", "-99"});
   if (word == "n") return any_of(random, {"1", "2", "-1", "3", "0.5"});

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "coterie/tools/trial/clients/connection_check.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 
 namespace coterie::trial {
 

@@ -8,6 +8,7 @@
 
 #include "coterie/server/state/requests/fingerprint_table.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 
 namespace coterie::trial {
 
@@ -39,7 +40,7 @@ bool moves_memory_limit(const Plan& plan) { return planned_ceiling(plan, NodeId(
 
 // For lack of room, or because a clock makes an hour pass.
 bool may_forget_replies_early(const Plan& plan) {
-  return plan.many_names || moves_memory_limit(plan) ||
+  return plan.many_names || moves_memory_limit(plan) || evicts_keys(plan) ||
          std::ranges::any_of(plan.faults, [](const PlannedFault& fault) {
            return fault.kind == FaultKind::step && std::abs(fault.amount) > 60'000;
          });

@@ -102,8 +102,10 @@ Duration ProgressCheck::patience() const {
   const int64_t round_trips = plan_.shards == 0 ? 6 : 6 * (contending_clients + waiting_clients);
   const Knobs& knobs = plan_.knobs;
   const uint64_t transfer_ms = knobs.link_kib == 0 ? 0 : 1'000 * knobs.large_kib / knobs.link_kib;
-  return milliseconds(300 + round_trips * static_cast<int64_t>(knobs.round_trip_ms) +
-                      4 * static_cast<int64_t>(transfer_ms));
+  // A round trip with a sync waits for four turns.
+  const Duration round_trip =
+      microseconds(static_cast<int64_t>(1'000 * knobs.round_trip_ms + 4 * knobs.turn_delay_us));
+  return milliseconds(300 + 4 * static_cast<int64_t>(transfer_ms)) + round_trip * round_trips;
 }
 
 SimClient& ProgressCheck::new_client() {

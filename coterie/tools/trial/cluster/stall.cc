@@ -122,4 +122,13 @@ std::string standing(sim::Simulation& simulation, const std::vector<NodeId>& nod
   return text;
 }
 
+std::optional<std::string> spinning_node(sim::Simulation& simulation) {
+  constexpr uint64_t turns_max = 2'000;  // work in slices takes some hundred
+  for (const NodeId node : simulation.touched()) {
+    if (simulation.node(node).empty_turns() > turns_max)
+      return fmt::format("node {} spins: it takes turn after turn while it waits", node);
+  }
+  return {};
+}
+
 }  // namespace coterie::trial

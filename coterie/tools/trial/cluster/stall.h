@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,5 +25,8 @@ bool is_full_member(const raft::Raft& raft, size_t members);
 std::string diagnose(sim::Simulation& simulation, const std::vector<NodeId>& nodes, size_t voters);
 // One clause a node.
 std::string standing(sim::Simulation& simulation, const std::vector<NodeId>& nodes);
+// Tells of a node that the last event has touched, and that keeps taking turns in which nothing comes or goes.
+// Such a node would keep a processor busy while it waits.
+std::optional<std::string> spinning_node(sim::Simulation& simulation);
 
 }  // namespace coterie::trial

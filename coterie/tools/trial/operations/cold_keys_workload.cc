@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/tools/trial/operations/workloads.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 
 namespace coterie::trial {
 

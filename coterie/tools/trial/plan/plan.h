@@ -41,6 +41,7 @@ struct Knobs {
   uint64_t queue_kib = 0;          // what waits at the sender of a link
   uint64_t window_kib = 0;         // what a receiver has not yet taken
   uint64_t turn_items = 0;         // frames and completions that one turn takes
+  uint64_t turn_delay_us = 0;      // at most, from the first thing that is due to the turn
   uint64_t silence_ms = 0;         // until an end gives a silent connection up
   uint64_t wall_offset_ms = 0;     // each wall clock starts that far off at most, either way
   uint64_t long_work_ms = 0;       // about what a long entry takes to apply; see long_work.h
@@ -53,6 +54,7 @@ struct Knobs {
   uint64_t cold_keys = 0;    // written before the faults, and rarely used: operations/workloads.h
   uint64_t ceiling_kib = 0;  // of each node, which an index keeps outgrowing; the same
   uint64_t healing_ms = 0;   // all requests must end so soon after the faults
+  uint64_t more_ms = 0;      // added to the duration, if the run takes a rare path: checks/reach.h
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
   uint64_t link_kib = 0;       // a second, in each direction
@@ -79,6 +81,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("queue-kib", knobs.queue_kib);
   visit("window-kib", knobs.window_kib);
   visit("turn-items", knobs.turn_items);
+  visit("turn-delay-us", knobs.turn_delay_us);
   visit("silence-ms", knobs.silence_ms);
   visit("wall-offset-ms", knobs.wall_offset_ms);
   visit("slow-apply-ms", knobs.slow_apply_ms);
@@ -91,6 +94,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("cold-keys", knobs.cold_keys);
   visit("ceiling-kib", knobs.ceiling_kib);
   visit("healing-ms", knobs.healing_ms);
+  visit("more-ms", knobs.more_ms);
   visit("round-trip-ms", knobs.round_trip_ms);
   visit("link-kib", knobs.link_kib);
   visit("large-kib", knobs.large_kib);
@@ -151,6 +155,7 @@ struct Plan {
   bool value_damage = false;                           // to the value files of damaged_node()
   bool tiny_blocks = false;  // for large collections, on disk or in snapshots; collection_client.h
   bool readers = false;      // reads keep arriving at every node: steady_readers.h
+  bool visitors = false;     // questions about connections and the cluster: visitors.h
   bool logins = false;       // passwords change while clients log in: login_clients.h
   bool replays = false;      // old requests of ONCE and FENCE come again: replay_clients.h
   bool many_names = false;   // ONCE gets more names than it keeps; the same
@@ -159,12 +164,13 @@ struct Plan {
   bool shard_first = false;     // the cluster is sharded before clients and faults begin
   bool witness = false;         // the last node is one: plan_witness.h
   bool reuse = false;           // logs reuse their old segments
-  bool self_repair = false;     // nodes check their files, and send frames around broken links
+  bool upkeep = false;          // nodes scrub their files, take detours, and tell their readiness
+  bool self_repair = false;     // the drill for the first two of these, which it switches on
   bool copy_starts = false;     // nodes start from copies of their disks: cluster/copy_starts.h
   // See operations/workloads.h.
   bool backups = false, chores = false, erasures = false, imports = false, kills = false;
   bool absence = false, recovery = false, clock_error = false;  // operations/drills.h
-  bool shapes = false;           // the seed gives the data a shape: plan_variety.h
+  bool shapes = false;           // the seed gives the data a shape: plan_features.h
   bool frozen_minority = false;  // the last phase: cluster/frozen_minority.h
   bool calm = false;  // without faults, nobody may be refused, as with shards: cluster/calm_check.h
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -98,10 +98,10 @@ Plan draw_with_any_cluster(PlanOptions options) {
   }
   options.witness |= random.chance(0.2) && has_three && !options.members && !options.zones;
   Plan plan = draw_plan(options);
-  draw_distance(plan);
   // With all faults, these two kinds are too often down for the whole run.
   if ((plan.shards > 0 || plan.witness) && options.only.empty())
     std::erase_if(plan.faults, [&](const PlannedFault&) { return random.chance(0.4); });
+  draw_features(plan);
   return plan;
 }
 
@@ -113,7 +113,6 @@ Plan draw_everything(const PlanOptions& options) {
   fit_knobs_to_state(plan);
   plan.reuse = Random(mix_seed(options.seed, 4'031)).chance(0.5);
   plan.frozen_minority = true;
-  draw_shapes(plan);
   if (!options.faults || !options.only.empty()) return plan;
   // Under all its faults a cluster is down for much of the time. Some situations take a majority that
   // works for seconds.
@@ -122,56 +121,6 @@ Plan draw_everything(const PlanOptions& options) {
   draw_lagging_nodes(random, options.hostile, plan);
   plan.ambushes = random.chance(0.4);
   return plan;
-}
-
-std::vector<std::string_view> features_of(const Plan& plan) {
-  using workload::Kind;
-  const std::pair<std::string_view, bool> all[] = {
-      {"absence", plan.absence},
-      {"ambushes", plan.ambushes},
-      {"backups", plan.backups},
-      {"calm", plan.calm},
-      {"chores", plan.chores},
-      {"clock-error", plan.clock_error},
-      {"cold-keys", plan.knobs.cold_keys > 0},
-      {"contenders", has_client_of(plan, Kind::contender)},
-      {"copy-starts", plan.copy_starts},
-      {"dependent-jobs", plan.dependent_jobs},
-      {"distant", plan.knobs.distant_us != 0},
-      {"documents", has_client_of(plan, Kind::documents)},
-      {"encryption", plan.encryption},
-      {"erasures", plan.erasures},
-      {"eventual", plan.eventual > 0},
-      {"eviction", has_client_of(plan, Kind::memory)},
-      {"feeds", plan.feeds > 0},
-      {"five-nodes", plan.founders() == 5},
-      {"generated", has_generated_clients(plan)},
-      {"governor", plan.governor},
-      {"imports", plan.imports},
-      {"kills", plan.kills},
-      {"leases", plan.leases},
-      {"logins", plan.logins},
-      {"many-names", plan.many_names},
-      {"members", plan.changes_members()},
-      {"progress", plan.knobs.round_trip_ms != 0},
-      {"quotas", has_client_of(plan, Kind::quotas)},
-      {"readers", plan.readers},
-      {"recipes", plan.recipes > 0},
-      {"recovery", plan.recovery},
-      {"replays", plan.replays},
-      {"restricted", plan.restricted > 0},
-      {"search", has_client_of(plan, Kind::search)},
-      {"self-repair", plan.self_repair},
-      {"shapes", plan.shapes},
-      {"shards", plan.shards > 0},
-      {"sites", plan.zones},
-      {"tiering", plan.tiering},
-      {"witness", plan.witness}};
-  std::vector<std::string_view> names;
-  for (const auto& [name, present] : all) {
-    if (present) names.push_back(name);
-  }
-  return names;
 }
 
 }  // namespace coterie::trial

@@ -1,10 +1,7 @@
 // The plans of `coterie sim --everything`. The seed decides for each feature by itself whether a run
 // has it, so any two of them meet, and each also runs without the other (Groce et al., "Swarm
-// Testing", 2012). docs/internals/testing/everything.md names the pairs that cannot meet.
+// Testing", 2012). plan_features.h names the pairs that cannot meet.
 #pragma once
-
-#include <string_view>
-#include <vector>
 
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -17,7 +14,5 @@ Plan draw_with_any_cluster(PlanOptions options);
 // A feature that `options` asks for is in every plan.
 // REQUIRES: options.shards == 0; draw_plan() adds the shards afterwards
 Plan draw_everything(const PlanOptions& options);
-// The names of the features that a plan has, in a fixed order.
-std::vector<std::string_view> features_of(const Plan& plan);
 
 }  // namespace coterie::trial

@@ -4,10 +4,10 @@
 #include <algorithm>
 
 #include "coterie/base/random.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
 #include "coterie/tools/trial/plan/plan_progress.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
 
 namespace coterie::trial {
 
@@ -156,6 +156,11 @@ void focus_on_log(Draft& draft) {
               fail_sync, full},
              3);
   draft.make_snapshots_often();
+  if (draft.random.chance(0.5)) {  // only a log of several segments can be damaged inside
+    draft.plan.knobs.snapshot_log_kib = draft.plan.knobs.keep_log_kib = 64;
+    draft.plan.value_bytes = static_cast<uint32_t>(draft.some(500, 1'200));
+    draft.strikes_max = 6;
+  }
   draft.plan.reuse = draft.random.chance(0.8);
   draft.plan.ambushes = true;
   draft.sometimes_use_tiny_blocks();
@@ -305,7 +310,7 @@ void focus_on_placement(Draft& draft) {
   draft.use_workloads({ShardClientKind::lists, ShardClientKind::tokens});
   Plan& plan = draft.plan;
   plan.chores = true;
-  plan.duration = seconds(4);
+  plan.duration = seconds(3);
   plan.pause_us *= 2;
   plan.shard_changes.clear();
   const auto below = [&](uint64_t end) { return static_cast<uint32_t>(draft.random.below(end)); };
@@ -450,6 +455,22 @@ void focus_on_feeds(Draft& draft) {
   draft.strikes_max = 4;
 }
 
+// Many commands on one group, whose replies the model judges. Restarts show what snapshots lose.
+void focus_on_commands(Draft& draft) {
+  using enum FaultKind;
+  draft.options.clients = 8;
+  draft.options.documents = true;
+  draft.options.tiering = draft.random.chance(0.2);
+  draft.options.duration = seconds(2);
+  draft.options.pause_mean = milliseconds(draft.random.between(3, 6));
+  draft.draw({kill}, 1);
+  draft.strikes_max = 2;
+  if (draft.random.chance(0.4)) return;
+  for (auto& [number, client] : draft.plan.clients) {
+    if (client.kind == workload::Kind::documents) client.kind = workload::Kind::commands;
+  }
+}
+
 void focus_on_progress(Draft& draft) {
   draft.options.progress = true;
   draft.options.clients = 2;
@@ -462,6 +483,8 @@ void focus_on_progress(Draft& draft) {
 struct Focus {
   std::string_view name;
   void (*draw)(Draft&);  // null: plan_everything.h draws the plan
+  // Of its duration, unless the run takes a rare path. A focus whose faults tell a story needs all of it.
+  int64_t usual_percent = 50;
 };
 
 constexpr Focus focus_by_seed[] = {{"mix", nullptr},
@@ -470,31 +493,37 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"log", focus_on_log},
                                    {"snapshots", focus_on_snapshots},
                                    {"moves", focus_on_moves},
-                                   {"members", focus_on_members},
-                                   {"witness", focus_on_witness},
+                                   {"members", focus_on_members, 100},
+                                   {"witness", focus_on_witness, 100},
                                    {"links", focus_on_links},
                                    {"sessions", focus_on_sessions},
                                    {"backups", focus_on_backups},
                                    {"search", focus_on_search},
-                                   {"sites", focus_on_sites},
+                                   {"sites", focus_on_sites, 100},
                                    {"operations", focus_on_operations},
-                                   {"access", focus_on_access},
-                                   {"placement", focus_on_placement},
+                                   {"access", focus_on_access, 100},
+                                   {"placement", focus_on_placement, 100},
                                    {"limits", focus_on_limits},
                                    {"snapshots", focus_on_snapshots},
                                    {"transactions", focus_on_transactions},
                                    {"log", focus_on_log},
-                                   {"progress", focus_on_progress},
+                                   {"progress", focus_on_progress, 100},
                                    {"moves", focus_on_moves},
-                                   {"erasure", focus_on_erasure},
+                                   {"erasure", focus_on_erasure, 100},
                                    {"snapshots", focus_on_snapshots},
                                    {"sessions", focus_on_sessions},
                                    {"search", focus_on_search},
                                    {"links", focus_on_links},
                                    {"feeds", focus_on_feeds},
-                                   {"recipes", focus_on_recipes},
-                                   {"contention", focus_on_contention},
-                                   {"members", focus_on_members}};
+                                   {"recipes", focus_on_recipes, 100},
+                                   {"contention", focus_on_contention, 100},
+                                   {"members", focus_on_members, 100},
+                                   {"commands", focus_on_commands},
+                                   {"elections", focus_on_elections},
+                                   {"log", focus_on_log},
+                                   {"commands", focus_on_commands},
+                                   {"contention", focus_on_contention, 100},
+                                   {"witness", focus_on_witness, 100}};
 static_assert(std::size(focus_by_seed) == focus_period);
 
 }  // namespace
@@ -515,14 +544,16 @@ std::optional<Plan> draw_focused(const PlanOptions& options) {
   draft.options.local_delays = options.local_delays;
   focus->draw(draft);
   Plan& plan = draft.plan;
-  // A forgotten request ends by its timeout of 10 s. But SAVE may wait as long after a full disk.
-  if (!plan.chores && !plan.erasures) plan.knobs.healing_ms = 7'000;
+  plan.knobs.healing_ms = 7'000;
   plan.frozen_minority = true;
-  draw_shapes(plan);
-  draw_distance(plan);
+  draw_features(plan);
   if (plan.calm) return std::move(plan);
-  draw_kills(plan);
-  draft.add(FaultKind::strikes, 0, 100, plan.duration.ms());
+  // Faults and changes are drawn for the whole time, but only a run that takes a rare path gets the rest.
+  const int64_t whole_ms = plan.duration.ms();
+  plan.duration = milliseconds(whole_ms * focus->usual_percent / 100);
+  plan.knobs.more_ms = static_cast<uint64_t>(std::max(whole_ms - plan.duration.ms(), whole_ms / 4));
+  draft.add(FaultKind::strikes, 0, 100,
+            plan.duration.ms() + static_cast<int64_t>(plan.knobs.more_ms));
   plan.faults.back().amount = draft.random.between(1, draft.strikes_max);
   plan.faults.back().seed = draft.some(1, 1'000'000);
   std::ranges::stable_sort(plan.faults, {}, &PlannedFault::at);

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/tools/trial/plan/plan_variety.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/shards/workloads.h"
 
 namespace coterie::trial {

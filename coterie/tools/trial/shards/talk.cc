@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/tools/trial/plan/plan_variety.h"
+#include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/workload/conversation.h"
 
