@@ -100,6 +100,7 @@ shard_bug(rate-holds-writers LimitedCopy.HurriesRatherThanSlowTheWriters)
 shard_bug(replica-reads-unconfirmed WholeNodes.DoNotReadFromAReplicaThatHasJustBeenCutOff)
 shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)
 shard_bug(slow-calls-time-out ShardsOnSlowDisks.FailOverWithoutAnError)
+shard_bug(slow-sync-delays-repeats ShardsOnSlowDisks.RepeatLostRequestsAsSoonAsEver)
 shard_bug(slow-syncs-untold ShardsOnSlowDisks.CommitTransactionsAcrossGroups)
 shard_bug(stream-skips-gap StreamEnd.DeliversEachMessageOnceAndInOrderDespiteLossAndReordering)
 

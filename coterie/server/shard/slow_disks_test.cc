@@ -3,6 +3,7 @@
 
 #include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::shard {
 namespace {
@@ -82,6 +83,32 @@ TEST_F(ShardsOnSlowDisks, MoveSlots) {
   EXPECT_FALSE(cluster_->health()->settled());
   EXPECT_TRUE(cluster_->settles());
   EXPECT_EQ(cluster_->run({"exists", "a", "b", "c", "d"}), ":4\r\n");
+}
+
+TEST_F(ShardsOnSlowDisks, RepeatLostRequestsAsSoonAsEver) {
+  start(1, {1, 2, 3}, seconds(2));
+  ASSERT_EQ(write_across_groups(), "+OK\r\n");
+  set_sync_time({1, 2, 3}, milliseconds(1));
+  sim::Simulation& simulation = cluster_->simulation;
+  simulation.run_for(seconds(5));  // the nodes still remember the slow syncs
+  sim::LinkOptions lossy = simulation.options().link;
+  lossy.loss_probability = 1;
+  const sim::LinkOptions usual = simulation.options().link;
+  simulation.set_links(lossy);
+  int answered = 0;
+  for (uint64_t node = 1; node <= 3; ++node) {
+    simulation.poke(NodeId(node), [&, node] {
+      testing::ShardedProcess& process = cluster_->at(node);
+      const std::string_view name[] = {"script", "load"}, source[] = {"return 1"};
+      const auto& load = *state::command_table().find(name);  // it goes to the control group
+      process.waiting[process.node->router().write({10}, load, 0, source, {})] =
+          [&](const std::string& reply) { answered += reply[0] == '$' ? 1 : 0; };
+    });
+  }
+  simulation.run_for(milliseconds(20));
+  simulation.set_links(usual);
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(answered, 3);
 }
 
 TEST_F(ShardsOnSlowDisks, ReturnToTheUsualTimeoutWithTheDisks) {

@@ -28,10 +28,7 @@ std::string LateClients::explain(const Nodes& healed, const std::string& symptom
 auto LateClients::await_end(std::span<const std::unique_ptr<Runner>> runners,
                             const Nodes& healed) const -> Obstacle {
   const auto healing_ms = static_cast<int64_t>(setting_.plan.knobs.healing_ms);
-  // After a slow sync, a sharded cluster stretches a short request timeout many times over.
-  const bool may_stretch = setting_.plan.shards > 0 && setting_.plan.knobs.request_timeout_ms != 0;
-  const Duration patience =
-      healing_ms != 0 && !may_stretch ? milliseconds(healing_ms) : setting_.patience;
+  const Duration patience = healing_ms != 0 ? milliseconds(healing_ms) : setting_.patience;
   const auto waiting = [&] { return std::ranges::find_if_not(runners, &Runner::done); };
   if (setting_.run_until([&] { return waiting() == runners.end(); }, patience)) return {};
   return explain(healed,

@@ -21,7 +21,7 @@ void Group::obey(const GroupOrder& order) {
   } else if (const auto* ceiling = std::get_if<DivideCeiling>(&order)) {
     replica_->ceiling().divide_by(ceiling->divisor);
   } else if (const auto* excuse = std::get_if<ExcuseRequests>(&order)) {
-    replica_->excuse_requests(excuse->time, now());
+    replica_->extend_limits(excuse->time, now());
   } else if (const auto* leading = std::get_if<AvoidLeading>(&order)) {
     replica_->set_reluctant(leading->avoids);
   } else if (const auto* log = std::get_if<KeepLog>(&order)) {

@@ -83,7 +83,7 @@ class Replica {
   // Takes the time that this node has been busy since the last call out of all time limits, and
   // returns it.
   Duration excuse_own_work();
-  void excuse_requests(Duration time, Now now);  // that time does not count against their limits
+  void extend_limits(Duration time, Now now);  // of its requests, as Session::extend_limits()
   bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(const raft::SlowLink& link);
@@ -214,6 +214,7 @@ class Replica {
   void note_kept_replies();
   void pass_on_wait(Now now);
 
+  void excuse_requests(Duration time, Now now);
   void excuse_slow_election(uint64_t durable_number);
 
   void give_writes_to_leader();

@@ -18,6 +18,11 @@ void Replica::excuse_requests(Duration time, Now now) {
   reads_.excuse(time, now);
 }
 
+void Replica::extend_limits(Duration time, Now now) {
+  session_.extend_limits(time, now);
+  reads_.extend_limits(time, now);
+}
+
 void Replica::on_busy(const Hello& from, const Busy& busy) {
   COTERIE_COVERAGE_MARK("replica: a peer is busy");
   core_.step(raft::PeerBusy{from.node, from.replica, busy.term, busy.leads, busy.commit});

@@ -453,6 +453,11 @@ void Reads::tick(Now now) {
 }
 
 void Reads::excuse(Duration time, Now now) {
+  extend_limits(time, now);
+  for (auto& [number, round] : rounds_) round.asked = std::min(round.asked + time, now.monotonic);
+}
+
+void Reads::extend_limits(Duration time, Now now) {
   const Instant latest = now.monotonic + request_timeout_;
   const auto postpone = [&](auto& reads) {
     for (Read& read : reads) read.deadline = std::min(read.deadline + time, latest);
@@ -462,10 +467,7 @@ void Reads::excuse(Duration time, Now now) {
   postpone(pipelined_);
   for (auto& [ticket, cold] : cold_)
     cold.read.deadline = std::min(cold.read.deadline + time, latest);
-  for (auto& [number, round] : rounds_) {
-    postpone(round.reads);
-    round.asked = std::min(round.asked + time, now.monotonic);
-  }
+  for (auto& [number, round] : rounds_) postpone(round.reads);
   last_granted_ = std::min(last_granted_ + time, now.monotonic);
   caught_up_at_ = std::min(caught_up_at_ + time, now.monotonic);
 }

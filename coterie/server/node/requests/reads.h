@@ -103,6 +103,8 @@ class Reads {
   void tick(Now now);
   // So much of the time up to now does not count against any read (long_work.h).
   void excuse(Duration time, Now now);
+  // The same, except that a round without an answer is repeated as soon as without it.
+  void extend_limits(Duration time, Now now);
   Instant next_deadline() const;
   Instant last_granted() const { return last_granted_; }
   // See Freshness. Rounds are numbered from 1.

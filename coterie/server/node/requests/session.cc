@@ -495,9 +495,13 @@ void Session::tick(Now now) {
 }
 
 void Session::excuse(Duration time, Now now) {
+  extend_limits(time, now);
+  progress_ = std::min(progress_ + time, now.monotonic);
+}
+
+void Session::extend_limits(Duration time, Now now) {
   const Instant latest = now.monotonic + options_.request_timeout;
   for (Request& request : requests_) request.deadline = std::min(request.deadline + time, latest);
-  progress_ = std::min(progress_ + time, now.monotonic);
 }
 
 void Session::answer_unsent(std::string_view error) {

@@ -105,6 +105,8 @@ class Session {
   void tick(Now now);
   // So much of the time up to now does not count against any request (long_work.h).
   void excuse(Duration time, Now now);
+  // The same for their time limits alone. What may be lost is sent again as soon as without it.
+  void extend_limits(Duration time, Now now);
   Instant next_deadline(bool leader_known) const;
 
   // Replies for tickets, gathered since the last call.

@@ -250,13 +250,18 @@ void GroupLink::on_peer_busy(NodeId peer, Now now) {
 }
 
 void GroupLink::excuse(Duration time, Now now) {
-  excuse_requests(time, now);
+  session_.excuse(time, now);
+  postpone_reads(time, now);
   heard_at_ = std::min(heard_at_ + time, now.monotonic);
 }
 
-void GroupLink::excuse_requests(Duration time, Now now) {
+void GroupLink::extend_limits(Duration time, Now now) {
+  session_.extend_limits(time, now);
+  postpone_reads(time, now);
+}
+
+void GroupLink::postpone_reads(Duration time, Now now) {
   touch();
-  session_.excuse(time, now);
   const Instant latest = now.monotonic + options_.request_timeout;
   for (Read& read : reads_) read.deadline = std::min(read.deadline + time, latest);
 }

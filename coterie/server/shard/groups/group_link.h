@@ -90,8 +90,8 @@ class GroupLink {
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId peer, Now now);
   void on_peer_busy(NodeId peer, Now now);
-  void excuse(Duration time, Now now);           // see node/replica/long_work.h
-  void excuse_requests(Duration time, Now now);  // but not the leader's silence
+  void excuse(Duration time, Now now);         // see node/replica/long_work.h
+  void extend_limits(Duration time, Now now);  // as node::Session::extend_limits()
 
   // For WriteWaves. Writes that are held stay unsent until release_writes(), which returns whether the
   // next wave should wait for this group.
@@ -139,6 +139,7 @@ class GroupLink {
   void open_stream(NodeId leader);
   void close_stream();
   void take_event(LinkEvent&& event, Now now);
+  void postpone_reads(Duration time, Now now);
   void take_own_replies(Now now);
   void on_attached(const Attached& attached, Now now);
   void tell_clients(const Notices& notices, Instant now);

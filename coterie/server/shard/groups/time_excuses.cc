@@ -20,7 +20,8 @@ void TimeExcuses::listen() {
 }
 
 // It slows the time limits of calls down, so that those which are under way when the disks turn slow
-// get the longer limit too.
+// get the longer limit too. It must not slow down the repetition of lost requests: one pause of a node
+// looks like a slow sync, and would hold each of them up for ten seconds or more.
 void TimeExcuses::excuse_slow_syncs(Duration interval) {
   const Now now = world_.now();
   Duration own_sync = control_.recent_sync();
@@ -35,7 +36,7 @@ void TimeExcuses::excuse_slow_syncs(Duration interval) {
   const Duration limit = control_.options().replica.request_timeout + extension;
   const Duration time = interval * (extension.ns * 1'000 / limit.ns) / 1'000;
   control_.obey(node::ExcuseRequests{time});
-  for (const auto& [group, link] : links_) link->excuse_requests(time, now);
+  for (const auto& [group, link] : links_) link->extend_limits(time, now);
 }
 
 void TimeExcuses::tell_of_work() {
