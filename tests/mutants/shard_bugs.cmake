@@ -99,6 +99,7 @@ shard_bug(subscriber-outlives-gap GroupLink.MessagesThatTheNextLeaderCannotRepea
 shard_bug(rate-holds-writers LimitedCopy.HurriesRatherThanSlowTheWriters)
 shard_bug(replica-reads-unconfirmed WholeNodes.DoNotReadFromAReplicaThatHasJustBeenCutOff)
 shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)
+shard_bug(read-waits-out-its-timeout ReadsOfALaggingReplica.AreGivenBackInTime)
 shard_bug(slow-calls-time-out ShardsOnSlowDisks.FailOverWithoutAnError)
 shard_bug(slow-sync-delays-repeats ShardsOnSlowDisks.RepeatLostRequestsAsSoonAsEver)
 shard_bug(slow-syncs-untold ShardsOnSlowDisks.CommitTransactionsAcrossGroups)

@@ -22,9 +22,6 @@
 namespace coterie::trial {
 namespace {
 
-// Seed 2 has a request timeout below a second, which contended transactions exceed without any bug.
-constexpr uint64_t first_patient_seed = 3;
-
 struct Trap {
   std::string bug;
   ShardClientKind workload;
@@ -67,7 +64,7 @@ std::vector<Trap> traps() {
           {"shard-ownership-unchecked", lists, {}},
           {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 6},
           {"shard-source-keeps-keys", census, {}},
-          {"shard-restart-keeps-values", accounts, {}, first_patient_seed},
+          {"shard-restart-keeps-values", accounts, {}},
           {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},
           {"shard-read-part-ignores-locks", accounts, {}},
           {"shard-census-misses-moved-slots", census, {}},
@@ -92,10 +89,10 @@ std::vector<Trap> traps() {
           {"shard-delegates-too-early", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
-          {"shard-rehash-without-lock", accounts, {}, first_patient_seed},
+          {"shard-rehash-without-lock", accounts, {}},
           {"shard-scan-misses-rehash", census, {}},
-          {"distance-pop-ignores-earlier-queue", waiters, {}, first_patient_seed},
-          {"distance-pop-outlives-locks", waiters, {}, first_patient_seed},
+          {"distance-pop-ignores-earlier-queue", waiters, {}},
+          {"distance-pop-outlives-locks", waiters, {}},
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
 
@@ -108,12 +105,12 @@ INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), []
 // The first failure whose reason has this `start`. The control group would show the bug before there are
 // data groups, so it begins halfway through each run. Without faults nothing is lost, and replicas agree.
 TrialReport late_failure(const std::string& bug, const PlannedClient& client,
-                         std::string_view start = "group ", uint64_t first_seed = 1) {
+                         std::string_view start = "group ") {
   TrialOptions options;
   options.watch = [&](sim::Simulation& simulation) {
     simulation.after(milliseconds(1'500), [&] { EXPECT_TRUE(choose_mutant(bug)); });
   };
-  for (uint64_t seed = first_seed; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
     Plan plan = plan_for({bug, ShardClientKind::lists, {}}, seed);
     for (auto& [number, planned] : plan.clients) planned = client;
     plan.shard_first = true;
@@ -142,8 +139,7 @@ TEST(DataGroups, AreJudgedByTheModel) {
 TEST(CommandsAcrossGroups, AreJudgedByTheModel) {
   PlannedClient client;
   client.across = ShardClientKind::crossings;
-  EXPECT_FALSE(
-      late_failure("rename-drops-deadline", client, "around RENAME", first_patient_seed).passed());
+  EXPECT_FALSE(late_failure("rename-drops-deadline", client, "around RENAME").passed());
 }
 
 // Whether some run fails with this in its reason.
@@ -178,11 +174,9 @@ TEST(ShardedReplies, RespectWatch) {
       shows_as({"shard-move-fails-watch", ShardClientKind::creations, {}}, "nobody has written"));
 }
 
-// Seed 2 fails without the bug too: a read across groups meets no lock, but each of its rounds takes 300 ms,
-// and it times out.
 TEST(ShardedReplies, AreCheckedForSteadyReaders) {
   EXPECT_TRUE(
-      shows_as({"shard-read-ignores-locks", ShardClientKind::accounts, {}, 3}, ": dump ", true));
+      shows_as({"shard-read-ignores-locks", ShardClientKind::accounts, {}}, ": dump ", true));
 }
 
 TEST(ShardedRecipes, AreJudged) {

@@ -137,8 +137,11 @@ bool DataGroup::publishes_misses() const {
 
 bool DataGroup::keeps_up(Instant now) const {
   const std::optional<Now> complete_at = freshness().complete_at;
+  // A read across groups waits for the replica in each of its rounds, and must have time left for the leader.
+  const Duration lag_max = std::min(node::in_proportion(usual_lag_max, election_timeout()),
+                                    options().replica.request_timeout / 4);
   return complete_at && !removed() && !closing_ && !disk_is_full() &&
-         now - complete_at->monotonic <= node::in_proportion(usual_lag_max, election_timeout());
+         now - complete_at->monotonic <= lag_max;
 }
 
 void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no_touch) {
