@@ -72,7 +72,7 @@ class Trial {
         faults_->took_effect(NodeId(i), effect);
       });
     }
-    oracle_.watches_lag = plan.knobs.distant_us != 0;
+    watched_.allow_for(plan);
     faults_.emplace(simulation_, plan_, simulation_.options().link);
     if (plan.changes_members()) faults_->follow(members_);
     groups_.set_members(serving());
@@ -519,7 +519,7 @@ class Trial {
   ClockCheck clocks_{simulation_};
   Seen seen_;
   GroupReplicas groups_{simulation_};
-  CalmCheck calm_{plan_, seen_};
+  CalmCheck calm_{plan_, seen_, tiered_};
   FrozenMinority minority_{simulation_, plan_, groups_};
   ProgressCheck progress_{simulation_, plan_, groups_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};

@@ -38,6 +38,7 @@ struct ModelsOfGroups {
   };
 
   Guards guards;
+  bool time_was_ahead = false;  // some group has noted that of its log time
   std::vector<const GroupModel*> all;
   std::map<state::TransactionId, Slots> given_up;
   std::vector<Follower> followers;

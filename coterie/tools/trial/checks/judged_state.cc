@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -37,6 +38,14 @@ bool depends_on_catalog(const model::Command& command) {
 
 bool says(const resp::Value& reply, std::string_view start) {
   return reply.is_error() && reply.text.starts_with(start);
+}
+
+// A restored hash brings the deadlines of its fields.
+bool may_name_a_time(const model::Command& command) {
+  return command.name.ends_with("expireat") || command.name.starts_with("restore") ||
+         runs_script(command) || std::ranges::any_of(command.args, [](const auto& arg) {
+           return arg == "EXAT" || arg == "PXAT";
+         });
 }
 
 // Lua has only doubles.
@@ -109,7 +118,8 @@ JudgedState::JudgedState(ModelsOfGroups& others, Listener listener)
              {std::bind_front(&JudgedState::judge_step, this),
               [this](const model::Key& key) { named_.insert(key); },
               std::bind_front(&JudgedState::fail, this)}),
-      guards_(others.guards) {
+      guards_(others.guards),
+      time_was_ahead_(others.time_was_ahead) {
   all_nodes = true;
   replace(state::State());
 }
@@ -150,6 +160,7 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   clear_origin();
   catch_up();
   group_.follow_told_time();
+  time_was_ahead_ |= settings.time_resets.ahead_ms > 0;
   activity_.uses.clear();
   activity_.published.clear();
   for (const model::Key& key : std::exchange(named_, {})) fail(model_.compare(key));
@@ -330,9 +341,9 @@ void JudgedState::judge(const Command& command, const resp::Value& reply) {
   // That its keys stay as they were is seen at the end of the entry.
   if (says(reply, "OOM") || (reply.is_error() && state_.feature_level() < feature_level_known))
     return;
-  // In a sharded cluster, the control group's note may have decided.
-  if (says(reply, "ERR log time is ahead") &&
-      (is_sharded() || state_.settings().time_resets.ahead_ms > 0))
+  // A step across groups has the reply of its rehearsal, which an earlier note of another group may have decided.
+  if (says(reply, "ERR log time is ahead") && may_name_a_time(command) &&
+      (state_.settings().time_resets.ahead_ms > 0 || (is_sharded() && time_was_ahead_)))
     return;
   model_.data().deletes_empty_documents = state_.settings().json_delete_empty != 0;
   const model::Verdict verdict = model_.judge(command, reply);
@@ -446,7 +457,7 @@ void JudgedState::report_changes() {
     if (is_compared_at_once(change.key.second)) named_.insert(change.key);
     // Locks and imports put off the removal of expired keys. With tiering, expired fields
     // stay until the leader has read their hash.
-    const bool may_come_later = is_sharded() || state_.data().current_import != nullptr ||
+    const bool may_come_later = is_sharded() || state::import_holds_expiry(state_.data()) ||
                                 (change.only_fields && state_.settings().tiering);
     if (change.cause == model::Change::Cause::command ||
         (change.cause == model::Change::Cause::expiry && !may_come_later))

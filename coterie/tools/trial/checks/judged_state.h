@@ -146,6 +146,7 @@ class JudgedState final : private state::Observer {
   workload::model::Model model_;
   GroupModel group_;
   ModelsOfGroups::Guards& guards_;
+  bool& time_was_ahead_;
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
   std::optional<Frame> trial_;  // of a Stage. Its commands are judged, and so are its steps later

@@ -9,6 +9,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/execution/read_only_requests.h"
 #include "coterie/server/state/scripting/script_verdict.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -488,10 +489,16 @@ void Oracle::execute(Read& read) {
   if (read.executed_by == this) execute_when_overdue(read);
 }
 
-// While no entry is committed, these commands leave out the keys whose time is over by the node's clock.
+void Oracle::allow_for_full_disks() {
+  if (std::exchange(shared_.disks_may_fill_, true)) return;
+  for (Oracle* oracle : shared_.oracles_) oracle->execute_reads();
+}
+
+// While full disks or an import put off expiry, these commands leave out the keys whose time is over.
 void Oracle::execute_when_overdue(Read& read) const {
   constexpr int64_t outage_ms_max = 5'000;
-  if (!lists_keys(read)) return;
+  if (!lists_keys(read) || !(shared_.disks_may_fill_ || state::import_holds_expiry(state().data())))
+    return;
   state::StateData later = state().data();
   later.activity = nullptr;
   for (state::Keyspace rest = later.keyspace;
@@ -555,26 +562,6 @@ Oracle::Position Oracle::end_of(Index index) const {
 std::span<const Oracle::Outcome> Oracle::outcomes(const std::string& request) const {
   const auto found = shared_.outcomes_.find(request);
   return found == shared_.outcomes_.end() ? std::span<const Outcome>() : found->second;
-}
-
-bool Oracle::changed(const workload::model::Key& key, Position after, Position up_to) const {
-  const auto found = shared_.changes_.find(key);
-  if (found == shared_.changes_.end()) return false;
-  const auto next = std::ranges::upper_bound(found->second, after);
-  return next != found->second.end() && *next <= up_to;
-}
-
-// The models do not report every removal of a key that is locked or on the move.
-bool Oracle::may_have_changed(const workload::model::Key& key, Position since) const {
-  const auto written = shared_.written_.find(key.second);
-  if (written == shared_.written_.end()) return false;
-  if (watches_lag || std::max(written->second, shared_.swapped_) >= since) return true;
-  return std::ranges::none_of(shared_.oracles_, [&](const Oracle* oracle) {
-    const state::StateData& data = oracle->state().data();
-    const state::Record* record = data.keyspace.find(static_cast<uint8_t>(key.first),
-                                                     state::KeyPlace(key.second), data.now_ms);
-    return record != nullptr && !record->has_field_deadlines();
-  });
 }
 
 std::span<const Oracle::Published> Oracle::published_after(Index index) const {

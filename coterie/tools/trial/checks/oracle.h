@@ -63,6 +63,10 @@ class Oracle {
   using EntryFollower = std::function<void(const Oracle&)>;  // after each entry of any group
   // What the oracles of one cluster share. It outlives them.
   class Shared {
+   public:
+    bool watches_are_local = false;  // the nodes have `local-watch`
+
+   private:
     friend Oracle;
     ModelsOfGroups models_;
     std::vector<Oracle*> oracles_;  // the control group's is the first
@@ -71,6 +75,7 @@ class Oracle {
     std::map<workload::model::Key, std::vector<Position>> changes_;
     std::map<std::string, Position> written_;  // in any database, also with the value that it had
     Position swapped_ = 0;
+    bool disks_may_fill_ = false;
     std::string last_changed_;
     std::vector<std::weak_ptr<Read>> reads_;
     std::vector<std::weak_ptr<Moments>> moments_;
@@ -108,6 +113,7 @@ class Oracle {
   void follow_commit(const raft::Raft& machine);
   // After every event, for the session of each replica's node.
   void look_at_clients(const node::Session& session);
+  void allow_for_full_disks();  // from now on, also in the reads that are under way
   // At the end of the run.
   void finish();
   void fail(std::string reason, bool states_differ = false);
@@ -130,8 +136,12 @@ class Oracle {
   std::span<const Outcome> outcomes(const std::string& request) const;
   // Whether the key has changed after the one position, and at the other at the latest.
   bool changed(const workload::model::Key& key, Position after, Position up_to) const;
+  // The earliest position from which a WATCH that is sent to this node now may watch.
+  Position start_of_watch(NodeId node) const;
   // Whether a write, an expiry or a deletion since that position could explain that EXEC is null.
   bool may_have_changed(const workload::model::Key& key, Position since) const;
+  // Whether it is an existing key without fields, whose revision tells any group that it has not changed.
+  bool is_plainly_unchanged(const workload::model::Key& key, Position since) const;
   const std::string& last_changed_key() const { return shared_.last_changed_; }  // in database 0
   std::span<const Published> published_after(Index index) const;
   // Whether the node has passed over the entry, by installing a snapshot.
@@ -139,7 +149,6 @@ class Oracle {
   const std::vector<Oracle*>& of_all_groups() const { return shared_.oracles_; }
 
   uint64_t answers_checked = 0;
-  bool watches_lag = false;  // the nodes may have `local-watch`
 
  private:
   struct Progress {

@@ -9,6 +9,7 @@
 
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/scripting/script_info.h"
 #include "coterie/tools/trial/checks/data_commands.h"
@@ -30,6 +31,21 @@ bool has_free_reply(const std::vector<std::string>& words) {
            word.ends_with("TTL") || word == "XPENDING" || word == "CONSUMERS" || word == "FREQ" ||
            word == "STATS";
   });
+}
+
+// Of a transaction that was served as a read, only the replies of such commands are free.
+bool fits_read(const Oracle::Read& read, const resp::Value& expected, const resp::Value& reply) {
+  if (read.queued.empty()) {
+    const bool runs_script =
+        read.command.name.starts_with("eval") || read.command.name.starts_with("fcall");
+    return expected == reply || has_free_reply(read.words) ||
+           (runs_script && std::ranges::count(read.words, "TIME") > 0);
+  }
+  if (reply.elements.size() != read.queued.size()) return false;
+  for (size_t i = 0; i < read.queued.size(); ++i) {
+    if (!fits_read(read.queued[i], expected.elements.at(i), reply.elements[i])) return false;
+  }
+  return true;
 }
 
 // It depends on which group has a key, or on the revisions and the chance of a rehearsal.
@@ -55,7 +71,6 @@ bool may_come_from_node(std::string_view error) {
                                          "UNBLOCKED",
                                          "DISKFULL",
                                          "LOADING",
-                                         "NOTBUSY",
                                          "TRYAGAIN",
                                          "EXECABORT",
                                          "ERR 'once' cannot hold '",
@@ -82,7 +97,6 @@ void ConnectionCheck::sent(const Words& words) {
     request.may_write = transaction_->may_write;
     request.encoded = exec_request(db_, transaction_->encoded).text();
     request.any_reply_across_groups = transaction_->any_reply_across_groups;
-    request.any_reply_as_read = transaction_->any_reply_as_read;
     if (!transaction_->needs_entry && !transaction_->queued.empty())
       request.read = oracle_.begin_read({db_, words, {}, transaction_->queued});
   } else if (command != nullptr && is_data_command(*command) &&
@@ -99,8 +113,6 @@ void ConnectionCheck::sent(const Words& words) {
     whole.any_reply_across_groups |= has_free_reply_across_groups(words);
     const bool reads = class_of_request(*command, args) == state::CommandClass::read;
     const bool runs_script = command->reach == state::Reach::script;
-    whole.any_reply_as_read |=
-        has_free_reply(words) || (runs_script && std::ranges::count(words, "TIME") > 0);
     if (transaction_) {
       transaction_->queued.push_back({db_, words, model_command(*command, db_, args)});
       transaction_->needs_entry |= !reads || runs_script;
@@ -123,6 +135,7 @@ void ConnectionCheck::sent(const Words& words) {
     }
   }
   request.command.db = db_;
+  if (words[0] == "WATCH") request.watches_from = oracle_.start_of_watch(node_);
   if (!request.name.empty() && !request.may_write) request.moments = oracle_.begin_moments();
   requests_.push_back(std::move(request));
   follow_request(words);
@@ -260,6 +273,7 @@ void ConnectionCheck::answered(const resp::Value& value) {
       if (!all_keys) break;
     }
   }
+  if (value.is_error() && value.text == state::guard_in_doubt_error) look_at_doubt();
   follow_reply(request, value);
   if (requests_.empty()) replay_.reset();
 }
@@ -275,10 +289,13 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
   const Position after = std::max(request.sent_at, last_), up_to = latest();
   std::optional<Span> span;
   const auto consider = [&](std::span<const Oracle::Outcome> outcomes, Position least,
-                            bool any_reply = false) {
+                            const Oracle::Read* read = nullptr) {
     for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Oracle::Outcome::to);
          it != outcomes.end() && it->from <= up_to; ++it) {
-      if (!request.any_reply && !any_reply && as_received(it->reply, protocol_) != value) continue;
+      if (!request.any_reply) {
+        const resp::Value expected = as_received(it->reply, protocol_);
+        if (read != nullptr ? !fits_read(*read, expected, value) : expected != value) continue;
+      }
       const Span own{std::max(it->from, after), std::min(it->to, up_to)};
       if (own.earliest > own.latest) continue;
       span = span ? Span{std::min(span->earliest, own.earliest), std::max(span->latest, own.latest)}
@@ -288,8 +305,9 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
   consider(oracle_.outcomes(request.name), oracle_.is_sharded() ? after : after + 1);
   // With watched keys, a transaction is always in the log.
   if (request.words[0] == "EXEC" && !watched_.empty()) return span;
-  if (request.read != nullptr) consider(request.read->outcomes, after, request.any_reply_as_read);
-  if (request.read != nullptr && !span) consider(request.read->when_overdue, after);
+  const Oracle::Read* read = request.read.get();
+  if (read != nullptr) consider(read->outcomes, after, read);
+  if (read != nullptr && !span) consider(read->when_overdue, after, read);
   return span;
 }
 
@@ -338,7 +356,7 @@ void ConnectionCheck::follow_reply(const Request& request, const resp::Value& va
   }
   if (words[0] == "EXEC" || words[0] == "DISCARD" || words[0] == "UNWATCH") watched_.clear();
   if (words[0] == "WATCH" && watched_.empty()) {
-    first_watch_ = request.sent_at;
+    first_watch_ = request.watches_from;
     watches_exactly_ = std::ranges::all_of(oracle_.of_all_groups(), [](const Oracle* one) {
       return !one->state().applied() || one->state().data().has(Feature::exact_watches);
     });
@@ -375,6 +393,15 @@ void ConnectionCheck::look_at_null_exec() {
   if (watches_exactly_ && !watched_.empty() && std::ranges::none_of(watched_, explains))
     fail(
         fmt::format("EXEC is null although nobody has written {}", watched_.begin()->first.second));
+}
+
+void ConnectionCheck::look_at_doubt() {
+  const auto is_plain = [&](const auto& one) {
+    return oracle_.is_plainly_unchanged(one.first, first_watch_);
+  };
+  if (!watched_.empty() && std::ranges::all_of(watched_, is_plain))
+    fail(fmt::format("EXEC doubts {}, which exists and has not changed",
+                     watched_.begin()->first.second));
 }
 
 void ConnectionCheck::look_at_backlog() {

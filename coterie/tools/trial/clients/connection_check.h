@@ -56,7 +56,7 @@ class ConnectionCheck final : public Wiretap {
     std::shared_ptr<const Moments> moments = {};  // unless it may write
     std::vector<Oracle::Read> queued = {};        // of a transaction
     bool needs_entry = false;                     // one of those is no plain read
-    bool any_reply_as_read = false;
+    Position watches_from = 0;                    // of WATCH
   };
   struct Span {
     Position earliest = 0, latest = 0;
@@ -74,6 +74,7 @@ class ConnectionCheck final : public Wiretap {
   Position latest() const;  // at which what has arrived can have taken effect
   void look_at_watched(const Request& request, Position executed);
   void look_at_null_exec();
+  void look_at_doubt();
   void look_at_backlog();
   void find_in_groups(const Words& message);
   void fail(const std::string& what);
@@ -99,7 +100,7 @@ class ConnectionCheck final : public Wiretap {
   Index settled_;      // likewise when it sent an earlier reply: all that it had to tell has come
   Index settling_;
   std::map<workload::model::Key, Position> watched_, cache_;
-  Position first_watch_ = 0;      // when that was sent
+  Position first_watch_ = 0;      // at the earliest
   bool watches_exactly_ = false;  // all groups had Feature::exact_watches by then
   size_t owed_at_snapshot_ = 0;  // replies that come before the invalidation that a snapshot causes
   std::map<std::string, std::set<std::string>> subscriptions_;  // by the kind of message

@@ -18,7 +18,7 @@ class CalmCheck::Tap final : public Wiretap {
   void answered(const resp::Value& value) override {
     next_->answered(value);
     std::string& surprise = check_.seen_.surprise;
-    if (!check_.is_calm_ || !surprise.empty()) return;
+    if (!check_.holds() || !surprise.empty()) return;
     if (!value.is_error() || value.text.starts_with("OOM")) return;
     if (workload::says_not_executed(value.text) || value.text.starts_with("UNKNOWN"))
       surprise = "without any fault, a client is answered: " + value.text;
@@ -29,11 +29,12 @@ class CalmCheck::Tap final : public Wiretap {
   const std::unique_ptr<Wiretap> next_;
 };
 
-CalmCheck::CalmCheck(const Plan& plan, Seen& seen)
+CalmCheck::CalmCheck(const Plan& plan, Seen& seen, const TieredNodes& tiered)
     : plan_(plan),
       seen_(seen),
+      tiered_(tiered),
       is_calm_((plan.calm || plan.shards > 0) && plan.faults.empty() && !plan.ambushes &&
-               !plan.zones && !plan.value_damage && !plan.changes_members()) {}
+               !plan.zones && !plan.changes_members()) {}
 
 std::unique_ptr<Wiretap> CalmCheck::tap(std::unique_ptr<Wiretap> next) {
   if (!is_calm_) return next;
@@ -43,7 +44,7 @@ std::unique_ptr<Wiretap> CalmCheck::tap(std::unique_ptr<Wiretap> next) {
 std::optional<std::string> CalmCheck::unanswered() const {
   const bool hurried = std::ranges::any_of(
       plan_.clients, [](const auto& client) { return client.second.hurry_permille != 0; });
-  if (!is_calm_ || hurried || seen_.unknown == 0) return {};
+  if (!holds() || hurried || seen_.unknown == 0) return {};
   return "without any fault, a client gets no answer in time";
 }
 

@@ -7,13 +7,14 @@
 #include <string>
 
 #include "coterie/tools/trial/cluster/runner.h"
+#include "coterie/tools/trial/cluster/tiered_nodes.h"
 
 namespace coterie::trial {
 
 class CalmCheck {
  public:
-  // Both outlive it. A refusal becomes Seen::surprise.
-  CalmCheck(const Plan& plan, Seen& seen);
+  // All outlive it. A refusal becomes Seen::surprise.
+  CalmCheck(const Plan& plan, Seen& seen, const TieredNodes& tiered);
 
   // For a connection, which this outlives. It passes everything on to `next`.
   std::unique_ptr<Wiretap> tap(std::unique_ptr<Wiretap> next);
@@ -24,8 +25,12 @@ class CalmCheck {
  private:
   class Tap;
 
+  // A damaged value file is a fault, but it may come late, or find no file.
+  bool holds() const { return is_calm_ && !tiered_.has_damaged(); }
+
   const Plan& plan_;
   Seen& seen_;
+  const TieredNodes& tiered_;
   bool is_calm_;
 };
 

@@ -56,6 +56,7 @@ void CopyStarts::on_step(const ProtocolStep& step) {
       return;  // it may not be healed durably yet
     if (const Reason reason = start_copy_of(node))
       broken_ = fmt::format("if node {} lost power now, {}", node, *reason);
+    once_damaged_.erase(node);
     state::reclaim_all();
   });
 }

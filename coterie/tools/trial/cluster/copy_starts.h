@@ -48,7 +48,7 @@ class CopyStarts {
   int left_;
   const bool follows_increments_;
   std::map<NodeId, Index> snapshots_;
-  std::set<NodeId> once_damaged_;
+  std::set<NodeId> once_damaged_;  // until a copy has shown them to be healed
   Reason broken_;
 };
 

@@ -16,8 +16,7 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
   if (leases) settings.read_leases = static_cast<uint8_t>(node::NodeParameters::ReadLeases::all);
   settings.limits = limits;
   settings.witness = options.replica.raft.witness;
-  settings.local_watch = options.distant_from &&
-                         *options.distant_from < node::usual_distant_from;  // as with --distant
+  settings.local_watch = options.distant_from && has_local_watch(*options.distant_from);
   settings.protected_mode = false;
   settings.want_turn = [&world] { world.want_turn(); };
   return settings;

@@ -20,6 +20,11 @@
 
 namespace coterie::trial {
 
+// Nodes whose peers count as distant sooner than usual, as with --distant, also get `local-watch`.
+inline bool has_local_watch(Duration distant_from) {
+  return distant_from < node::usual_distant_from;
+}
+
 class ServedNode final : public world::Process {
  public:
   // What a client's connection gives back at the end of a turn; `closed`: and then it ends.

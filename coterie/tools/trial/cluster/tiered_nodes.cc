@@ -25,6 +25,10 @@ std::vector<const node::Replica*> replicas_on(sim::Simulation& simulation, NodeI
   return replicas;
 }
 
+bool decides_on_tiering(const raft::Member& member) {
+  return (member.voter || member.standby) && !member.witness;
+}
+
 // As a backup would.
 bool survives_copying(const state::State& state) {
   state::SnapshotSource source(state);
@@ -71,6 +75,7 @@ node::NodeOptions TieredNodes::prepare(node::NodeOptions options, world::World& 
     return written_.at(name);
   };
   starts_[options.node] = {tiering};
+  if (tiering.on) had_flag_.insert(options.node);
   return options;
 }
 
@@ -104,10 +109,20 @@ bool TieredNodes::may_lack_values(NodeId node) const {
          });
 }
 
+// A leader may still believe what it has heard from a node before its restart.
+void TieredNodes::note_voters(const raft::Membership& membership) {
+  const auto has_agreed = [&](const raft::Member& member) {
+    return !decides_on_tiering(member) || had_flag_.contains(member.node);
+  };
+  may_have_begun_ = may_have_begun_ || (membership.voters() > 0 &&
+                                        std::ranges::all_of(membership.members, has_agreed));
+}
+
 TieredNodes::Reason TieredNodes::look() {
   if (!plan_.tiering) return {};
   for (const NodeId node : simulation_.touched()) {
     for (const node::Replica* replica : replicas_on(simulation_, node)) {
+      note_voters(replica->raft().membership());
       if (replica->tiering_status().damaged_values > 0 && !may_lack_values(node))
         return fmt::format("node {} lacks stored values, and nothing has damaged its files", node);
       const Index applied = replica->state().applied();
@@ -125,12 +140,12 @@ TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& rep
   const node::TieringStatus status = replica.tiering_status();
   Start& start = starts_.at(node);
   const auto lacks_it = [&](const raft::Member& member) {
-    return (member.voter || member.standby) && !member.witness && !starts_[member.node].options.on;
+    return decides_on_tiering(member) && !starts_[member.node].options.on;
   };
   const bool all_have_it = std::ranges::none_of(replica.raft().membership().members, lacks_it);
   // Once it is in force, it lasts while a node has the flag or needs it.
   const bool may_last =
-      replica.state().has(Feature::lasting_tiering) &&
+      may_have_begun_ && replica.state().has(Feature::lasting_tiering) &&
       (planned_ceiling(plan_, node) > 0 ||
        std::ranges::any_of(starts_, [](const auto& one) { return one.second.options.on; }));
   if (status.in_force ? !all_have_it && !may_last : all_have_it)

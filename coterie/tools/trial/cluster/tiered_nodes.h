@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,7 @@ class TieredNodes {
 
   node::NodeOptions prepare(node::NodeOptions options, world::World& world);
   void start();
+  bool has_damaged() const { return has_damaged_; }
   bool may_lack_values(NodeId node) const;
   // After each event: no node lacks a value unless something has damaged it, and BlockRules hold.
   Reason look();
@@ -42,6 +44,7 @@ class TieredNodes {
   };
 
   void damage();
+  void note_voters(const raft::Membership& membership);
   Reason unsettled(NodeId node, const node::Replica& replica);
 
   sim::Simulation& simulation_;
@@ -51,6 +54,8 @@ class TieredNodes {
   BlockRules::Written written_;
   BlockRules blocks_{written_};
   std::map<ReplicaId, Index> looked_at_;
+  std::set<NodeId> had_flag_;    // at some start
+  bool may_have_begun_ = false;  // all voters of some group have had the flag
   bool has_damaged_ = false, is_at_rest_ = false;
   uint64_t halts_ = 0;
 };

@@ -51,6 +51,11 @@ WatchedGroups::WatchedGroups(sim::Simulation& simulation, const store::Keyring* 
   simulation.on_last_turn([this](NodeId node) { follow_last_commits(node); });
 }
 
+void WatchedGroups::allow_for(const Plan& plan) {
+  const Duration distant = microseconds(static_cast<int64_t>(plan.knobs.distant_us));
+  shared_.watches_are_local = distant.ns != 0 && has_local_watch(distant);
+}
+
 // Its clients may have replies to entries that no other node knows to be committed.
 void WatchedGroups::follow_last_commits(NodeId node) {
   const ServedNode* served = served_at(simulation_, node);
@@ -103,6 +108,8 @@ const std::vector<WatchedGroups::Checks*>& WatchedGroups::find_touched() {
   for (Checks* group : touched_) group->touched.clear();
   touched_.assign(1, &control_);
   for (NodeId node : simulation_.touched()) {
+    if (simulation_.disk(node).options().capacity_bytes < sim::DiskOptions().capacity_bytes)
+      control_.oracle.allow_for_full_disks();
     const ServedNode* served = served_at(simulation_, node);
     if (served == nullptr) continue;
     for (const GroupId id : served->groups()) {

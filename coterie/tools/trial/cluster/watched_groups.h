@@ -16,6 +16,7 @@
 #include "coterie/tools/trial/cluster/journal_effects.h"
 #include "coterie/tools/trial/cluster/promises.h"
 #include "coterie/tools/trial/cluster/protocol_step.h"
+#include "coterie/tools/trial/plan/plan.h"
 
 namespace coterie::trial {
 
@@ -58,6 +59,7 @@ class WatchedGroups {
   void finish_oracles();
 
   Checks& control() { return control_; }
+  void allow_for(const Plan& plan);  // before the first event
   // nullptr: no replica of it has run.
   const Checks* find(GroupId group, ClusterId identity) const;
   CommandCounts counts() const;

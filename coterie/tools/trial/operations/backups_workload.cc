@@ -76,13 +76,15 @@ class BackupsWorkload final : public Workload {
   }
 
   void take_point(Talk& talk, const SharedBackup& backup) {
-    talk.ask({{"COTERIE", "BACKUP", "LOG", "0"}, {"COTERIE", "BACKUP", "POINT"}},
-             {.may_fail = true}, [=, this, &talk](const Told& told) {
-               backup->first = backup_piece_in(told);
-               if (!backup->first) return;
-               if (const std::string reason = judge(*backup); !reason.empty())
-                 talk.wrong("a point " + reason);
-             });
+    talk.ask(
+        {{"COTERIE", "BACKUP", "LOG", "0"}, {"COTERIE", "BACKUP", "POINT"}},
+        {.may_fail = {"ERR this request is for a sharded", "ERR this connection reads no backup"}},
+        [=, this, &talk](const Told& told) {
+          backup->first = backup_piece_in(told);
+          if (!backup->first) return;
+          if (const std::string reason = judge(*backup); !reason.empty())
+            talk.wrong("a point " + reason);
+        });
   }
 
   void read_snapshot(Talk& talk, const SharedBackup& backup, const std::string& word) {

@@ -25,11 +25,13 @@ class ChoresWorkload final : public Workload {
     if (what < 3) return save(talk);
     if (what < 6) return await_replicas(talk);
     if (what < 7)
-      return talk.ask({{"COTERIE", "TRANSFER"}}, {.elsewhere = true, .may_fail = true}, {});
+      return talk.ask({{"COTERIE", "TRANSFER"}},
+                      {.elsewhere = true, .may_fail = {"ERR this node does not lead"}}, {});
     const Talk::Words questions[] = {{"INFO", "everything"},       {"COTERIE", "STATUS", "DIGEST"},
                                      {"COTERIE", "SHARD", "LIST"}, {"COTERIE", "MEMBER", "LIST"},
                                      {"PUBSUB", "CHANNELS"},       {"BGSAVE"}};
-    talk.ask({questions[talk.random().below(std::size(questions))]}, {.may_fail = true}, {});
+    talk.ask({questions[talk.random().below(std::size(questions))]},
+             {.may_fail = {"ERR Background save already"}}, {});
   }
 
  private:
@@ -58,7 +60,7 @@ class ChoresWorkload final : public Workload {
              [this, &talk, key](const Told& loaded) {
                if (!loaded.ok()) return;
                talk.ask({{"EVALSHA", loaded.value.text, "1", key, long_script_argument}},
-                        {.elsewhere = true, .may_fail = true},
+                        {.elsewhere = true, .may_fail = {"NOSCRIPT", state::script_killed_error}},
                         [this, &talk](const Told& told) { judge_script(talk, told); });
              });
   }
@@ -84,7 +86,7 @@ class ChoresWorkload final : public Workload {
       each_replica(node, [&](const node::Replica& one) {
         before[one.raft().replica()] = one.state().applied();
       });
-    talk.ask({{"SAVE"}}, {.may_fail = true}, [this, &talk, before](const Told& told) {
+    talk.ask({{"SAVE"}}, {.may_fail = {not_saved_error}}, [this, &talk, before](const Told& told) {
       if (!told.ok()) return;
       each_replica(talk.asked(), [&](const node::Replica& one) {
         const auto applied = before.find(one.raft().replica());

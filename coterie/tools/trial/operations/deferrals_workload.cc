@@ -9,8 +9,13 @@ namespace {
 
 class DeferralsWorkload final : public Workload {
  public:
-  // Other clients may flush the index away, so nothing is sure to succeed.
-  void converse(Talk& talk) override { talk.ask(draw(talk), {.may_fail = true}, {}); }
+  // Other clients may flush the index away, and the large hash does not fit it until its field expires.
+  void converse(Talk& talk) override {
+    talk.ask(draw(talk),
+             {.may_fail = {"Index already exists", "ERR no such index",
+                           "ERR the index 'late' cannot hold"}},
+             {});
+  }
 
  private:
   static Talk::Pipeline draw(Talk& talk) {

@@ -47,17 +47,19 @@ class ErasuresWorkload final : public Workload {
                              marker + std::string(talk.random().below(2) * 300, 's'));
     if (talk.random().chance(0.3)) usage.writes.push_back({"SAVE"});
     const Duration pause = milliseconds(talk.random().between(0, 150));
-    talk.ask_all(usage.writes, {.may_fail = true}, [=, this, &talk](const std::vector<Told>& all) {
-      if (!std::ranges::all_of(all, &Told::ok)) return;
-      talk.after(pause, [=, this, &talk] {
-        talk.ask(usage.deletion, {.elsewhere = true}, [=, this](const Told& told) {
-          // Another client may have swapped the databases.
-          const resp::Value& reply = told.value;
-          if (told.ok() && (reply.integer > 0 || !reply.text.empty() || !reply.elements.empty()))
-            deleted_.push_back(marker);
-        });
-      });
-    });
+    talk.ask_all(usage.writes, {.may_fail = {not_saved_error}},
+                 [=, this, &talk](const std::vector<Told>& all) {
+                   if (!std::ranges::all_of(all, &Told::ok)) return;
+                   talk.after(pause, [=, this, &talk] {
+                     talk.ask(usage.deletion, {.elsewhere = true}, [=, this](const Told& told) {
+                       // Another client may have swapped the databases.
+                       const resp::Value& reply = told.value;
+                       if (told.ok() &&
+                           (reply.integer > 0 || !reply.text.empty() || !reply.elements.empty()))
+                         deleted_.push_back(marker);
+                     });
+                   });
+                 });
   }
 
   void erase(Talk& talk, bool insists) const {
@@ -66,8 +68,10 @@ class ErasuresWorkload final : public Workload {
       for (NodeId node(1); told.ok() && node.value <= talk.plan().nodes; ++node.value)
         search(talk, node, std::span(deleted_).first(count));
     };
-    insists ? talk.insist(command, {.endless = true, .may_fail = true}, judge)
-            : talk.ask(command, {.may_fail = true}, judge);
+    // Some node does not answer, or the asked one has not caught up.
+    const Talk::How how{.endless = insists,
+                        .may_fail = {"ERR node ", "ERR deleted data can be erased"}};
+    insists ? talk.insist(command, how, judge) : talk.ask(command, how, judge);
   }
 
   void search(Talk& talk, NodeId node, std::span<const std::string> markers) const {

@@ -17,7 +17,8 @@ class ImportsWorkload final : public Workload {
 
   void converse(Talk& talk) override {
     const uint64_t what = talk.random().below(10);
-    if (what == 0) return talk.ask({step(importer + 1, steps_ + 1)}, {.may_fail = true}, {});
+    if (what == 0)
+      return talk.ask({step(importer + 1, steps_ + 1)}, {.may_fail = {"IMPORTLOST"}}, {});
     if (what == 1) return talk.ask({{"COTERIE", "IMPORT", "STATUS"}});
     if (what > 3 || steps_ == 0) ++steps_;
     talk.insist({step(importer, steps_)}, {.elsewhere = what % 2 == 0});

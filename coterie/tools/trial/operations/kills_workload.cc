@@ -6,7 +6,6 @@
 #include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/operations/workloads.h"
-#include "coterie/tools/workload/conversation.h"
 
 namespace coterie::trial {
 
@@ -40,7 +39,8 @@ class KillsWorkload final : public Workload {
   void kill_soon(Talk& talk, bool functions, int tries) {
     talk.after(microseconds(talk.random().between(0, 8'000)), [=, this, &talk] {
       if (running_ == 0 || tries == 0) return;
-      talk.ask({{functions ? "FUNCTION" : "SCRIPT", "KILL"}}, {.may_fail = true},
+      talk.ask({{functions ? "FUNCTION" : "SCRIPT", "KILL"}},
+               {.may_fail = {"NOTBUSY", "BUSY", "TRYAGAIN the script is about to end"}},
                [=, this, &talk](const Told&) { kill_soon(talk, functions, tries - 1); });
     });
   }
@@ -52,17 +52,14 @@ class KillsWorkload final : public Workload {
     ++running_;
     talk.ask({{is_function ? "FCALL" : "EVAL", is_function ? "slow" : source, "1", key, loops,
                long_script_argument}},
-             {.elsewhere = elsewhere, .may_fail = true}, [=, this, &talk](const Told& told) {
+             {.elsewhere = elsewhere, .may_fail = {state::script_killed_error}},
+             [=, this, &talk](const Told& told) {
                --running_;
                judge(talk, key, told);
              });
   }
 
   static void judge(Talk& talk, const std::string& key, const Told& answer) {
-    const std::string& text = answer.value.text;
-    if (answer.failed() && answer.value.is_error() &&
-        !text.starts_with(state::script_killed_error) && !workload::says_not_executed(text))
-      return talk.wrong("a long script is answered: " + text);
     talk.ask({{"GETDEL", key}}, [=, &talk](const Told& told) {
       const int64_t effects = number_in(told.value);
       if (told.ok() && (effects > (answer.failed() ? 0 : 1) || (answer.ok() && effects == 0)))

@@ -9,6 +9,9 @@
 
 namespace coterie::trial {
 
+// What SAVE may answer on a failing disk.
+inline constexpr std::string_view not_saved_error = "ERR the snapshot was not written";
+
 // Reads snapshots, points and the log for backups. `watched` outlives it.
 std::unique_ptr<Workload> backups_workload(WatchedGroups& watched);
 // Saves, waits for copies, hands leadership over, and asks for the status. `groups` outlives it.

@@ -64,18 +64,13 @@ class MessagesWorkload final : public Workload {
 
  private:
   static constexpr int64_t messages = 6;
-  static constexpr Talk::How as_subscriber{.same_connection = true, .elsewhere = true};
-  // Less than the time for which a node holds a message back.
-  static Duration listening_time(const Plan& plan) {
-    const auto timeout_ms = static_cast<int64_t>(plan.knobs.request_timeout_ms);
-    return milliseconds(timeout_ms == 0 ? 500 : std::min<int64_t>(timeout_ms / 2, 500));
-  }
+  static inline const Talk::How as_subscriber{.same_connection = true, .elsewhere = true};
   static constexpr const char* writes_and_publishes =
       "for _, key in ipairs(KEYS) do redis.call('INCR', key) end "
       "return redis.call(unpack(ARGV))";
   struct Progress {
     std::string name;
-    Instant until;
+    Instant published;
     bool all_counted = false;
     int64_t last = 0, received = 0;
   };
@@ -96,8 +91,7 @@ class MessagesWorkload final : public Workload {
     talk.ask_all(pipeline, {}, [=, &talk](const std::vector<Told>& all) {
       if (!std::ranges::all_of(all, &Told::ok)) return leave(talk, name);
       const auto is_counted = [](const Told& one) { return one.value.integer == 1; };
-      listen(talk, {name, all[0].called + listening_time(talk.plan()),
-                    std::ranges::all_of(all, is_counted)});
+      listen(talk, {name, all[0].called, std::ranges::all_of(all, is_counted)});
     });
   }
 
@@ -106,7 +100,6 @@ class MessagesWorkload final : public Workload {
       if (!told.ok()) return;
       Progress now = before;
       const bool is_calm = talk.plan().faults.empty() && !talk.plan().zones;
-      if (!is_calm && told.returned > now.until) return leave(talk, now.name);
       for (const resp::Value& message : told.pushed) {
         if (message.elements.at(1).text != "*" + now.name) continue;
         const int64_t number = number_in(message.elements.back());
@@ -115,7 +108,7 @@ class MessagesWorkload final : public Workload {
         now.last = number;
         ++now.received;
       }
-      if (now.received < messages && told.returned < now.until + seconds(10))
+      if (now.received < messages && told.returned < now.published + seconds(is_calm ? 10 : 1))
         return talk.after(milliseconds(10), [now, &talk] { listen(talk, now); });
       if (is_calm && (now.received < messages || !now.all_counted))
         talk.wrong("a confirmed subscriber misses a message, or is not counted");

@@ -115,7 +115,7 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   for (const Words& words : pipeline) {
     const auto done = [this, asked, words, how, called = now(),
                        count = pipeline.size()](const workload::Answer& answer) {
-      asked->answers.push_back(told(words, answer, called, how.may_fail));
+      asked->answers.push_back(told(words, answer, called, how));
       if (asked->answers.size() < count) return;
       const Told& last = asked->answers.back();
       Seen& seen = setting_.seen;
@@ -127,14 +127,18 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
   }
 }
 
-Told Talk::told(const Words& words, const workload::Answer& answer, Instant called, bool may_fail) {
+Told Talk::told(const Words& words, const workload::Answer& answer, Instant called,
+                const How& how) {
   Told result{checker::Outcome::failed, answer.value.value_or(resp::Value()), called, now(),
               answer.pushed};
   if (!answer.sent) return result;
   const std::string& text = result.value.text;
   // An import that lacks a group has been executed by the control group all the same.
-  const bool is_open =
-      text.starts_with("UNKNOWN") || text.starts_with("TRYAGAIN an import needs all groups");
+  const bool is_open = text.starts_with("UNKNOWN") ||
+                       (words[0] == "COTERIE" && words[1] == "IMPORT" && words[2] != "STEP" &&
+                        text.starts_with("TRYAGAIN an import needs all groups"));
+  const bool may_fail = std::ranges::any_of(
+      how.may_fail, [&](std::string_view start) { return text.starts_with(start); });
   if (!answer.value || (result.value.is_error() && is_open)) {
     result.outcome = checker::Outcome::unknown;
   } else if (!result.value.is_error() || is_expected_error(text)) {

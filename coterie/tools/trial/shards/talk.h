@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "coterie/server/node/messages/backup_piece.h"
@@ -56,10 +57,10 @@ class Talk final : public Runner {
   using Then = std::function<void(const Told& last)>;
   using ThenAll = std::function<void(const std::vector<Told>&)>;
   struct How {
-    bool same_connection = false;  // as the last answer, or not at all
-    bool elsewhere = false;        // on the second connection
-    bool endless = false;          // it waits for the answer however long that takes
-    bool may_fail = false;         // no error is a surprise
+    bool same_connection = false;                 // as the last answer, or not at all
+    bool elsewhere = false;                       // on the second connection
+    bool endless = false;                         // it waits for the answer however long that takes
+    std::vector<std::string_view> may_fail = {};  // how further errors begin that are no surprise
   };
 
   // `workload` outlives this. Without one it is not started, and says only what it is asked to.
@@ -94,7 +95,7 @@ class Talk final : public Runner {
   void go_on() override;
   void begin();
   void ended_one();
-  Told told(const Words& words, const workload::Answer& answer, Instant called, bool may_fail);
+  Told told(const Words& words, const workload::Answer& answer, Instant called, const How& how);
 
   TalkSetting& setting_;
   const PlannedClient planned_;
