@@ -193,6 +193,15 @@ TEST(Allowances, OfDamagedValues) {
   });
 }
 
+TEST(Allowances, OfLocksWithDamagedValues) {
+  expect_found("delifeq-any-owner", "takes the lock", [](uint64_t seed) {
+    Plan plan = run_of(Kind::lock, seed, {FaultKind::pause});
+    plan.tiering = plan.value_damage = true;
+    plan.value_bytes = 800;
+    return plan;
+  });
+}
+
 TEST(Allowances, OfTieringThatLasts) {
   expect_found("tiering-if-any-node-has-it", "wrong opinion", [](uint64_t seed) {
     Plan plan = run_of(Kind::strings, seed, {}, 1);

@@ -10,6 +10,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/lost_values.h"
 
 namespace coterie::trial {
 
@@ -74,8 +75,10 @@ std::optional<std::string> LockPromises::look(NodeId node, const state::State& s
     Seen& seen = seen_[{node, lock}];
     if (seen.applied == state.applied()) continue;
     Seen now{state.applied(), state.now_ms(), {}};
-    if (const resp::Value owner = read(state, "get", lock); !owner.is_null())
-      now.lease = {owner.text, read(state, "pexpiretime", lock).integer};
+    const resp::Value owner = read(state, "get", lock);
+    // This node cannot tell who owns it. The next look covers the time in between.
+    if (owner.is_error() && owner.text == state::unreadable_value_error) continue;
+    if (!owner.is_null()) now.lease = {owner.text, read(state, "pexpiretime", lock).integer};
     const Seen before = std::exchange(seen, now);
     // A node that has started again comes once more by what it had applied.
     if (before.applied > now.applied || !before.applied) continue;
