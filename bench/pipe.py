@@ -79,7 +79,7 @@ class Bench:
                 file.writelines(f'{n},"Name, {n}",user{n}@example.org,{-1 if n in bad else n % 1000}.50,2024-01-{1 + n % 28:02}\n' for n in range(rows))
             self.server.sql(f"CREATE TABLE orders {ORDERS}")
             peer = peer or self.copy("orders", path, "CSV HEADER", rows)
-            results[case] = (*self.pipe("orders", "--from", str(path)), peer)
+            results[case] = (*self.pipe("orders", "--from", str(path), *(["--accept-loss"] if bad else [])), peer)
             self.expect("orders", rows - len(bad))
             self.pipe("orders", "--remove")
             self.server.sql("DROP TABLE orders")
