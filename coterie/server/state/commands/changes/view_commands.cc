@@ -84,17 +84,31 @@ Result<int64_t> parse_ttl(std::string_view text) {
                             ViewLease::ttl_ms_max));
 }
 
-// `further`: the number of pairs that the caller adds.
-void describe_lease(Execution& x, const ViewLease& lease, size_t further) {
+// What only VIEW INFO tells.
+void describe_scope(Execution& x, const ViewLease& lease) {
+  const Users& users = x.state().users != nullptr ? *x.state().users : Users::initial();
+  const Account* owner = users.find(lease.user);
+  ReplyBuilder& reply = x.reply();
+  reply.bulk("expires"), reply.integer(lease.deadline_ms);
+  reply.bulk("db"), reply.integer(lease.db);
+  reply.bulk("user");
+  owner != nullptr ? reply.bulk(owner->name) : reply.null();
+  reply.bulk("prefixes"), reply.array(lease.prefixes.size());
+  for (const std::string& prefix : lease.prefixes) reply.bulk(prefix);
+}
+
+// New pairs come last, because a client of RESP2 gets an array and may read it by position.
+void describe_lease(Execution& x, const ViewLease& lease, bool with_scope) {
   const bool is_detailed = x.has(Feature::detailed_feeds);
   ReplyBuilder& reply = x.reply();
-  reply.map((is_detailed ? 6 : 5) + further);
+  reply.map(5 + (with_scope ? 4 : 0) + (is_detailed ? 1 : 0));
   reply.bulk("id"), reply.bulk(lease.id);
   reply.bulk("revision"), reply.integer(static_cast<int64_t>(lease.revision.value));
   reply.bulk("time"), reply.integer(lease.time_ms);
   reply.bulk("ttl"), reply.integer(lease.ttl_ms);
   reply.bulk("position");
   lease.position.empty() ? reply.null() : reply.bulk(lease.position);
+  if (with_scope) describe_scope(x, lease);
   if (is_detailed) reply.bulk("detailed"), reply.integer(1);
 }
 
@@ -148,7 +162,7 @@ Result<void> view_open(Execution& x) {
   lease.revision = state.revision;
   lease.time_ms = x.now_ms();
   lease.deadline_ms = x.now_ms() + lease.ttl_ms;
-  describe_lease(x, lease, 0);
+  describe_lease(x, lease, false);
   if (!is_rehearsal) watch_for_views(state).add(state, lease);
   store_view(state, std::move(lease));
   return {};
@@ -187,16 +201,7 @@ void view_list(Execution& x) {
 
 Result<void> view_info(Execution& x) {
   COTERIE_TRY(lease, require_lease(x));
-  const Users& users = x.state().users != nullptr ? *x.state().users : Users::initial();
-  const Account* owner = users.find(lease->user);
-  ReplyBuilder& reply = x.reply();
-  describe_lease(x, *lease, 4);
-  reply.bulk("expires"), reply.integer(lease->deadline_ms);
-  reply.bulk("db"), reply.integer(lease->db);
-  reply.bulk("user");
-  owner != nullptr ? reply.bulk(owner->name) : reply.null();
-  reply.bulk("prefixes"), reply.array(lease->prefixes.size());
-  for (const std::string& prefix : lease->prefixes) reply.bulk(prefix);
+  describe_lease(x, *lease, true);
   return {};
 }
 
