@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint32_t visiting_client = 420;
 
-// None changes data, and no reply depends on the real process. Semicolons divide a pipeline, and @ is the
+// None changes a key, and no reply depends on the real process. Semicolons divide a pipeline, and @ is the
 // visitor's name.
 constexpr std::string_view visits[] = {"CLIENT SETNAME @ ; CLIENT GETNAME",
                                        "CLIENT SETNAME @ ; CLIENT LIST",
@@ -24,6 +24,12 @@ constexpr std::string_view visits[] = {"CLIENT SETNAME @ ; CLIENT GETNAME",
                                        "CLIENT UNBLOCK 999999999",
                                        "PUBSUB NUMSUB @",
                                        "PUBSUB CHANNELS ; PUBSUB NUMPAT",
+                                       "SUBSCRIBE @ ; UNSUBSCRIBE @",
+                                       "PSUBSCRIBE @* ; PING ; RESET",
+                                       "SUNSUBSCRIBE @ ; UNSUBSCRIBE @ ; PUNSUBSCRIBE @",
+                                       "CLIENT TRACKING ON ; GET @ ; CLIENT TRACKING OFF",
+                                       "SELECT 5 ; GET @ ; SELECT 0",
+                                       "ACL SETUSER visitor on ; ACL DELUSER visitor",
                                        "CONFIG GET maxmemory*",
                                        "CLUSTER SHARDS ; CLUSTER NODES",
                                        "ROLE ; LASTSAVE",
@@ -58,6 +64,10 @@ void Visitors::visit() {
   const Duration patience =
       random_.chance(0.3) ? microseconds(random_.between(100, 8'000)) : seconds(12);
   const std::vector<Words> pipeline = draw_pipeline(fmt::format("visitor{}", random_.below(1'000)));
+  if (random_.chance(0.5)) {  // the pipeline then arrives while an earlier reply is owed
+    const Words earlier{random_.chance(0.5) ? "GET" : "DEL", "visited"};
+    connection.command({{}, {}, earlier, patience}, [](const workload::Answer&) {});
+  }
   const auto replies = std::make_shared<std::vector<resp::Value>>();
   for (const Words& words : pipeline) {
     connection.command({{}, {}, words, patience}, [=, this](const workload::Answer& answer) {
