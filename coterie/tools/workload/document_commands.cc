@@ -19,12 +19,14 @@ std::string draw_container(Random& random, bool is_object, int levels, double sh
   const bool is_large = random.chance(share_of_large);
   const uint64_t size = is_large ? 30 + random.below(50) : random.below(4) + (levels > 2 ? 2 : 0);
   const uint64_t first_name = random.below(3);
+  const bool is_long = is_large && random.chance(0.5);  // too long to be packed
   std::string text = is_object ? "{" : "[";
   for (uint64_t i = 0; i < size; ++i) {
     if (i > 0) text += ',';
     if (is_object && i < 3) text += fmt::format("\"{}\":", "abc"[(first_name + i) % 3]);
     if (is_object && i >= 3) text += fmt::format("\"m{}\":", i);
-    text += draw_json(random, is_large ? 0 : levels - 1, share_of_large);
+    text += is_long && i >= 3 ? fmt::format("\"{:x>70}\"", i)
+                              : draw_json(random, is_large ? 0 : levels - 1, share_of_large);
   }
   return text + (is_object ? "}" : "]");
 }
