@@ -60,7 +60,7 @@ function(coterie_link_hot_first target)
   target_sources(${target} INTERFACE "$<BUILD_INTERFACE:$<${is_program}:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/unity_hot_>>>")
 endfunction()
 
-# With COTERIE_UNITY, compiles up to 66 hot or 104 cold sources of a library at a time. Each unit parses the module's headers and instantiates their
+# With COTERIE_UNITY, compiles up to 66 hot or 112 cold sources of a library at a time. Each unit parses the module's headers and instantiates their
 # templates once, which takes as long as compiling several sources. A name in an anonymous namespace must then be unique within its library.
 function(coterie_unite target)
   if(NOT COTERIE_UNITY)
@@ -79,7 +79,7 @@ function(coterie_unite target)
     endif()
   endforeach()
   set(most_hot 66)
-  set(most_cold 104)
+  set(most_cold 112)
   foreach(kind hot cold)
     list(LENGTH of_${kind} count)
     set(position 0)
@@ -97,7 +97,7 @@ function(coterie_unite target)
   endif()
 endfunction()
 
-# With COTERIE_UNITY, replaces the *_test.cc among the sources in `variable` with joined ones of up to 24 each (cmake/join_tests). A test
+# With COTERIE_UNITY, replaces the *_test.cc among the sources in `variable` with joined ones of up to 27 each (cmake/join_tests). A test
 # source that defines something for others needs the property SKIP_UNITY_BUILD_INCLUSION.
 function(coterie_join_tests target variable)
   set(tests)
@@ -114,7 +114,7 @@ function(coterie_join_tests target variable)
   if(NOT COTERIE_UNITY OR count LESS 2)
     return()
   endif()
-  coterie_unit_size(size ${count} 24)
+  coterie_unit_size(size ${count} 27)
   math(EXPR last "${count} - 1")
   foreach(first RANGE 0 ${last} ${size})
     list(SUBLIST tests ${first} ${size} members)

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/coverage_mark.h"
 #include "coterie/base/digest.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/values/leaf_storage.h"
@@ -186,7 +185,6 @@ bool LeafStorage::make_room(tree::Node*& root, const tree::Node* leaf) {
   StoredValues& values = *block.table;
   values.changing_bytes += block.heap;
   if (values.changing_bytes <= values.limits.changing_bytes_max) return false;
-  COTERIE_COVERAGE_MARK("blocks: some are stored while a command changes their value");
   const LeafType& type = LeafType::of(block);
   const auto stored_bytes = [&] {
     const tree::StoredPart part = tree::stored_part(root);

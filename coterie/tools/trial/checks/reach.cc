@@ -181,7 +181,7 @@ bool counts_in_campaigns(const CoverageMark& site, bool everything) {
       "coterie/tools/sim/",         "coterie/tools/trial/",     "coterie/tools/workload/"};
   constexpr std::string_view of_features[] = {"backlog: ",
                                               "backup: ",
-                                              "blocks: ",
+
                                               "detour: ",
                                               "early commit: ",
                                               "erasure: ",
