@@ -105,7 +105,7 @@ constexpr Exclusion exclusion_table[] = {
      "generated commands would flush the keys of the scripts"},
     {"kills", "dependent-jobs imports recipes", "a kill would strike the other's scripts"},
     {"calm",
-     "ambushes dependent-jobs documents eventual eviction feeds five-nodes governor kills logins "
+     "ambushes dependent-jobs documents eventual feeds five-nodes governor kills logins "
      "many-names members progress quotas recipes restricted search sites tiering",
      "these cause refusals, or come only with a focus that has faults"},
     {"witness", "logins members sites", "their checks expect every node to apply entries"},
