@@ -20,6 +20,23 @@ PlanOptions options_of(uint64_t seed) {
 
 TrialReport run(const PlanOptions& options) { return run_trial(draw_plan(options)); }
 
+TEST(Trial, GetsMoreTimeOnlyAfterARarePath) {
+  std::set<bool> outcomes;
+  for (uint64_t seed = 1; seed <= 40 && outcomes.size() < 2; ++seed) {
+    PlanOptions options = options_of(seed);
+    options.focus = "log";
+    Plan plan = draw_plan(options);
+    plan.encryption = false;  // that needs a library which these tests lack
+    const uint64_t before = reached("trial: more time after a rare path");
+    const TrialReport report = run_trial(plan);
+    const bool got_more = reached("trial: more time after a rare path") > before;
+    plan.knobs.more_ms = 0;
+    EXPECT_EQ(run_trial(plan).digest != report.digest, got_more) << seed;
+    outcomes.insert(got_more);
+  }
+  EXPECT_EQ(outcomes.size(), 2u);
+}
+
 TEST(Trial, WithoutFaultsNothingIsRefusedOrUnknown) {
   PlanOptions options = options_of(1);
   options.faults = options.hostile = false;

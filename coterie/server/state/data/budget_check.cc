@@ -33,7 +33,14 @@ bool BudgetCheck::admits(bool may_add_data, uint64_t request_bytes) {
   // The leader of such a group holds writes back, which costs less than logging them twice.
   const auto evicts_by_itself = [&] { return eviction_mark_bytes(state_) != UINT64_MAX; };
   const bool is_full = is_out_of_memory(state_);
-  if (awaits_eviction(state_) && (is_full || options_.budget || !evicts_by_itself()))
+  // A transaction that began just below the hard limit would be refused half way.
+  const auto is_nearly_full = [&] {
+    return state_.has(Feature::charged_indexing) &&
+           room_to_grow(state_) <
+               own_bytes(state_) - counted_bytes(state_) + working_bytes(state_) / 2;
+  };
+  if (awaits_eviction(state_) &&
+      (is_full || options_.budget || !evicts_by_itself() || is_nearly_full()))
     return doubt();
   if (is_full && !options_.surveyed) return doubt();
   if (options_.budget) return true;
@@ -58,8 +65,11 @@ bool BudgetCheck::allows_growth(bool fits, uint64_t bytes) {
   const BudgetShares& shares = state_.budget->shares;
   const uint64_t own = own_bytes(state_), after = own + bytes;
   if (!fits && !options_.only_budget) {
-    const bool fits_after_eviction = !options_.budget && awaits_eviction(state_) &&
-                                     bytes_above(after, began_bytes_) <= working_bytes(state_);
+    // A rehearsal has a budget for each command, but it can wait for eviction as a whole.
+    const auto earlier = static_cast<uint64_t>(std::max<int64_t>(grown_bytes_.value_or(0), 0));
+    const bool fits_after_eviction =
+        (!options_.budget || options_.on_copy) && awaits_eviction(state_) &&
+        earlier + bytes_above(after, began_bytes_) <= working_bytes(state_);
     return (!options_.surveyed || fits_after_eviction) && doubt();
   }
   if (options_.budget) {
