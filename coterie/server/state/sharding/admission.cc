@@ -67,8 +67,10 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
   if (refusal == Refusal::locked && command.number == number::key_usage) return std::nullopt;
   if (state.shard->map == nullptr)
     return refusal == Refusal::none ? std::nullopt : std::optional(refusal_of_read(obstacle));
-  // Nodes ask the control group for the revision of any key in order to catch up with it.
-  if (command.number == number::revisions && refusal == Refusal::moved) return std::nullopt;
+  // Nodes ask a group for the revision of the empty key in order to catch up with it. A WATCH needs the owner's.
+  const bool catches_up =
+      command.number == number::revisions && args.size() == 1 && args[0].empty();
+  if (catches_up && refusal == Refusal::moved) return std::nullopt;
   // A node that does not know of the shards yet has not kept the request, so it gets it back.
   if (command.reach == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
   if (refusal == Refusal::none) return std::nullopt;
