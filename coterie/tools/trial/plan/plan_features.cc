@@ -114,6 +114,7 @@ constexpr Exclusion exclusion_table[] = {
     {"progress", "eviction governor quotas sites",
      "they refuse or move clients, whose progress could then not be measured"},
     {"erasures", "encryption", "the check reads the files"},
+    {"erasures", "members", "the check reads the files of removed nodes, which no erasure reaches"},
     {"backups", "imports", "an import keeps backups out"}};
 
 bool lists(std::string_view names, std::string_view name) {
