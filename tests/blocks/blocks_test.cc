@@ -169,6 +169,7 @@ class LostValueInAGroup : public ::testing::Test {
   LostValueInAGroup() {
     for (TieredLog* one : {&plain_, &cold_}) {
       one->run({"set", "lost", std::string(4'000, 'v')});
+      one->run({"ft.create", "docs", "prefix", "1", "doc:", "schema", "f", "tag"});
       StateData data = one->log.state.data();
       auto shard = std::make_shared<ShardState>();
       shard->group = group;
@@ -227,6 +228,19 @@ TEST_F(LostValueInAGroup, ACommittedStepLosesOnlyTheKeysThatDependOnIt) {
   EXPECT_EQ(reply(route({"get", "other"})), bulk("new"));
   EXPECT_TRUE(is_refused(route({"get", "derived"})));
   EXPECT_EQ(reply(route({"del", "lost", "derived"})), ":2\r\n");
+}
+
+TEST_F(LostValueInAGroup, SearchesAreRefusedUntilTheLostKeysAreDeleted) {
+  lock({"lost", "doc:1"});
+  finish({{"bitop", "NOT", "doc:1", "lost"}});
+  const auto search = [&] {
+    const std::string_view words[] = {"ft.search", "docs", "*"};
+    return cold_.log.state.read(*command_table().find(words), 0, std::span(words).subspan(1))
+        .text();
+  };
+  EXPECT_TRUE(search().starts_with("-CLUSTERDOWN a search could miss a lost key"));
+  route({"del", "doc:1"});
+  EXPECT_EQ(search(), "*1\r\n:0\r\n");
 }
 
 TEST_F(LostValueInAGroup, ThoseWhoWaitForATransactionDoNotKeepItFromEnding) {

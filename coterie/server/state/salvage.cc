@@ -148,7 +148,7 @@ void Salvage::leave_out(Execution& x) {
       if (state.waiters.next(x.db(), key, 0) != nullptr)
         note_doubt("a client was waiting for a lost key");
       if (x.db() == 0 && state.keyspace.indexes_covering(key) > 0)
-        note_doubt("searches would miss a lost key");
+        note_doubt("an index covers a lost key");
       x.put(key, Value(state.stored_values->unknown()));
     }
   }

@@ -75,6 +75,10 @@ class StoredValues : public std::enable_shared_from_this<StoredValues> {
   StoredRef adopt(const ValueSummary& summary, uint32_t checkpoint);
   StoredRef unknown();  // it is missing for ever
   bool has_unknown() const { return has_unknown_; }
+  // Not only a checkpoint names it. A deleted key counts until it is freed.
+  bool is_unknown_in_use() const {
+    return has_unknown_ && find(unknown_value_name)->references > 0;
+  }
   bool fill(StoredValue& value, std::string_view content);  // of the cache. False: it is malformed
   // REQUIRES: nobody refers to a content without a pin, as between commands
   void trim();

@@ -56,6 +56,11 @@ uint64_t Scan::estimate() {
 Result<bool> Scan::advance(int64_t& work, bool may_wait) {
   if (setting_.index->build == Index::Build::failed)
     return refusal(failed_index_error(*request_.schema));
+  // Nobody knows what a lost key held, so it may belong to any result.
+  if (setting_.values != nullptr && setting_.values->is_unknown_in_use())
+    return refusal(
+        "CLUSTERDOWN a search could miss a lost key: overwrite or delete the keys that the node's "
+        "log names");
   may_fail_alone_ = setting_.values != nullptr && (may_wait || setting_.values->has_no_peers);
   while (stage_ != Stage::done) {
     COTERIE_TRY(is_done, advance_stage(work, may_wait));
