@@ -120,9 +120,8 @@ void Logins::turn() {
 
 // One at a time, so all clients together cost the leader as much as one that reads.
 void Logins::begin_refresh() {
-  const std::string_view any_key[] = {""};
   refresh_ = context_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
-                                     any_key, false, {});
+                                     state::catch_up_keys, false, {});
   refreshed_ = false;
   refresh_until_ = context_.now().monotonic + context_.settings().election_patience;
   refreshing_.swap(next_refresh_);

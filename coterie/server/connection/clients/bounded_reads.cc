@@ -153,9 +153,8 @@ void BoundedReads::want_refresh() {
 
 void BoundedReads::turn() {
   if (!std::exchange(refresh_wanted_, false) || refresh_ != 0) return;
-  const std::string_view any_key[] = {""};
   refresh_ = context_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
-                                     any_key, false, {});
+                                     state::catch_up_keys, false, {});
 }
 
 // Some may have come after it began.

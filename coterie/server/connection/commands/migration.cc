@@ -156,9 +156,9 @@ Outcome run_sync(LocalCall& call) {
     client.deliver(answer);
     return answer;
   }};
-  const std::string_view any_key[] = {""};
   client.info().replies = ClientInfo::Replies::off;
-  client.pipeline().ask_read(*state::command_by_number(state::number::revisions), 0, any_key, false,
+  client.pipeline().ask_read(*state::command_by_number(state::number::revisions), 0,
+                             state::catch_up_keys, false,
                              std::make_unique<ReplyPlan>(std::move(plan)));
   client.close_after_replies();
   return Outcome::done;

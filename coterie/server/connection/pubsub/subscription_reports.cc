@@ -92,9 +92,8 @@ void SubscriptionReports::turn() {
 void SubscriptionReports::catch_up() {
   if (waiting_.empty() || under_way_.ticket != 0) return;
   if (caught_up_) return confirm_up_to(changes_);
-  const std::string_view any_key;
   const auto& revisions = *state::command_by_number(state::number::revisions);
-  under_way_ = {context_.gateway().read({}, revisions, 0, {&any_key, 1}, false, {}),
+  under_way_ = {context_.gateway().read({}, revisions, 0, state::catch_up_keys, false, {}),
                 UnderWay::Kind::catch_up};
 }
 

@@ -47,9 +47,9 @@ CallId send_operation(Groups& groups, GroupId group, const state::Operation& ope
 }
 
 CallId catch_up_with(Groups& groups, GroupId group, Done done) {
-  static constexpr std::string_view any_key[] = {""};
   return groups.read(
-      group, {.command = state::command_by_number(state::number::revisions), .args = any_key},
+      group,
+      {.command = state::command_by_number(state::number::revisions), .args = state::catch_up_keys},
       std::move(done));
 }
 

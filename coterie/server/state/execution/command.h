@@ -175,6 +175,9 @@ inline constexpr uint16_t tiering = 1900;   // args: 1 or 0. In a block of sessi
 inline constexpr uint16_t pubsub = 805, select = 1006, info = 1103;
 }  // namespace number
 
+// A node catches up with a group by reading the revisions of these. No WATCH names a key twice.
+inline constexpr std::string_view catch_up_keys[] = {"", ""};
+
 // `words`: how many, the name included.
 inline bool arity_fits(const CommandDefinition& command, size_t words,
                        uint16_t feature_level = UINT16_MAX) {

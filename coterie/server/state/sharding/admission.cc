@@ -67,9 +67,10 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
   if (refusal == Refusal::locked && command.number == number::key_usage) return std::nullopt;
   if (state.shard->map == nullptr)
     return refusal == Refusal::none ? std::nullopt : std::optional(refusal_of_read(obstacle));
-  // Nodes ask a group for the revision of the empty key in order to catch up with it. A WATCH needs the owner's.
+  // Only a WATCH needs the revisions of the keys' owner. Nodes of 0.5 catch up with any key.
   const bool catches_up =
-      command.number == number::revisions && args.size() == 1 && args[0].empty();
+      command.number == number::revisions &&
+      (std::ranges::equal(args, catch_up_keys) || !state.has(Feature::exact_watches));
   if (catches_up && refusal == Refusal::moved) return std::nullopt;
   // A node that does not know of the shards yet has not kept the request, so it gets it back.
   if (command.reach == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
