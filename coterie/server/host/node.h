@@ -103,7 +103,9 @@ class Node final : public world::Process,
   Ticket ask_others(const std::vector<std::string>& words, Duration timeout) override {
     return control_.ask_others(words, timeout);
   }
-  size_t others_in_touch() const override { return control_.others_in_touch(); }
+  size_t others_in_touch(std::optional<Duration> timeout) const override {
+    return control_.others_in_touch(timeout);
+  }
   std::function<void(Payload)> defer_answer() override { return control_.defer_answer(); }
 
   // Durability

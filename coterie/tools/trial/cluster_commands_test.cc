@@ -391,6 +391,18 @@ TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
   EXPECT_THAT(call(asker, "CLIENT KILL USER ann"), HasSubstr("may still have clients"));
 }
 
+TEST_F(ThreeNodes, AKillIsNotDeniedIfItsAnswerIsLost) {
+  Client &asker = connect(1), &target = connect(2);
+  const std::string id = call(target, "CLIENT ID");
+  simulation.block(NodeId(2), NodeId(1));
+  send(asker, "CLIENT KILL ID " + id);
+  simulation.run_for(milliseconds(10));
+  EXPECT_TRUE(target.closed);
+  simulation.crash(NodeId(2), {sim::CrashKind::process});
+  simulation.unblock(NodeId(2), NodeId(1));
+  EXPECT_THAT(next(asker), HasSubstr("TRYAGAIN"));
+}
+
 TEST_F(ThreeNodes, UnblockAnswersOneOnlyIfTheClientGetsNoElement) {
   start();
   Client &waiter = connect(2), &pusher = connect(1);

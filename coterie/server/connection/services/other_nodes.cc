@@ -238,7 +238,7 @@ struct OtherNodes::Question {
   Values answers = {};
   ClientId inquirer = 0;  // of inquire(), whose questions have no rule
   std::optional<Instant> answered_at = {};
-  size_t in_touch = 0;  // other nodes, when it was asked
+  size_t in_touch = 0, asked = 0;  // other nodes, when it was asked
   Missing missing = Missing::none;
 
   void note_missing_nodes(const NodeContext& context) {
@@ -248,8 +248,10 @@ struct OtherNodes::Question {
         context.view().status().members,
         [&](const node::MemberStatus& one) { return one.node != context.node() && !one.silent; }));
     const size_t running =
-        std::min({in_touch, context.administration().others_in_touch(), speaking});
-    missing = answers.size() < running ? Missing::late : Missing::down;
+        std::min({in_touch, context.administration().others_in_touch({}), speaking});
+    // A node that got an order may have carried it out before its link broke.
+    const size_t owed = rule->purpose == Purpose::act ? std::max(running, asked) : running;
+    missing = answers.size() < owed ? Missing::late : Missing::down;
   }
 
   // Empty: the missing answers could not change the reply.
@@ -309,7 +311,8 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
     const node::Ticket ticket = context_.administration().ask_others(
         words, rule->purpose == Purpose::publish ? node::question_timeout_min : answer_timeout);
     auto question = std::make_shared<Question>(Question{rule, words});
-    question->in_touch = context_.administration().others_in_touch();
+    question->in_touch = context_.administration().others_in_touch({});
+    question->asked = context_.administration().others_in_touch(answer_timeout);
     if (ticket == 0) {
       question->note_missing_nodes(context_);
       question->stand_in_for_busy_nodes(context_, {});

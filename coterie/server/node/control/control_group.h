@@ -38,7 +38,9 @@ class ControlGroup final : public Group, public EventualGateway {
 
   // As in the interfaces of messages/interfaces.h.
   Ticket ask_others(const std::vector<std::string>& words, Duration timeout);
-  size_t others_in_touch() const { return questions_.peers_in_touch(); }
+  size_t others_in_touch(std::optional<Duration> timeout) const {
+    return questions_.peers_in_touch(timeout);
+  }
   std::function<void(Payload)> defer_answer() { return questions_.defer_answer(); }
   std::optional<Duration> drain_grace() const { return zones_.grace(); }
 

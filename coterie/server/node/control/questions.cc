@@ -32,6 +32,11 @@ bool Questions::ask(Ticket ticket, const std::vector<std::string>& words, Durati
   return true;
 }
 
+size_t Questions::peers_in_touch(std::optional<Duration> timeout) const {
+  return static_cast<size_t>(std::ranges::count_if(
+      round_trips_, [&](const auto& peer) { return !timeout || peer.second < *timeout; }));
+}
+
 // A link whose queue is full drops frames, those of Raft too.
 bool Questions::has_room(NodeId peer, size_t bytes) const {
   return world_.network().queued_bytes(peer) + bytes <= question_bytes_max;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,7 +29,7 @@ class Questions {
 
   // See Administration::ask_others. False: there is nobody to ask.
   bool ask(Ticket ticket, const std::vector<std::string>& words, Duration timeout);
-  size_t peers_in_touch() const { return round_trips_.size(); }
+  size_t peers_in_touch(std::optional<Duration> timeout) const;
   std::function<void(Payload)> defer_answer() { return std::exchange(send_answer_, nullptr); }
 
   // Of nodes of this cluster only.

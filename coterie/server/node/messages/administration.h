@@ -47,7 +47,8 @@ class Administration {
   // least. on_answers is called once; the ticket cannot be cancelled. 0: there is nobody to ask.
   virtual Ticket ask_others(const std::vector<std::string>& words, Duration timeout) = 0;
   // The other nodes that are linked to this one and know questions, however slowly they answer.
-  virtual size_t others_in_touch() const { return 0; }
+  // With a timeout, only those count that a question with that timeout goes to.
+  virtual size_t others_in_touch(std::optional<Duration> /*timeout*/) const { return 0; }
   // Once within ClientSink::on_question, whose result is then ignored: the function sends the answer.
   virtual std::function<void(Payload)> defer_answer() {
     return [](const Payload& /*answer*/) {};
