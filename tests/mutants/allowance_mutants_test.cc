@@ -28,7 +28,7 @@ PlanOptions small_run(uint64_t seed, uint32_t clients) {
 
 Plan drawn(const PlanOptions& options) {
   Plan plan = draw_plan(options);
-  plan.early = plan.freeze = plan.frozen_minority = false;
+  plan.early = plan.freeze = plan.faulty_minority = false;
   plan.frozen_ms = 0;
   for (auto& [number, client] : plan.clients) client.hurry_permille = 0;
   return plan;
@@ -113,6 +113,15 @@ TEST(Allowances, OfInvalidationsAfterASnapshot) {
   });
 }
 
+TEST(Allowances, OfInvalidationsDuringAnImport) {
+  expect_found("flush-invalidates-nothing", "still caches", [](uint64_t seed) {
+    Plan plan = run_of(Kind::commands, seed, {}, 6);
+    for (const uint32_t number : {0u, 1u, 2u}) plan.clients[number].kind = Kind::cache;
+    plan.imports = true;
+    return plan;
+  });
+}
+
 TEST(Allowances, OfLateEventsWithTiering) {
   expect_found("mixed-expiry-not-announced", "expiry changes", [](uint64_t seed) {
     Plan plan = run_of(Kind::commands, seed, {}, 6);
@@ -140,14 +149,6 @@ TEST(Allowances, OfScoresThatAreNoNumbers) {
 TEST(Allowances, OfTheDigitsOfTime) {
   expect_found("mixed-time-in-milliseconds", "time is answered",
                [](uint64_t seed) { return run_of(Kind::mixed, seed); });
-}
-
-TEST(Allowances, OfScriptsThatAreSetAside) {
-  expect_found("script-not-undone", "incr .*model expects", [](uint64_t seed) {
-    Plan plan = run_of(Kind::strings, seed, {}, 1);
-    plan.kills = true;
-    return plan;
-  });
 }
 
 TEST(Allowances, OfIndexesOnTheirWay) {

@@ -30,6 +30,7 @@ void Simulation::place_node(NodeId id, Factory factory) {
   positions_[id] = position;
   nodes_.push_back(std::make_unique<SimNode>(kernel_, position, id, std::move(factory), options_,
                                              [this](LogLine line) {
+                                               if (on_log_) on_log_(line);
                                                log_lines_.push_back(std::move(line));
                                                if (log_lines_.size() > options_.log_lines_max) {
                                                  log_lines_.pop_front();

@@ -99,6 +99,7 @@ class Simulation {
   // proves nothing.
   uint64_t count(TraceKind kind) const { return kernel_.count(kind); }
   void on_trace(std::function<void(const TraceEvent&)> hook) { kernel_.on_trace(std::move(hook)); }
+  void on_log(std::function<void(const LogLine&)> hook) { on_log_ = std::move(hook); }
   // Called with who sends, and the parts of every frame that is given to a link.
   void on_frame(std::function<void(NodeId, const std::vector<Payload>&)> hook) {
     kernel_.on_frame(std::move(hook));
@@ -124,6 +125,7 @@ class Simulation {
   std::map<NodeId, uint32_t> positions_;
   std::map<std::pair<NodeId, NodeId>, Link*> links_by_ends_;
   std::deque<LogLine> log_lines_;
+  std::function<void(const LogLine&)> on_log_;
 };
 
 }  // namespace coterie::sim

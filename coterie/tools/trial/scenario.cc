@@ -119,7 +119,6 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.tiny_blocks) text += "tiny-blocks yes\n";
   if (plan.value_damage) text += "value-damage yes\n";
   if (plan.readers) text += "readers yes\n";
-  if (plan.visitors) text += "visitors yes\n";
   if (plan.logins) text += "logins yes\n";
   if (plan.replays) text += "replays yes\n";
   if (plan.many_names) text += "many-names yes\n";
@@ -136,7 +135,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.kills) text += "kills yes\n";
   if (plan.shapes) text += "shapes yes\n";
   if (plan.calm) text += "calm yes\n";
-  if (plan.frozen_minority) text += "frozen-minority yes\n";
+  if (plan.faulty_minority) text += "faulty-minority yes\n";
   if (plan.absence) text += "absence yes\n";
   if (plan.recovery) text += "recovery yes\n";
   if (plan.clock_error) text += "clock-error yes\n";

@@ -163,7 +163,6 @@ std::vector<Setting> yes_or_no_settings() {
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
-      {"visitors", "yes or no", read_plan_switch<&Plan::visitors>},
       {"upkeep", "yes or no", read_plan_switch<&Plan::upkeep>},
       {"self-repair", "yes or no", read_plan_switch<&Plan::self_repair>},
       {"copy-starts", "yes or no", read_plan_switch<&Plan::copy_starts>},
@@ -174,7 +173,7 @@ std::vector<Setting> yes_or_no_settings() {
       {"kills", "yes or no", read_plan_switch<&Plan::kills>},
       {"shapes", "yes or no", read_plan_switch<&Plan::shapes>},
       {"calm", "yes or no", read_plan_switch<&Plan::calm>},
-      {"frozen-minority", "yes or no", read_plan_switch<&Plan::frozen_minority>},
+      {"faulty-minority", "yes or no", read_plan_switch<&Plan::faulty_minority>},
       {"absence", "yes or no", read_plan_switch<&Plan::absence>},
       {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},
       {"clock-error", "yes or no", read_plan_switch<&Plan::clock_error>},
@@ -330,6 +329,7 @@ class Reader {
       return bad(
           "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys`, "
           "`ceiling-kib`, `healing-ms`, `turn-delay-us` and `more-ms`");
+    if (plan.knobs.visits > 1'000) return bad("at most 1000 for `visits`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))
       return bad("`witness` needs three nodes or more, and no zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

@@ -235,7 +235,7 @@ bool Shrinker::plainer() {
   for (bool Plan::*feature :
        {&Plan::self_repair, &Plan::copy_starts, &Plan::backups, &Plan::chores, &Plan::erasures,
         &Plan::imports, &Plan::absence, &Plan::recovery, &Plan::clock_error, &Plan::kills,
-        &Plan::shapes, &Plan::frozen_minority})
+        &Plan::shapes, &Plan::faulty_minority})
     any |= try_with([feature](Plan& plan) { plan.*feature = false; });
   any |= try_with([](Plan& plan) { plan.freeze = false; });
   any |= try_with([](Plan& plan) { plan.frozen_ms = 0; });

@@ -29,7 +29,8 @@
 #include "coterie/tools/trial/cluster/at_rest.h"
 #include "coterie/tools/trial/cluster/calm_check.h"
 #include "coterie/tools/trial/cluster/copy_starts.h"
-#include "coterie/tools/trial/cluster/frozen_minority.h"
+#include "coterie/tools/trial/cluster/faulty_minority.h"
+#include "coterie/tools/trial/cluster/log_check.h"
 #include "coterie/tools/trial/cluster/progress_check.h"
 #include "coterie/tools/trial/cluster/readiness_check.h"
 #include "coterie/tools/trial/cluster/script_runner.h"
@@ -77,6 +78,9 @@ class Trial {
     }
     watched_.allow_for(plan);
     faults_.emplace(simulation_, plan_, simulation_.options().link);
+    simulation_.on_log([this](const sim::LogLine& line) {
+      if (!complaint_) complaint_ = unexplained_complaint(line, plan_);
+    });
     if (plan.changes_members()) faults_->follow(members_);
     groups_.set_members(serving());
     if (plan.shards > 0) add_sharding();
@@ -106,6 +110,7 @@ class Trial {
     if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
     if (report_.passed()) check_healed_cluster();
     if (report_.passed()) stage_emergencies();
+    simulation_.on_log({});  // nodes may log while the members below are destroyed
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
     return result;
@@ -207,6 +212,7 @@ class Trial {
         return promise_broken(fmt::format(
             "node {} takes its log for damaged, and nothing has damaged it", raft->node()));
     }
+    if (complaint_) return broken(Failure::invariant, *complaint_);
     if (auto reason = spinning_node(simulation_)) return broken(Failure::not_live, *reason);
     if (auto reason = tiered_.look()) return promise_broken(*std::move(reason));
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
@@ -317,6 +323,7 @@ class Trial {
       access_.move_to(known);
       eventual_.move_to(known);
       zones_.move_to(known);
+      visitors_.move_to(known);
       if (recipes_) recipes_->move_to(known);
       if (feeds_) feeds_->move_to(known);
       if (shards_) shards_->move_to(known);
@@ -381,6 +388,8 @@ class Trial {
     for (auto& runner : runners_) runner->move_to(serving());
     if (shards_) shards_->move_to(serving());
     if (shards_ && !shards_->settle()) return false;
+    visitors_.move_to(serving());
+    if (!await([this] { return visitors_.unfinished(); })) return false;
     // What nodes report of themselves must have reached the state too, and so must evictions.
     const auto outdated = [&] {
       auto reason = miscounted_subscribers(simulation_, nodes_);
@@ -474,6 +483,8 @@ class Trial {
 
   // Each of these gives the cluster further work, if the plan has its feature.
   void check_healed_cluster() {
+    visitors_.visit_healed_cluster();
+    if (!await([this] { return visitors_.unfinished(); })) return;
     if (!plan_.changes_members() &&
         !(goes_on(end_maintenance(simulation_, plan_, members_.voters(), waiter())) &&
           goes_on(long_work_.check(waiter()))))
@@ -493,7 +504,7 @@ class Trial {
       goes_on(run_drills(simulation_, plan_, groups_, [this] { narrate(); }));
     } else if (shards_ && plan_.freeze) {
       shards_->lose_a_majority();
-    } else if (plan_.frozen_minority && await([this] { return groups_.still_awake(); })) {
+    } else if (plan_.faulty_minority && await([this] { return groups_.still_awake(); })) {
       minority_.check(serving(), await_within);
     }
   }
@@ -525,7 +536,8 @@ class Trial {
 
   const Plan& plan_;
   const TrialOptions& options_;
-  PeerAddresses addresses_;  // outlives the nodes
+  PeerAddresses addresses_;               // outlives the nodes
+  std::optional<std::string> complaint_;  // of log_check.h
   sim::Simulation simulation_;
   MemberOperator members_{simulation_, plan_, addresses_};
   LongWorkChecks long_work_{simulation_, plan_};
@@ -537,7 +549,7 @@ class Trial {
   Seen seen_;
   GroupReplicas groups_{simulation_};
   CalmCheck calm_{plan_, seen_, tiered_};
-  FrozenMinority minority_{simulation_, plan_, groups_};
+  FaultyMinority minority_{simulation_, plan_, groups_};
   ProgressCheck progress_{simulation_, plan_, groups_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};
   Oracle& oracle_ = watched_.control().oracle;

@@ -39,11 +39,13 @@ bool says_not_executed(std::string_view error) {
 }
 
 bool is_message(const resp::Value& value) {
-  if (value.elements.empty()) return false;
+  if (value.elements.empty())  // a line of MONITOR
+    return value.kind == resp::Value::Kind::simple && value.text.find("] \"") != std::string::npos;
   // A client that has subscribed before its HELLO stays with RESP2, where a message is an array.
   const std::string& kind = value.elements[0].text;
   return kind == "message" || kind == "pmessage" || kind == "smessage" ||
-         (kind == "invalidate" && value.kind == resp::Value::Kind::push);
+         ((kind == "invalidate" || kind == "tracking-redir-broken") &&
+          value.kind == resp::Value::Kind::push);
 }
 
 std::optional<Step> Conversation::next() {

@@ -19,8 +19,8 @@ size_t next_to_any_of(Random& random, std::initializer_list<size_t> thresholds) 
 DataShape draw_data_shape(uint64_t seed) {
   Random random(mix_seed(seed, 4'900));
   DataShape shape;
-  // Three workloads keep the databases 3, 4 and 9 for themselves.
-  shape.database = static_cast<uint8_t>(any_size_of(random, {0, 1, 1, 2, 15}));
+  // Some workloads swap, count or flush the databases 1 to 4 and 9.
+  shape.database = static_cast<uint8_t>(any_size_of(random, {0, 6, 6, 7, 15}));
   // Names have one to four further bytes, so most of these give names on both sides of a threshold.
   shape.prefix_bytes = any_size_of(random, {0, 0, 0, 13, 46, 62, 62, 125});
   shape.equal_scores = random.chance(0.4);

@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,9 @@ namespace coterie::workload::model {
 using Words = std::vector<std::string>;
 inline constexpr int64_t never = INT64_MAX;
 inline constexpr size_t databases = 16;
+// The rules for searches and vector sets know only the forms that are generated. They pass over indexes and
+// keys whose names begin like this.
+inline constexpr std::string_view free_form_prefix = "visit";
 
 enum class Type : uint8_t { string, list, hash, set, zset, stream, json, vector_set, bloom_filter };
 

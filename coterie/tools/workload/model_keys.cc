@@ -228,7 +228,9 @@ Reply function_load(Call& c) {
   const size_t first = code.find("name=");
   if (first == std::string::npos) return c.abstain();
   const std::string name = code.substr(first + 5, code.find('\n') - first - 5);
-  if (c.data.libraries.contains(name) && !replaces) return c.refuse();
+  if ((c.data.libraries.contains(name) && !replaces) ||
+      code.find("register_function") == std::string::npos)
+    return c.refuse();
   c.data.libraries[name] = code;
   return text(name);
 }

@@ -196,15 +196,21 @@ Reply most_similar(Call& c) {
   return texts(names);
 }
 
+template <Reply (*rule)(Call&)>
+Reply if_generated(Call& c) {
+  return c.command.args.at(0).starts_with(free_form_prefix) ? c.abstain() : rule(c);
+}
+
+Reply add_vector(Call& c) {
+  const Words args = c.rest();
+  auto& scores = c.write(args[0], Type::vector_set).scores;
+  return integer(scores.insert_or_assign(args[5], std::stod(args[4])).second);
+}
+
 // The filters have so low an error rate that they behave like sets.
 void add_rules_of_vector_sets_and_filters(Rules& rules) {
-  add_rules(rules, "vsim", most_similar);
-  add_rules(rules, "vadd", [](Call& c) {
-    const Words args = c.rest();
-    return integer(c.write(args[0], Type::vector_set)
-                       .scores.insert_or_assign(args[5], std::stod(args[4]))
-                       .second);
-  });
+  add_rules(rules, "vsim", if_generated<most_similar>);
+  add_rules(rules, "vadd", if_generated<add_vector>);
   add_rules(rules, "vrem", [](Call& c) {
     const Words args = c.rest();
     return integer(c.write(args[0], Type::vector_set).scores.erase(args[1]));
@@ -223,12 +229,12 @@ void add_rules_of_vector_sets_and_filters(Rules& rules) {
 
 void add_search_rules(Rules& rules) {
   add_rules_of_vector_sets_and_filters(rules);
-  add_rules(rules, "ft.search ft.aggregate", search_all_keys);
+  add_rules(rules, "ft.search ft.aggregate", if_generated<search_all_keys>);
   add_rules(rules, "ft.create", [](Call& c) {
     const Words args = c.rest();
     return c.command.db == 0 && c.data.indexes.emplace(args[0], args[3]).second ? ok() : c.refuse();
   });
-  add_rules(rules, "ft.tagvals", all_tags);
+  add_rules(rules, "ft.tagvals", if_generated<all_tags>);
   add_rules(rules, "ft.alter", [](Call& c) {
     const std::string index = c.word();
     const bool adds = c.command.db == 0 && c.data.indexes.contains(index) &&

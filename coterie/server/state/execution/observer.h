@@ -62,6 +62,8 @@ class Observer {
   virtual void logged(std::string_view text) = 0;
   // A command of this node that has waited is answered with an error.
   virtual void failed_late(const CommandDefinition& command) = 0;
+  // The script that is running is undone, and runs again in a later entry. Its reply means nothing.
+  virtual void set_aside() {}
   // The commands between these two are undone, and may be applied later without a call (stage_dry_run.h).
   virtual void begin_dry_run() {}
   virtual void end_dry_run() {}

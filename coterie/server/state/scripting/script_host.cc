@@ -524,6 +524,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   if (starts_again) {
     if (x.executor() != nullptr) {
       x.executor()->script_terms().note_long_call(function_call_of(invocation));
+      if (x.state().observer != nullptr) x.state().observer->set_aside();
       return x.reply().null();  // which nobody gets
     }
     x.context().large->reply = slice_script(x, invocation);

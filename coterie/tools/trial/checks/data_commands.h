@@ -13,9 +13,6 @@
 
 namespace coterie::trial {
 
-// A script with this last argument never returns nil. If it seems to, it was undone and set aside.
-inline constexpr const char* long_script_argument = "takes-long";
-
 // Whether a client may send it, and the state executes it.
 bool is_data_command(const state::CommandDefinition& command);
 // Those up to feature level 7; subcommands stand for the command that holds them. Later commands

@@ -382,16 +382,15 @@ void JudgedState::judge_transaction(Frame& frame, const resp::Value& reply) {
 void JudgedState::judge_script(Frame& frame, const resp::Value& reply) {
   const model::Words& args = frame.command.args;
   const std::string mode = args.size() > 2 && args[1] == "0" ? args[2] : "";
-  const bool is_set_aside = reply.is_null() && args.back() == long_script_argument;
-  if (is_set_aside || (reply.is_error() && reply.text.find("undone") != std::string::npos)) {
+  if (frame.is_set_aside || (reply.is_error() && reply.text.find("undone") != std::string::npos)) {
     undo(frame);
   } else if (mode == workload::script_exceeds && !frame.inner.empty()) {
     fail(fmt::format("{} is not stopped and undone: {}", describe(frame.command), reply.text));
   } else if (mode == workload::script_relays && !reply.is_error() &&
              (frame.inner.empty() ||
               (survives_lua(frame.inner.back()) && reply != frame.inner.back()))) {
-    fail(fmt::format("a script answers {} instead of the reply of its last command, {}",
-                     resp::describe(reply),
+    fail(fmt::format("{} answers {} instead of the reply of its last command, {}",
+                     describe(frame.command), resp::describe(reply),
                      frame.inner.empty() ? "none" : resp::describe(frame.inner.back())));
   }
 }

@@ -87,6 +87,7 @@ class JudgedState final : private state::Observer {
     size_t guard_changes = 0;
     std::vector<uint64_t> quota_use = {};  // before it
     bool has_written = false;              // by a command within it
+    bool is_set_aside = false;
   };
   struct Coming {
     Request request;
@@ -104,6 +105,7 @@ class JudgedState final : private state::Observer {
 
   void begin(state::ObservedCall& call) override;
   void end(state::ObservedCall& call, std::string_view reply) override;
+  void set_aside() override { frames_.back().is_set_aside = true; }
   void begin_dry_run() override;
   void end_dry_run() override;
   void decided(const state::Verdict& verdict) override;

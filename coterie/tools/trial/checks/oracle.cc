@@ -342,8 +342,10 @@ void Oracle::note_write(std::string_view command, const std::vector<std::string>
 void Oracle::note_change(const workload::model::Change& change) {
   using Cause = workload::model::Change::Cause;
   shared_.written_[change.key.second] = shared_.position_;
-  // As in Redis, SWAPDB invalidates no cache. A locked key does not expire for its transaction.
-  if (change.cause == Cause::swap || (change.cause == Cause::expiry && is_sharded())) return;
+  // As in Redis, SWAPDB invalidates no cache. A locked key does not expire for its transaction, and an
+  // import puts the removal off.
+  const bool is_put_off = is_sharded() || state::import_holds_expiry(state().data());
+  if (change.cause == Cause::swap || (change.cause == Cause::expiry && is_put_off)) return;
   shared_.changes_[change.key].push_back(shared_.position_ - 1);
   if (change.key.first == 0) shared_.last_changed_ = change.key.second;
 }

@@ -1,10 +1,13 @@
 // See collection_client.h.
 #include "coterie/tools/trial/clients/collection_client.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "coterie/tools/trial/clients/connection_check.h"
 #include "coterie/tools/trial/plan/plan_features.h"
+#include "coterie/tools/trial/plan/scenario_syntax.h"
+#include "coterie/tools/trial/shards/talk.h"
 
 namespace coterie::trial {
 
@@ -12,32 +15,44 @@ namespace {
 constexpr uint32_t collection_client = 420;
 constexpr int64_t collection_names = 60;
 
-// After the command and its key, each letter stands for a word: a name, a small number, or a time.
-struct CollectionForm {
-  const char* command;
-  const char* key;
-  std::string_view words;
-};
-constexpr CollectionForm collection_forms[] = {{"LPUSH", "large-list", "nnnnnnnn"},
-                                               {"RPUSH", "large-list", "nnnn"},
-                                               {"RPOP", "large-list", "i"},
-                                               {"LRANGE", "large-list", "ii"},
-                                               {"LTRIM", "large-list", "it"},
-                                               {"LREM", "large-list", "in"},
-                                               {"HSET", "large-hash", "nininini"},
-                                               {"HMGET", "large-hash", "nnn"},
-                                               {"HDEL", "large-hash", "n"},
-                                               {"HPEXPIRE", "large-hash", "tF2nn"},
-                                               {"HLEN", "large-hash", ""},
-                                               {"SADD", "large-set", "nnnn"},
-                                               {"SREM", "large-set", "n"},
-                                               {"SMISMEMBER", "large-set", "nnn"},
-                                               {"ZADD", "large-scores", "inininin"},
-                                               {"ZINCRBY", "large-scores", "in"},
-                                               {"ZRANK", "large-scores", "n"},
-                                               {"ZCOUNT", "large-scores", "ii"},
-                                               {"ZRANGEBYSCORE", "large-scores", "ii"},
-                                               {"ZPOPMIN", "large-scores", ""}};
+// Letters stand for a name, a small number, a time, a JSON path, and a JSON text.
+constexpr std::string_view collection_forms[] = {"LPUSH list n n n n n n n n",
+                                                 "RPUSH list n n n n",
+                                                 "RPOP list i",
+                                                 "LRANGE list i i",
+                                                 "LTRIM list i t",
+                                                 "LREM list i n",
+                                                 "LSET list i n",
+                                                 "LINSERT list AFTER n n",
+                                                 "HSET hash n i n i n i n i",
+                                                 "HMGET hash n n n",
+                                                 "HDEL hash n",
+                                                 "HPEXPIRE hash t FIELDS 2 n n",
+                                                 "HLEN hash",
+                                                 "SADD set n n n n",
+                                                 "SREM set n",
+                                                 "SMISMEMBER set n n n",
+                                                 "ZADD scores i n i n i n i n",
+                                                 "ZINCRBY scores i n",
+                                                 "ZRANK scores n",
+                                                 "ZCOUNT scores i i",
+                                                 "ZRANGEBYSCORE scores i i",
+                                                 "ZPOPMIN scores",
+                                                 "SETRANGE text t n",
+                                                 "APPEND text n",
+                                                 "XADD stream MAXLEN 40 * n n",
+                                                 "XGROUP CREATE stream g 0 MKSTREAM",
+                                                 "XREADGROUP GROUP g i COUNT 2 STREAMS stream >",
+                                                 "XAUTOCLAIM stream g i 20 0 COUNT 2",
+                                                 "XGROUP DELCONSUMER stream g i",
+                                                 R"(JSON.SET document $ {"list":[]} NX)",
+                                                 "JSON.SET document p j",
+                                                 "JSON.SET document p j",
+                                                 "JSON.DEL document p",
+                                                 "JSON.ARRINSERT document $.list 0 j",
+                                                 "JSON.ARRPOP document $.list i"};
+constexpr std::string_view collection_keys[] = {"list", "hash",   "set",     "scores",
+                                                "text", "stream", "document"};
 }  // namespace
 
 CollectionClient::CollectionClient(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
@@ -48,7 +63,9 @@ CollectionClient::CollectionClient(sim::Simulation& simulation, const Plan& plan
       random_(mix_seed(plan.seed, 4'303)) {}
 
 void CollectionClient::start() {
-  if (!plan_.tiny_blocks) return;
+  const bool values_move = plan_.shards > 0 && plan_.knobs.cold_keys > 0;
+  if (!plan_.tiny_blocks && !values_move) return;
+  key_prefix_ = values_move ? tagged(0, "large-") : "large-";
   end_ = simulation_.now() + plan_.duration;
   connection_.emplace(simulation_, collection_client, simulation_.nodes(), random_.next());
   connection_->tap([this](NodeId at) {
@@ -66,7 +83,7 @@ void CollectionClient::keep_sending() {
     connection_->begin(random_.next(), node);
   }
   if (shape_.large_elements && random_.chance(0.02)) return replace_large_element();
-  send(draw());
+  for (int count = plan_.shards > 0 ? 4 : 1; count > 0; --count) send(draw());
 }
 
 void CollectionClient::send(std::vector<std::string> words) {
@@ -92,14 +109,17 @@ std::string CollectionClient::draw_name() {
 }
 
 std::vector<std::string> CollectionClient::draw() {
-  const CollectionForm& form = collection_forms[random_.below(std::size(collection_forms))];
-  std::vector<std::string> words{form.command, form.key};
-  for (const char word : form.words) {
-    std::string& text = words.emplace_back(word == 'F' ? "FIELDS" : std::string(1, word));
-    if (word == 'i') text = std::to_string(random_.between(0, 9));
-    if (word == 'i' && shape_.equal_scores && words[0] == "ZADD") text = "5";
-    if (word == 't') text = std::to_string(random_.between(20, 400));
-    if (word == 'n') text = draw_name();
+  std::vector<std::string> words;
+  for (const std::string_view word :
+       words_of(collection_forms[random_.below(std::size(collection_forms))])) {
+    std::string& text = words.emplace_back(word);
+    if (std::ranges::count(collection_keys, word) > 0) text = key_prefix_ + text;
+    if (word == "i") text = std::to_string(random_.between(0, 9));
+    if (word == "i" && shape_.equal_scores && words[0] == "ZADD") text = "5";
+    if (word == "t") text = std::to_string(random_.between(20, 400));
+    if (word == "n") text = draw_name();
+    if (word == "p") text = "$.m" + std::to_string(random_.between(1, collection_names));
+    if (word == "j") text = '"' + draw_name() + '"';
   }
   return words;
 }

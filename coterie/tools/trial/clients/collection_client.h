@@ -1,6 +1,6 @@
-// With Plan::tiny_blocks, a client keeps a list, a hash, a set and a sorted set of many blocks each, and reads and
-// changes them at random places. connection_check.h compares each reply with that of the oracle, which has no
-// blocks.
+// A client keeps a large value of each type, and reads and changes them at random places. It runs with
+// Plan::tiny_blocks, where they have many blocks, and beside the cold keys of a sharded run, where they change while
+// their slot moves. connection_check.h compares each reply with that of the oracle.
 #pragma once
 
 #include <optional>
@@ -33,6 +33,7 @@ class CollectionClient {
   Oracle& oracle_;
   const workload::DataShape shape_;
   Random random_;
+  std::string key_prefix_;
   Instant end_;
   std::optional<SimClient> connection_;
 };

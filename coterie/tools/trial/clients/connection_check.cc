@@ -125,8 +125,10 @@ void ConnectionCheck::sent(const Words& words) {
       if (reads || runs_script) request.read = oracle_.begin_read({db_, words, request.command});
       if (runs_script && state::is_read_only_script(oracle_.state().data(), *command, args))
         request.may_write = false;
-      // A pop across groups finds out with a read that it has to wait.
-      if (command->has(state::flag_blocking) && command->has(state::flag_write) && args.size() > 2)
+      // A pop across groups finds out with a read that it has to wait. Any pop may time out at its node, when a
+      // lock has interrupted it.
+      if (command->has(state::flag_blocking) && command->has(state::flag_write) &&
+          (args.size() > 2 || oracle_.is_sharded()))
         request.moments = oracle_.begin_moments();
       if (reads) {
         request.any_reply = has_free_reply(words);

@@ -2,44 +2,51 @@
 #include "coterie/tools/trial/clients/visitors.h"
 
 #include <algorithm>
-#include <memory>
+#include <utility>
 
+#include <boost/algorithm/string/replace.hpp>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/tools/trial/plan/scenario_syntax.h"
+#include "coterie/tools/trial/plan/plan_features.h"
+#include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
+#include "coterie/tools/workload/conversation.h"
 
 namespace coterie::trial {
 
 namespace {
 
-constexpr uint32_t visiting_client = 420;
+using StepKind = DialogueStep::Kind;
 
-// None changes a key, and no reply depends on the real process. Semicolons divide a pipeline, and @ is the
-// visitor's name.
-constexpr std::string_view visits[] = {"CLIENT SETNAME @ ; CLIENT GETNAME",
-                                       "CLIENT SETNAME @ ; CLIENT LIST",
-                                       "CLIENT SETNAME @ ; CLIENT INFO",
-                                       "CLIENT KILL ADDR nobody:1",
-                                       "CLIENT UNBLOCK 999999999",
-                                       "PUBSUB NUMSUB @",
-                                       "PUBSUB CHANNELS ; PUBSUB NUMPAT",
-                                       "SUBSCRIBE @ ; UNSUBSCRIBE @",
-                                       "PSUBSCRIBE @* ; PING ; RESET",
-                                       "SUNSUBSCRIBE @ ; UNSUBSCRIBE @ ; PUNSUBSCRIBE @",
-                                       "CLIENT TRACKING ON ; GET @ ; CLIENT TRACKING OFF",
-                                       "SELECT 5 ; GET @ ; SELECT 0",
-                                       "ACL SETUSER visitor on ; ACL DELUSER visitor",
-                                       "CONFIG GET maxmemory*",
-                                       "CLUSTER SHARDS ; CLUSTER NODES",
-                                       "ROLE ; LASTSAVE",
-                                       "ACL WHOAMI ; ACL USERS",
-                                       "FUNCTION LIST ; SCRIPT EXISTS @",
-                                       "HELLO 3 ; DBSIZE ; RESET",
-                                       "DEL @ ; WAIT 1 50",
-                                       "WATCH @ ; MULTI ; DEL @ ; EXEC",
-                                       "WATCH @ @@ ; MULTI ; DEL @ @@ ; EXEC",
-                                       "WATCH @ ; MULTI ; EXISTS @ ; EXEC"};
+constexpr uint32_t visiting_client = 420;
+constexpr Duration reply_patience = seconds(12), endless_patience = seconds(36'000);
+constexpr std::string_view lost_connection = "closed", kept_reply = "^^", error_mark = "(error) ";
+
+bool comes_of_a_fault(std::string_view reply) {
+  if (!reply.starts_with(error_mark)) return reply == lost_connection;
+  const std::string_view error = reply.substr(error_mark.size());
+  // A node that is cut off does not know a new user, and one that has just started no other node's clients.
+  constexpr std::string_view starts[] = {
+      "UNKNOWN",       "TRYAGAIN",  "STALE ",
+      "BUSY ",         "WRONGPASS", "ERR the value of a result is damaged",
+      "ERR client ID", "VIEWLOST",  "NOVIEW"};
+  return workload::says_not_executed(error) ||
+         std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
+}
+
+// Of a map, that is the first value.
+std::string_view kept_part(std::string_view reply) {
+  if (reply.starts_with('[')) {
+    reply.remove_prefix(reply.find(", ") + 2);
+    reply = reply.substr(0, reply.find(", "));
+  }
+  return reply.starts_with('"') ? reply.substr(1, reply.size() - 2) : reply;
+}
+
+bool drops_whole_cache(std::string_view pushed) {
+  return pushed.find("invalidate\", nil]") != pushed.npos;
+}
 
 }  // namespace
 
@@ -47,66 +54,207 @@ Visitors::Visitors(sim::Simulation& simulation, const Plan& plan, Oracle& oracle
     : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'004)) {}
 
 void Visitors::start() {
-  if (!plan_.visitors) return;
+  if (plan_.knobs.visits == 0) return;
+  nodes_ = without_witness(plan_, simulation_.nodes());
   end_ = simulation_.now() + plan_.duration;
-  visit();
+  keep_coming();
 }
 
-void Visitors::visit() {
+void Visitors::visit_healed_cluster() {
+  constexpr int visits = 4;
+  if (plan_.knobs.visits == 0) return;
+  for (int i = 0; i < visits; ++i) begin_visit([](const Dialogue& one) { return one.needs_calm; });
+}
+
+void Visitors::move_to(const std::vector<NodeId>& nodes) {
+  nodes_ = nodes;
+  for (Visit& visit : visits_) {
+    const auto has_left = [&](const auto& one) {
+      return std::ranges::count(nodes, one.second.client.at()) == 0;
+    };
+    if (std::ranges::any_of(visit.lines, has_left)) end(visit);
+  }
+}
+
+std::optional<std::string> Visitors::unfinished() const {
+  const auto visit = std::ranges::find(visits_, false, &Visit::is_over);
+  if (visit == visits_.end()) return {};
+  const std::vector<DialogueStep>& steps = visit->dialogue.steps;
+  if (visit->next == steps.size())
+    return fmt::format("{} ({}) still waits for a reply", visit->name, visit->dialogue.name);
+  return fmt::format("{} ({}) waits at step {} for {}, and has {:.300}", visit->name,
+                     visit->dialogue.name, visit->next + 1, steps[visit->next].pattern,
+                     visit->shown);
+}
+
+void Visitors::keep_coming() {
   if (simulation_.now() >= end_) return;
-  simulation_.after(milliseconds(random_.between(5, 80)), [this] { visit(); });
-  const auto idle = std::ranges::find_if_not(connections_, &SimClient::busy);
-  SimClient& connection = idle != connections_.end()
-                              ? *idle
-                              : connections_.emplace_back(simulation_, visiting_client,
-                                                          simulation_.nodes(), random_.next());
-  connection.begin(random_.next(), NodeId(1 + random_.below(plan_.nodes)));
-  const Duration patience =
-      random_.chance(0.3) ? microseconds(random_.between(100, 8'000)) : seconds(12);
-  const std::vector<Words> pipeline = draw_pipeline(fmt::format("visitor{}", random_.below(1'000)));
-  if (random_.chance(0.5)) {  // the pipeline then arrives while an earlier reply is owed
-    const Words earlier{random_.chance(0.5) ? "GET" : "DEL", "visited"};
-    connection.command({{}, {}, earlier, patience}, [](const workload::Answer&) {});
-  }
-  const auto replies = std::make_shared<std::vector<resp::Value>>();
-  for (const Words& words : pipeline) {
-    connection.command({{}, {}, words, patience}, [=, this](const workload::Answer& answer) {
-      if (answer.value) replies->push_back(*answer.value);
-      if (replies->size() == pipeline.size()) judge(pipeline, *replies);
-    });
-  }
+  const double mean_us = 1e6 / static_cast<double>(plan_.knobs.visits);
+  simulation_.after(microseconds(static_cast<int64_t>(random_.exponential(mean_us))),
+                    [this] { keep_coming(); });
+  begin_visit([this](const Dialogue& one) { return plan_.calm || !one.needs_calm; });
 }
 
-auto Visitors::draw_pipeline(const std::string& name) -> std::vector<Words> {
-  std::vector<Words> pipeline(1);
-  for (const std::string_view word : words_of(visits[random_.below(std::size(visits))])) {
-    if (word == ";") {
-      pipeline.emplace_back();
-    } else {
-      pipeline.back().push_back(word[0] == '@' ? name + std::string(word.substr(1))
-                                               : std::string(word));
-    }
-  }
-  pipeline.push_back({"ECHO", name});
-  return pipeline;
+void Visitors::begin_visit(const std::function<bool(const Dialogue&)>& suits) {
+  const bool data_last = !has_generated_clients(plan_) && !evicts_keys(plan_) && !plan_.kills;
+  const auto all = all_dialogues();
+  const Dialogue* drawn = nullptr;
+  while (drawn == nullptr || !suits(*drawn) || (drawn->keeps_data && !data_last))
+    drawn = &all[random_.below(all.size())];
+  go_on(visits_.emplace_back(
+      Visit{*drawn, fmt::format("{}{}_", workload::model::free_form_prefix, visits_.size()),
+            random_.chance(0.2) ? microseconds(random_.between(100, 12'000)) : reply_patience,
+            random_.chance(0.5), random_.chance(0.15)}));
 }
 
-void Visitors::judge(const std::vector<Words>& pipeline, const std::vector<resp::Value>& replies) {
-  const auto fails = [&](std::string_view reason) {
-    oracle_.fail(fmt::format("a visitor sends `{}`, and {}", fmt::join(pipeline[0], " "), reason));
+void Visitors::go_on(Visit& visit) {
+  if (visit.is_over || visit.awaited > 0) return;
+  const std::vector<DialogueStep>& steps = visit.dialogue.steps;
+  if (visit.next == steps.size()) return visit.under_way == 0 ? end(visit) : void();
+  const DialogueStep& first = steps[visit.next];
+  if (visit.dawdles && std::exchange(visit.dawdled_at, visit.next) != visit.next)
+    return go_on_after(visit, milliseconds(random_.between(0, 100)));
+  if (first.kind == StepKind::leaves) {
+    Line& line = visit.lines.at(first.connection);
+    line.has_left = true;
+    line.is_open = false;
+    line.client.leave();
+    ++visit.next;
+    return go_on(visit);
+  }
+  if (first.kind == StepKind::repeats || first.kind == StepKind::hears ||
+      first.kind == StepKind::awaits)
+    return repeat(visit, first);
+  // The pipeline then arrives while an earlier reply is owed.
+  if (!visit.lines.contains(first.connection) && random_.chance(0.3))
+    send(visit, first.connection, {random_.chance(0.5) ? "GET" : "DEL", "visited"}, visit.patience,
+         [](const std::string&) {});
+  const auto joins_pipeline = [&](const DialogueStep& step) {
+    return visit.sends_pipelines && step.kind == StepKind::asks &&
+           step.connection == first.connection && steps[visit.next - 1].pattern != kept_reply;
   };
-  const std::string& name = pipeline.back()[1];
-  const resp::Value &first = replies[0], &last = replies[replies.size() - 2];
-  if (!replies.back().is_error() && replies.back().text != name)
-    return fails("the replies are out of step");
-  if (last.is_error()) return;
-  if (pipeline[0][0] == "WATCH" && first.is_error() && !last.is_null())
-    return fails("EXEC runs although WATCH has failed");
-  if (first.is_error() || pipeline[0].size() < 2) return;
-  if (pipeline[0][1] == "SETNAME" && last.text.find(name) == std::string::npos)
-    return fails("its name is not shown");
-  if (pipeline[0][1] == "NUMSUB" && (last.elements.size() != 2 || last.elements[1].integer != 0))
-    return fails("a channel without subscribers has some");
+  do {
+    ask(visit, steps[visit.next++]);
+  } while (visit.next < steps.size() && joins_pipeline(steps[visit.next]));
+  go_on(visit);
+}
+
+void Visitors::go_on_after(Visit& visit, Duration pause) {
+  ++visit.awaited;
+  simulation_.after(pause, [this, &visit] { --visit.awaited, go_on(visit); });
+}
+
+void Visitors::ask(Visit& visit, const DialogueStep& step) {
+  const bool holds_up = step.kind != StepKind::goes_on;
+  visit.awaited += holds_up ? 1 : 0;
+  const auto judge = [this, &visit, &step, holds_up](const std::string& reply) {
+    visit.awaited -= holds_up ? 1 : 0;
+    if (visit.has_failed_watch) {
+      if (step.words[0] == "EXEC" && reply.starts_with('[')) fail(visit, step, reply);
+      return visit.awaited == 0 ? end(visit) : void();
+    }
+    if (step.pattern == kept_reply && !reply.starts_with(error_mark) && reply != lost_connection) {
+      visit.kept = kept_part(reply);
+    } else if (const bool is_fault = comes_of_a_fault(reply);
+               (is_fault && step.pattern.starts_with('*')) ||
+               !matches_pattern(filled(visit, step.pattern), reply)) {
+      if (step.kind == StepKind::tries) return end(visit);
+      const bool has_hung_up = reply == lost_connection && visit.patience < reply_patience;
+      if (!is_fault || (plan_.calm && !has_hung_up)) return fail(visit, step, reply);
+      visit.has_failed_watch = step.words[0] == "WATCH";
+      if (!visit.has_failed_watch || visit.awaited == 0) end(visit);
+      return;
+    }
+    go_on(visit);
+  };
+  send(visit, step.connection, filled(visit, step.words),
+       holds_up ? visit.patience : endless_patience, judge);
+}
+
+// A promise to one connection may lapse with another, so all idle ones are tried each time.
+void Visitors::repeat(Visit& visit, const DialogueStep& step) {
+  const auto take = [this, &visit, &step](size_t connection, const std::string& reply) {
+    std::string& pushed = visit.lines.at(connection).pushed;
+    const bool is_awaited = connection == step.connection && step.kind == StepKind::repeats;
+    if (comes_of_a_fault(reply) && !(is_awaited && reply == step.pattern))
+      return plan_.calm ? fail(visit, step, reply) : end(visit);
+    if (drops_whole_cache(pushed)) return end(visit);
+    if (connection == step.connection) visit.shown = is_awaited ? reply : pushed;
+    if (--visit.awaited > 0) return;
+    if (step.kind == StepKind::awaits)
+      visit.shown = has_waiter(filled(visit, step.words[0])) ? "waiter" : "nobody";
+    if (matches_pattern(filled(visit, step.pattern), visit.shown)) {
+      if (step.kind == StepKind::hears) visit.lines.at(step.connection).pushed.clear();
+      ++visit.next;
+      visit.pause = {};
+      return go_on(visit);
+    }
+    visit.pause = std::min(visit.pause * 2 + milliseconds(2), milliseconds(400));
+    go_on_after(visit, visit.pause);
+  };
+  std::vector<size_t> asked{step.connection};
+  for (const auto& [connection, line] : visit.lines) {
+    if (connection != step.connection && line.is_open && !line.client.busy())
+      asked.push_back(connection);
+  }
+  visit.awaited = asked.size();
+  for (const size_t connection : asked) {
+    const bool is_repeated = connection == step.connection && step.kind == StepKind::repeats;
+    send(visit, connection, is_repeated ? filled(visit, step.words) : Words{"PING"}, reply_patience,
+         std::bind_front(take, connection));
+  }
+}
+
+void Visitors::send(Visit& visit, size_t connection, Words words, Duration patience,
+                    std::function<void(const std::string&)> then) {
+  const NodeId node = nodes_[random_.below(nodes_.size())];
+  const auto [found, is_new] = visit.lines.try_emplace(
+      connection, Line{{simulation_, visiting_client, {node}, random_.next()}, true});
+  Line& line = found->second;
+  ++visit.under_way;
+  line.client.command({{}, {}, std::move(words), patience, !is_new},
+                      [&visit, &line, then = std::move(then)](const workload::Answer& answer) {
+                        --visit.under_way;
+                        line.is_open = answer.value.has_value();
+                        for (const resp::Value& one : answer.pushed) line.pushed += describe(one);
+                        if (visit.is_over || line.has_left) return;
+                        then(answer.value ? describe(*answer.value) : std::string(lost_connection));
+                      });
+}
+
+bool Visitors::has_waiter(const std::string& key) const {
+  return std::ranges::any_of(oracle_.of_all_groups(), [&](const Oracle* group) {
+    return group->state().data().waiters.next(0, key, 0) != nullptr;
+  });
+}
+
+void Visitors::end(Visit& visit) {
+  if (std::exchange(visit.is_over, true)) return;
+  simulation_.after({}, [&visit] {
+    for (auto& [connection, line] : visit.lines) line.client.leave();
+  });
+}
+
+void Visitors::fail(const Visit& visit, const DialogueStep& step, std::string_view reply) {
+  oracle_.fail(
+      fmt::format("{} ({}) sends `{:.200}` to node {}, and gets {:.400} instead of {}", visit.name,
+                  visit.dialogue.name, fmt::format("{}", fmt::join(filled(visit, step.words), " ")),
+                  visit.lines.at(step.connection).client.at(), reply,
+                  visit.has_failed_watch ? "a refusal, as WATCH has failed" : step.pattern));
+}
+
+std::string Visitors::filled(const Visit& visit, std::string_view text) {
+  if (text == kept_reply) return visit.kept;  // it may be binary
+  std::string result(text);
+  boost::replace_all(result, kept_reply, visit.kept);
+  boost::replace_all(result, "^", visit.name);
+  return result;
+}
+
+auto Visitors::filled(const Visit& visit, const Words& words) -> Words {
+  Words result;
+  for (const std::string& word : words) result.push_back(filled(visit, word));
+  return result;
 }
 
 }  // namespace coterie::trial

@@ -1,14 +1,17 @@
-// Clients that send what the workloads leave out (Plan::visitors): questions about connections, subscriptions and
-// the cluster, which a node answers itself or by asking the others. They send whole pipelines whatever the
-// replies, and often hang up before the answer. Each pipeline ends with an ECHO, which shows a missing or surplus
-// reply.
+// Clients that send what the workloads leave out (Knobs::visits). Each visit is one dialogue (dialogue.h) on fresh
+// connections to any nodes. Visitors often send pipelines, and some hang up before the answer. A visit ends without
+// a verdict when a connection is lost or a request is refused because of a fault.
 #pragma once
 
 #include <deque>
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "coterie/tools/trial/checks/oracle.h"
+#include "coterie/tools/trial/clients/dialogue.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -20,20 +23,57 @@ class Visitors {
 
   // They come for the plan's duration, if the plan has them.
   void start();
+  // A few more come, with dialogues that need calm.
+  void visit_healed_cluster();
+  void move_to(const std::vector<NodeId>& nodes);
+  // Describes a visit that has not ended. When all is healed, each must end.
+  std::optional<std::string> unfinished() const;
 
  private:
   using Words = std::vector<std::string>;
+  struct Line {  // a connection of a visit
+    SimClient client;
+    bool is_open = false, has_left = false;
+    std::string pushed = {};
+  };
+  struct Visit {
+    const Dialogue& dialogue;
+    std::string name;
+    Duration patience;
+    bool sends_pipelines = false;
+    bool dawdles = false;  // so that faults begin and end between its steps
+    size_t dawdled_at = 0;
+    std::map<size_t, Line> lines = {};
+    size_t next = 0;         // step
+    size_t awaited = 0;      // replies that hold up the next step
+    size_t under_way = 0;    // all replies
+    Duration pause = {};     // before a step is repeated
+    std::string kept = {};   // for ^^
+    std::string shown = {};  // instead of what the next step waits for
+    bool has_failed_watch = false, is_over = false;
+  };
 
-  void visit();
-  std::vector<Words> draw_pipeline(const std::string& name);
-  void judge(const std::vector<Words>& pipeline, const std::vector<resp::Value>& replies);
+  void keep_coming();
+  void begin_visit(const std::function<bool(const Dialogue&)>& suits);
+  void go_on(Visit& visit);
+  void go_on_after(Visit& visit, Duration pause);
+  void ask(Visit& visit, const DialogueStep& step);
+  void repeat(Visit& visit, const DialogueStep& step);
+  void send(Visit& visit, size_t connection, Words words, Duration patience,
+            std::function<void(const std::string& reply)> then);
+  bool has_waiter(const std::string& key) const;
+  void end(Visit& visit);
+  void fail(const Visit& visit, const DialogueStep& step, std::string_view reply);
+  static std::string filled(const Visit& visit, std::string_view text);
+  static Words filled(const Visit& visit, const Words& words);
 
   sim::Simulation& simulation_;
   const Plan& plan_;
   Oracle& oracle_;
   Random random_;
   Instant end_;
-  std::deque<SimClient> connections_;
+  std::vector<NodeId> nodes_;
+  std::deque<Visit> visits_;
 };
 
 }  // namespace coterie::trial

@@ -29,7 +29,7 @@ bool is_only_voter_of_a_group(sim::Simulation& simulation, NodeId node) {
 }  // namespace
 
 bool check_readiness(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups,
-                     const std::vector<NodeId>& serving, const FrozenMinority::Await& await) {
+                     const std::vector<NodeId>& serving, const FaultyMinority::Await& await) {
   const auto somebody_is_not_ready = [&]() -> std::optional<std::string> {
     for (const NodeId node : serving) {
       if (const std::string reason = why_not_ready(simulation, node); !reason.empty())

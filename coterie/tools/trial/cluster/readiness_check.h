@@ -5,12 +5,12 @@
 
 #include <vector>
 
-#include "coterie/tools/trial/cluster/frozen_minority.h"
+#include "coterie/tools/trial/cluster/faulty_minority.h"
 
 namespace coterie::trial {
 
 // `serving`: the members that take clients. False: the trial has failed. REQUIRES: no fault lasts
 bool check_readiness(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups,
-                     const std::vector<NodeId>& serving, const FrozenMinority::Await& await);
+                     const std::vector<NodeId>& serving, const FaultyMinority::Await& await);
 
 }  // namespace coterie::trial

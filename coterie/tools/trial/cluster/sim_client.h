@@ -56,6 +56,7 @@ class SimClient {
   NodeId asked() const { return asked_; }  // where the last one went
   // From now on it knows these nodes only, and leaves any other at once.
   void move_to(const std::vector<NodeId>& nodes);
+  void leave() { lost(); }  // closes the connection
 
  private:
   struct Command {

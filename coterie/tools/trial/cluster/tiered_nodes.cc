@@ -10,7 +10,9 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/plan/plan_witness.h"
 
 namespace coterie::trial {
 
@@ -85,7 +87,23 @@ void TieredNodes::start() {
     simulation_.after(milliseconds(random_.between(0, plan_.duration.ms())), [this] { damage(); });
 }
 
+// Beside a witness, a node has the only copy of its newest values until the other one has applied as much.
+bool TieredNodes::has_only_copies(NodeId node) const {
+  const GroupReplicas groups(simulation_);
+  return plan_.witness && std::ranges::any_of(groups.held_by(node), [&](GroupId group) {
+           const node::Replica* own = groups.replica(node, group);
+           return own == nullptr ||
+                  std::ranges::none_of(
+                      without_witness(plan_, simulation_.nodes()), [&](NodeId other) {
+                        const node::Replica* peer =
+                            other != node ? groups.replica(other, group) : nullptr;
+                        return peer != nullptr && peer->state().applied() >= own->state().applied();
+                      });
+         });
+}
+
 void TieredNodes::damage() {
+  if (has_only_copies(damaged_node(plan_))) return;
   sim::SimDisk& disk = simulation_.disk(damaged_node(plan_));
   std::vector<std::string> names = disk.names();
   std::erase_if(names, [&](const std::string& name) {

@@ -43,6 +43,7 @@ class TieredNodes {
     std::optional<uint64_t> scrubs_at_rest = {};
   };
 
+  bool has_only_copies(NodeId node) const;
   void damage();
   void note_voters(const raft::Membership& membership);
   Reason unsettled(NodeId node, const node::Replica& replica);

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/scripting/long_scripts.h"
-#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/operations/workloads.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/workload/conversation.h"
@@ -59,7 +58,7 @@ class ChoresWorkload final : public Workload {
     talk.ask({{"CONFIG", "SET", "script-steps-at-once", "100000"}, {"SCRIPT", "LOAD", source}},
              [this, &talk, key](const Told& loaded) {
                if (!loaded.ok()) return;
-               talk.ask({{"EVALSHA", loaded.value.text, "1", key, long_script_argument}},
+               talk.ask({{"EVALSHA", loaded.value.text, "1", key}},
                         {.elsewhere = true, .may_fail = {"NOSCRIPT", state::script_killed_error}},
                         [this, &talk](const Told& told) { judge_script(talk, told); });
              });

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/scripting/long_scripts.h"
-#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/operations/workloads.h"
 
 namespace coterie::trial {
@@ -50,8 +49,7 @@ class KillsWorkload final : public Workload {
     const std::string key = tagged(talk.random().below(shared_tags), talk.unique());
     const char* loops = talk.random().chance(0.08) ? "1200000" : "110000";
     ++running_;
-    talk.ask({{is_function ? "FCALL" : "EVAL", is_function ? "slow" : source, "1", key, loops,
-               long_script_argument}},
+    talk.ask({{is_function ? "FCALL" : "EVAL", is_function ? "slow" : source, "1", key, loops}},
              {.elsewhere = elsewhere, .may_fail = {state::script_killed_error}},
              [=, this, &talk](const Told& told) {
                --running_;

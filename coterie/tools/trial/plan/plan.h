@@ -55,6 +55,7 @@ struct Knobs {
   uint64_t ceiling_kib = 0;  // of each node, which an index keeps outgrowing; the same
   uint64_t healing_ms = 0;   // all requests must end so soon after the faults
   uint64_t more_ms = 0;      // added to the duration, if the run takes a rare path: checks/reach.h
+  uint64_t visits = 0;       // a second: visitors.h
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
   uint64_t link_kib = 0;       // a second, in each direction
@@ -82,6 +83,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("window-kib", knobs.window_kib);
   visit("turn-items", knobs.turn_items);
   visit("turn-delay-us", knobs.turn_delay_us);
+  visit("visits", knobs.visits);
   visit("silence-ms", knobs.silence_ms);
   visit("wall-offset-ms", knobs.wall_offset_ms);
   visit("slow-apply-ms", knobs.slow_apply_ms);
@@ -155,7 +157,6 @@ struct Plan {
   bool value_damage = false;                           // to the value files of damaged_node()
   bool tiny_blocks = false;  // for large collections, on disk or in snapshots; collection_client.h
   bool readers = false;      // reads keep arriving at every node: steady_readers.h
-  bool visitors = false;     // questions about connections and the cluster: visitors.h
   bool logins = false;       // passwords change while clients log in: login_clients.h
   bool replays = false;      // old requests of ONCE and FENCE come again: replay_clients.h
   bool many_names = false;   // ONCE gets more names than it keeps; the same
@@ -171,7 +172,7 @@ struct Plan {
   bool backups = false, chores = false, erasures = false, imports = false, kills = false;
   bool absence = false, recovery = false, clock_error = false;  // operations/drills.h
   bool shapes = false;           // the seed gives the data a shape: plan_features.h
-  bool frozen_minority = false;  // the last phase: cluster/frozen_minority.h
+  bool faulty_minority = false;  // the last phase: cluster/faulty_minority.h
   bool calm = false;  // without faults, nobody may be refused, as with shards: cluster/calm_check.h
 
   uint32_t founders() const { return nodes - spares; }

@@ -112,7 +112,7 @@ Plan draw_everything(const PlanOptions& options) {
   draw_further_clients(random, options, plan);
   fit_knobs_to_state(plan);
   plan.reuse = Random(mix_seed(options.seed, 4'031)).chance(0.5);
-  plan.frozen_minority = true;
+  plan.faulty_minority = true;
   if (!options.faults || !options.only.empty()) return plan;
   // Under all its faults a cluster is down for much of the time. Some situations take a majority that
   // works for seconds.

@@ -96,7 +96,8 @@ constexpr PlanFeature feature_table[] = {
     switched<&Plan::replays>("replays", 0.03),
     switched<&Plan::self_repair>("self-repair", 0.03),
     switched<&Plan::upkeep>("upkeep", 0.5),
-    switched<&Plan::visitors>("visitors", 0.25)};
+    {"visitors", has_knob<&Knobs::visits>, 0.25,
+     [](Plan& plan, Random&) { plan.knobs.visits = 12; }}};
 
 constexpr Exclusion exclusion_table[] = {
     {"eviction", "backups chores cold-keys dependent-jobs erasures eventual imports kills recipes",

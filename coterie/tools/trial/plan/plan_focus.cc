@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "coterie/base/random.h"
+#include "coterie/tools/trial/plan/focus_draft.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
@@ -13,116 +13,21 @@ namespace coterie::trial {
 
 namespace {
 
-// Each focus sets `options`, calls draw(), and then adjusts `plan`.
-struct Draft {
-  explicit Draft(uint64_t seed) : random(mix_seed(seed, 4'800)) {
-    options.seed = seed;
-    options.clients = 4;
-    options.duration = seconds(3);
-    options.pause_mean = milliseconds(random.between(8, 30));
-    options.encryption = random.chance(0.15);
-    options.leases = random.chance(0.2);
-  }
-
-  uint64_t some(int64_t least, int64_t most) {
-    return static_cast<uint64_t>(random.between(least, most));
-  }
-
-  // About half of these kinds strike.
-  void draw(std::initializer_list<FaultKind> kinds, int64_t density) {
-    for (const FaultKind kind : kinds) {
-      if (random.chance(0.5)) options.only.insert(kind);
-    }
-    options.faults = !options.only.empty();
-    options.fault_density = density;
-    plan = draw_plan(options);
-    for (PlannedFault& fault : plan.faults) {
-      if (fault.length.ms() > 1'000) fault.length = milliseconds(fault.length.ms() / 3);
-    }
-    plan.early = false;
-    plan.frozen_ms = 0;
-    plan.reuse |= random.chance(0.6);
-    plan.copy_starts = true;
-    Knobs& knobs = plan.knobs;
-    knobs.long_work_ms = knobs.catch_up_log_kib = 0;
-    if (knobs.segment_kib == 0) knobs.segment_kib = 64;
-    if (knobs.snapshot_log_kib == 1) make_snapshots_often();
-    // These widen the gaps between the steps of a protocol.
-    if (random.chance(0.7)) knobs.link_delay_us = some(200, plan.shards > 0 ? 1'500 : 4'000);
-    if (random.chance(0.7)) knobs.sync_delay_us = some(100, plan.shards > 0 ? 250 : 1'000);
-  }
-
-  void draw_sharded(std::initializer_list<FaultKind> kinds) {
-    options.shards = random.chance(0.7) ? 3 : 2;
-    options.nodes = random.chance(0.6) ? 4 : 3;
-    if (may_have_witness && !options.members && Random(mix_seed(options.seed, 4'801)).chance(0.2)) {
-      options.witness = true;
-      options.nodes = 3;
-    }
-    options.shard_first = true;
-    options.duration = seconds(2);
-    options.pause_mean = options.pause_mean * 2;
-    draw(kinds, 1);
-    plan.freeze = false;
-    // Only then does a request to a group fail within one of the short faults.
-    if (!options.progress && random.chance(0.5)) plan.knobs.request_timeout_ms = some(300, 500);
-  }
-
-  void make_snapshots_often() {
-    plan.knobs.segment_kib = 16;
-    plan.knobs.snapshot_log_kib = some(2, 12);
-    plan.knobs.keep_log_kib = 1;
-  }
-
-  // Each pair of clients gets one of these kinds.
-  void use_workloads(std::vector<ShardClientKind> kinds) {
-    for (auto& [number, client] : plan.clients) {
-      if (number % 2 == 0) std::swap(kinds[0], kinds[random.below(kinds.size())]);
-      client.kind = {};
-      client.shares.reset();
-      client.across = kinds[0];
-    }
-  }
-
-  // Then no request may be refused, or stay without an answer.
-  void make_calm() {
-    plan.calm = true;
-    plan.freeze = false;  // clients would be taken from the other nodes
-    plan.faults.clear();
-    plan.knobs.request_timeout_ms = 0;
-    for (auto& [number, client] : plan.clients) client.hurry_permille = 0;
-  }
-
-  // For increments, which needs a run without tiering. Its large elements need the usual limits.
-  void sometimes_use_tiny_blocks() {
-    if (plan.tiering || !Random(mix_seed(plan.seed, 4'802)).chance(0.5)) return;
-    plan.tiny_blocks = true;
-    plan.knobs.snapshot_chunk_bytes = plan.knobs.snapshot_step_bytes = plan.knobs.queue_kib = 0;
-  }
-
-  void thin_out_moves() {
-    std::erase_if(plan.shard_changes,
-                  [&](const PlannedShardChange&) { return random.chance(0.85); });
-  }
-
-  void add(FaultKind kind, uint64_t node, int64_t at_ms, int64_t length_ms, uint64_t peer = 0) {
-    plan.faults.push_back(
-        {milliseconds(at_ms), kind, NodeId(node), NodeId(peer), 0, milliseconds(length_ms)});
-  }
-
-  Random random;
-  PlanOptions options;
-  Plan plan;
-  int64_t strikes_max = 11;      // many would upset faults that are timed to follow each other
-  bool may_have_witness = true;  // with shards
-};
-
 void focus_on_elections(Draft& draft) {
   using enum FaultKind;
   draft.options.nodes = draft.random.chance(0.5) ? 5 : 3;
   draft.options.clients = 2;
   draft.options.duration = seconds(6);
   draft.draw({storm, depose, stop, partition, clog, twice, overtake, late, stall}, 3);
+  if (draft.random.chance(0.7)) return;
+  // The voters' disks are so slow that their votes come after the candidate's timeout.
+  for (int64_t at_ms = 200; at_ms < 6'000; at_ms += 2'000) {
+    const uint64_t candidate = draft.some(1, draft.plan.nodes);
+    draft.add(depose, 0, at_ms, draft.random.between(100, 500));
+    for (uint64_t node = 1; node <= draft.plan.nodes; ++node) {
+      if (node != candidate) draft.add(stall, node, at_ms, draft.random.between(600, 1'400));
+    }
+  }
 }
 
 void focus_on_members(Draft& draft) {
@@ -132,6 +37,7 @@ void focus_on_members(Draft& draft) {
   draft.options.duration = seconds(6);
   draft.options.pause_mean = milliseconds(80);
   draft.draw({depose, lag, clog, overtake, late}, 2);
+  draft.plan.knobs.visits = 2;  // they show whether all nodes know the members in the end
   // A leader that has just been cut off still takes a change, which is then taken back.
   for (const PlannedChange& change : draft.plan.changes) {
     if (draft.random.chance(0.3)) draft.add(depose, 0, change.at.ms(), 700);
@@ -230,7 +136,15 @@ void focus_on_sessions(Draft& draft) {
   draft.plan.absence = draft.random.chance(0.3);
   if (draft.random.chance(0.3)) draw_lagging_nodes(draft.random, true, draft.plan);
   if (draft.random.chance(0.1)) draft.make_calm();
-  if (draft.random.chance(0.4)) make_distant(draft.plan);  // early commits concern reads
+  if (!draft.random.chance(0.4)) return;
+  make_distant(draft.plan);  // early commits concern reads
+  // One follower commits unheard, while the other answers heartbeats and syncs nothing.
+  for (int64_t at_ms = 100; at_ms < 3'000 && !draft.plan.calm; at_ms += 200) {
+    const uint64_t slow = draft.some(1, 3), unheard = 1 + (slow + draft.some(0, 1)) % 3;
+    draft.add(stall, slow, at_ms, 120);
+    draft.add(stall, unheard, at_ms, 50);
+    draft.add(one_way, unheard, at_ms + 45, 60, 6 - slow - unheard);
+  }
 }
 
 void focus_on_sites(Draft& draft) {
@@ -265,71 +179,6 @@ void focus_on_search(Draft& draft) {
   draft.plan.imports = draft.random.chance(0.4);  // expired keys then stay in the indexes
 }
 
-void focus_on_transactions(Draft& draft) {
-  using enum ShardClientKind;
-  draft.options.clients = 6;
-  draft.draw_sharded({FaultKind::clog, FaultKind::lossy});
-  draft.use_workloads({accounts, accounts, lists, lists, items, pipelines, retries, crossings,
-                       chains, flushes, creations, order});
-  draft.thin_out_moves();
-  // With one copy, a group can be out of reach while the others finish a transaction.
-  std::vector<PlannedShardChange>& changes = draft.plan.shard_changes;
-  if (draft.random.chance(0.5))
-    changes.insert(changes.begin(), {{}, PlannedShardChange::Kind::copies, {0, 1}});
-}
-
-// Clients that hardly pause want the same keys. Either nothing breaks, or links do, so that others have to
-// resolve the transactions in the queues.
-void focus_on_contention(Draft& draft) {
-  using enum FaultKind;
-  using enum ShardClientKind;
-  draft.options.clients = 8;
-  draft.draw_sharded({fragile, one_way, pause});
-  draft.use_workloads({hotspot, accounts, waiters});
-  Plan& plan = draft.plan;
-  for (uint32_t number = 0; number < 4; ++number) plan.clients[number].across = hotspot;
-  plan.clients[4].across = plan.clients[5].across = waiters;
-  plan.pause_us = draft.some(3'000, 8'000);
-  plan.shard_changes.clear();
-  if (draft.random.chance(0.4)) make_distant(plan);
-  if (draft.random.chance(0.3)) {
-    plan.duration = seconds(1);
-    return draft.make_calm();
-  }
-  // It outlasts the second after which others resolve its transactions.
-  const uint64_t frozen = draft.some(1, plan.nodes);
-  draft.add(pause, frozen, draft.random.between(200, 500), 1'500);
-}
-
-// The chores make a few slots busy, so that a rebalance has loads to weigh.
-void focus_on_placement(Draft& draft) {
-  using enum PlannedShardChange::Kind;
-  draft.options.clients = 2;
-  draft.options.members = draft.random.chance(0.2);
-  draft.draw_sharded({});
-  draft.use_workloads({ShardClientKind::lists, ShardClientKind::tokens});
-  Plan& plan = draft.plan;
-  plan.chores = true;
-  plan.duration = seconds(3);
-  plan.pause_us *= 2;
-  plan.shard_changes.clear();
-  const auto below = [&](uint64_t end) { return static_cast<uint32_t>(draft.random.below(end)); };
-  for (Duration at; at < plan.duration; at = at + milliseconds(below(500))) {
-    const PlannedShardChange changes[] = {{at, add, {1 + below(3)}},
-                                          {at, remove, {below(4)}},
-                                          {at, rebalance, {}},
-                                          {at, rebalance, {}},
-                                          {at, copies, {below(4), 1 + below(4)}},
-                                          {at, pin, {below(4), below(shared_tags)}},
-                                          {at, pin, {0, below(shared_tags)}},
-                                          {at, zone, {below(4)}},
-                                          {at, replace_after, {1}}};
-    plan.shard_changes.push_back(changes[below(std::size(changes))]);
-  }
-  plan.shard_changes.front() = {{}, pin, {below(4), below(3)}};
-  plan.shard_changes.back() = {plan.shard_changes.back().at, rebalance, {}};
-}
-
 void focus_on_limits(Draft& draft) {
   using enum FaultKind;
   draft.options.governor = true;
@@ -349,42 +198,6 @@ void focus_on_limits(Draft& draft) {
     draft.plan.faults.back().amount = draft.random.between(0, 100);
     draft.plan.faults.back().seed = 1;
   }
-}
-
-void focus_on_moves(Draft& draft) {
-  using enum ShardClientKind;
-  draft.options.tiering = draft.random.chance(0.3);
-  draft.draw_sharded({FaultKind::depose, FaultKind::stall});
-  if (!has_generated_clients(draft.plan))
-    draft.use_workloads({accounts, lists, items, waiters, tokens, census, deadlines, retries,
-                         retries, tokens, creations, feeds, room, caches});
-  draft.plan.knobs.cold_keys = draft.some(10, 30);
-}
-
-void focus_on_links(Draft& draft) {
-  using enum FaultKind;
-  using enum ShardClientKind;
-  draft.options.clients = 6;
-  draft.draw_sharded({lossy, twice, overtake, fragile, depose, stop});
-  draft.use_workloads({messages, messages, messages, caches, caches, caches, catalog, waiters,
-                       sleepers, order, lists, tenants});
-  draft.thin_out_moves();
-  draft.plan.readers = draft.random.chance(0.2);
-  // The links to a leader that freezes stay open, until its successor announces itself.
-  const uint64_t frozen = draft.some(1, draft.plan.nodes);
-  draft.add(pause, frozen, draft.random.between(100, 1'000), 800);
-}
-
-void focus_on_backups(Draft& draft) {
-  using enum ShardClientKind;
-  draft.options.tiering = draft.random.chance(0.3);
-  draft.draw_sharded({FaultKind::lossy, FaultKind::twice});
-  draft.use_workloads({accounts, points, points, pipelines});
-  draft.plan.backups = true;
-  if (draft.random.chance(0.5)) return;
-  // In a quiet cluster, a point takes no locks.
-  draft.thin_out_moves();
-  for (auto& [number, client] : draft.plan.clients) client.conversations_max = 5;
 }
 
 void focus_on_operations(Draft& draft) {
@@ -434,6 +247,7 @@ void focus_on_access(Draft& draft) {
   draft.draw({lag, depose, kill}, 1);
   draft.strikes_max = 4;
   (draft.random.chance(0.6) ? draft.plan.logins : draft.plan.replays) = true;
+  draft.plan.many_names = draft.plan.replays && draft.random.chance(0.5);
   draw_lagging_nodes(draft.random, true, draft.plan);
 }
 
@@ -469,6 +283,26 @@ void focus_on_commands(Draft& draft) {
   for (auto& [number, client] : draft.plan.clients) {
     if (client.kind == workload::Kind::documents) client.kind = workload::Kind::commands;
   }
+}
+
+// Dense visits, so that each dialogue meets the faults. Some expect more of a calm run.
+void focus_on_visitors(Draft& draft) {
+  using enum FaultKind;
+  draft.options.clients = 2;
+  draft.options.tiering = draft.random.chance(0.2);
+  if (draft.random.chance(0.5)) {
+    draft.draw_sharded({one_way, fragile});
+  } else {
+    draft.draw({one_way, fragile, lag, kill}, 2);
+  }
+  for (auto& [number, client] : draft.plan.clients) client = {};
+  draft.plan.knobs.visits = 100;
+  draft.strikes_max = 4;
+  if (draft.plan.shards == 0 && draft.random.chance(0.5))
+    draft.plan.knobs.slow_apply_ms = draft.some(3, 8);
+  if (draft.plan.tiering || draft.random.chance(0.6)) return;
+  draft.plan.duration = seconds(1);
+  draft.make_calm();
 }
 
 void focus_on_progress(Draft& draft) {
@@ -510,7 +344,7 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"progress", focus_on_progress, 100},
                                    {"moves", focus_on_moves},
                                    {"erasure", focus_on_erasure, 100},
-                                   {"snapshots", focus_on_snapshots},
+                                   {"visitors", focus_on_visitors},
                                    {"sessions", focus_on_sessions},
                                    {"search", focus_on_search},
                                    {"links", focus_on_links},
@@ -523,7 +357,7 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"log", focus_on_log},
                                    {"commands", focus_on_commands},
                                    {"contention", focus_on_contention, 100},
-                                   {"witness", focus_on_witness, 100}};
+                                   {"visitors", focus_on_visitors}};
 static_assert(std::size(focus_by_seed) == focus_period);
 
 }  // namespace
@@ -545,7 +379,7 @@ std::optional<Plan> draw_focused(const PlanOptions& options) {
   focus->draw(draft);
   Plan& plan = draft.plan;
   plan.knobs.healing_ms = 7'000;
-  plan.frozen_minority = true;
+  plan.faulty_minority = true;
   draw_features(plan);
   if (plan.calm) return std::move(plan);
   // Faults and changes are drawn for the whole time, but only a run that takes a rare path gets the rest.

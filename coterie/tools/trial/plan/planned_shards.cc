@@ -174,7 +174,7 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   if (!has_generated_clients(plan)) plan.feeds = 0;
   plan.freeze = random.chance(0.1);
   plan.frozen_ms = 0;
-  plan.frozen_minority = true;
+  plan.faulty_minority = true;
   if (plan.freeze) plan.knobs.request_timeout_ms = 1'000;  // that check waits for two timeouts
   if (random.chance(0.3) && options.hostile)               // slots then move in many pieces
     plan.knobs.entry_bytes = static_cast<uint64_t>(random.between(256, 4'096));

@@ -88,10 +88,21 @@ class MessagesWorkload final : public Workload {
       words.insert(words.end(), {"PUBLISH", any(name), std::to_string(i)});
       pipeline.push_back(std::move(words));
     }
-    talk.ask_all(pipeline, {}, [=, &talk](const std::vector<Told>& all) {
-      if (!std::ranges::all_of(all, &Told::ok)) return leave(talk, name);
-      const auto is_counted = [](const Told& one) { return one.value.integer == 1; };
-      listen(talk, {name, all[0].called, std::ranges::all_of(all, is_counted)});
+    send(talk, pipeline, {name, talk.now(), true}, talk.random().chance(0.5) ? messages : 1);
+  }
+
+  // A pipeline may become one transaction. Only single messages can overtake each other between the groups.
+  static void send(Talk& talk, const Talk::Pipeline& left, const Progress& before,
+                   int64_t at_once) {
+    if (left.empty()) return listen(talk, before);
+    const Talk::Pipeline first(left.begin(), left.begin() + at_once),
+        rest(left.begin() + at_once, left.end());
+    const Talk::How how{.same_connection = std::ssize(left) < messages};
+    talk.ask_all(first, how, [=, &talk](const std::vector<Told>& all) {
+      if (!std::ranges::all_of(all, &Told::ok)) return leave(talk, before.name);
+      Progress now = before;
+      for (const Told& one : all) now.all_counted &= one.value.integer == 1;
+      send(talk, rest, now, at_once);
     });
   }
 

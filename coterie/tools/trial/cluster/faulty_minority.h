@@ -1,7 +1,7 @@
-// The last phase of a run with Plan::frozen_minority. When the groups have gone to rest, a minority of the nodes
-// freezes, a leader among them. Their links stay open, so only their silence tells. Every other node must then
-// read and write in each group that has kept a majority, and across these groups. So must the frozen nodes when
-// they go on.
+// The last phase of a run with Plan::faulty_minority. When the groups have gone to rest, a minority of the nodes
+// fails, a leader among them. Usually they freeze with open links, so only their silence tells. Every other node
+// must then read and write in each group that has kept a majority, and across these groups. So must the faulty
+// nodes when the fault ends.
 #pragma once
 
 #include <deque>
@@ -17,7 +17,7 @@
 
 namespace coterie::trial {
 
-class FrozenMinority {
+class FaultyMinority {
  public:
   // Says what the trial still waits for; none: nothing.
   using Missing = std::function<std::optional<std::string>()>;
@@ -25,7 +25,7 @@ class FrozenMinority {
   using Await = std::function<bool(const Missing&, Duration)>;
 
   // All three outlive it.
-  FrozenMinority(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups)
+  FaultyMinority(sim::Simulation& simulation, const Plan& plan, const GroupReplicas& groups)
       : simulation_(simulation), groups_(groups), random_(mix_seed(plan.seed, 4'910)) {}
 
   // `serving`: the members that take clients. REQUIRES: no fault lasts, and the data groups rest
@@ -33,6 +33,7 @@ class FrozenMinority {
 
  private:
   using Words = std::vector<std::string>;
+  enum class Fault { freeze, cut, death, full_disk };
   struct Probe {
     SimClient client;
     Words words;
@@ -42,6 +43,7 @@ class FrozenMinority {
 
   bool keeps_majority(GroupId group) const;
   void choose_nodes(const std::vector<NodeId>& serving);
+  void set_fault(bool is_on);
   std::vector<Words> requests() const;
   void ask(NodeId node, const std::vector<Words>& requests);
   void insist(Probe& probe);
@@ -50,7 +52,8 @@ class FrozenMinority {
   sim::Simulation& simulation_;
   const GroupReplicas& groups_;
   Random random_;
-  std::set<NodeId> frozen_;
+  Fault fault_ = Fault::freeze;
+  std::set<NodeId> faulty_;
   std::deque<Probe> probes_;
 };
 
