@@ -1,6 +1,6 @@
 # Coterie is three programs (cli/), built from modules. A module is a folder with one library target and, beside its sources, its
 # tests; which module may enter which is said in coterie/LAYERS and checked by a test.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(coterie VERSION 0.6.0 LANGUAGES CXX C)
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "Coterie builds and runs only on Linux: use a virtual machine or a container with Debian")
@@ -18,7 +18,7 @@ option(COTERIE_SIM_DIGEST "without the tests: build sim_digest all the same" OFF
 option(COTERIE_COVERAGE "count the executed lines of the modules that the simulator is to reach (clang only)" OFF)
 option(COTERIE_MUTANTS "build with the planted bugs, chosen at run time by name" OFF)
 
-include(cmake/flags.cmake NO_POLICY_SCOPE)
+include(cmake/flags.cmake)
 include(cmake/module.cmake)
 include(cmake/install.cmake)
 include(cmake/released_names.cmake)

@@ -63,6 +63,10 @@ add_dependencies(coterie-transfer coterie)
 add_executable(coterie-tools tools/main.cc)
 target_link_libraries(coterie-tools PRIVATE coterie_cli_tools)
 add_dependencies(coterie-tools coterie coterie-transfer disk_shim)  # the shim is for `coterie torture`
+# The systems that the packages are for have an older standard library than the compiler's.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT COTERIE_SANITIZE)
+  set_property(TARGET coterie coterie-transfer coterie-tools APPEND PROPERTY LINK_OPTIONS -static-libstdc++)
+endif()
 # The allocator: see coterie/server/serve/process_memory.h. Sanitizers bring their own.
 if(NOT COTERIE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)

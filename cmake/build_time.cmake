@@ -27,9 +27,6 @@ set(COTERIE_UNOPTIMIZED $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 # Clang's optimizer takes a third less time than at -O2. Small functions are still inlined, which is most of what the server gains from optimization.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(COTERIE_LIGHTLY_OPTIMIZED -O1 -mllvm -inline-threshold=45 -mllvm -inlinehint-threshold=100)
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
-    list(APPEND COTERIE_LIGHTLY_OPTIMIZED -mllvm -instcombine-max-iterations=1)
-  endif()
 endif()
 
 # Only sources of one kind share a unit: `hot` or `cold`. All presets have the same units, so that local names which clash in one of them clash in

@@ -1,17 +1,29 @@
 # Flags that hold for every target. The reasons are in docs/decisions/.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW)  # Boost is found by its own configuration file
-endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+
+# Clang uses the standard library of the g++ on the path, even where the system has an older one.
+set(gcc_version ${CMAKE_CXX_COMPILER_VERSION})
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  execute_process(COMMAND g++ -dumpversion OUTPUT_VARIABLE gcc_version OUTPUT_STRIP_TRAILING_WHITESPACE)
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  add_compile_options(--gcc-install-dir=${gcc_folder})
+  add_link_options(--gcc-install-dir=${gcc_folder})
+endif()
+if(NOT gcc_version VERSION_GREATER_EQUAL 16)
+  message(FATAL_ERROR "Coterie needs GCC 16 or later, also as the standard library of clang, but this one is '${gcc_version}' (docs/operate/build.md)")
+endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Wall -Wextra -Wshadow $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor>)
   # Only with the compilers that check every change: a warning that another compiler has added must not stop its user's build.
-  string(REGEX MATCH "^(GNU 12|Clang 14)\\." checked_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
+  string(REGEX MATCH "^(GNU 16|Clang 22)\\." checked_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
   if(checked_compiler)
     set(checked_compiler ON)
   endif()
@@ -27,11 +39,11 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-fsigned-char)  # as on x86-64, so that bytes compare and widen alike on all replicas
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 miscompiles coroutines: they are switched off, so that nobody starts using them.
+  # The project uses no coroutines.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-coroutines>)
   # The compiler collects its garbage less often, which saves a twentieth of its time.
   add_compile_options(--param=ggc-min-heapsize=524288)
-  # Known false alarms of g++ 12 at -O2.
+  # Known false alarms of g++ at -O2.
   add_compile_options(-Wno-array-bounds -Wno-stringop-overflow -Wno-restrict -Wno-maybe-uninitialized -Wno-dangling-pointer -Wno-stringop-overread)
 endif()
 add_compile_definitions(BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION

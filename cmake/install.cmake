@@ -21,7 +21,7 @@ function(coterie_public_library target name dir)
   if(NOT PROJECT_IS_TOP_LEVEL)  # our own code must use today's paths
     target_include_directories(${target} INTERFACE ${COTERIE_FORWARDING_HEADERS})
   endif()
-  target_compile_features(${target} INTERFACE cxx_std_20)
+  target_compile_features(${target} INTERFACE cxx_std_23)
   if(NOT PROJECT_IS_TOP_LEVEL)
     return()
   endif()

@@ -24,6 +24,9 @@ function(coterie_test name)
   # Optimising the tests' own code fully costs more time than it saves, and so does UBSan's check of each pointer in it.
   coterie_precompile(${name} SETS tests ${TEST_HEADERS} OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:${COTERIE_UNOPTIMIZED}>
                      "$<$<CONFIG:Asan>:-fno-sanitize=null,alignment,pointer-overflow>")
+  if(rapidcheck IN_LIST TEST_USES)
+    target_compile_options(${name} PRIVATE -Wno-deprecated-declarations)  # its templates use std::aligned_storage
+  endif()
   if(TEST_WITH_BUGS AND NOT COTERIE_MUTANTS)
     return()
   endif()

@@ -1,8 +1,7 @@
 # Precompiled headers. They hide includes that are missing, so the preset `lint` builds without them.
 
-set(COTERIE_HEADERS_standard <algorithm> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <map> <memory> <mutex>
-    <optional> <ranges> <set> <span> <string> <thread> <variant> <vector> <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h>
-    <tl/expected.hpp>)
+set(COTERIE_HEADERS_standard <algorithm> <charconv> <chrono> <condition_variable> <deque> <expected> <filesystem> <fstream> <functional> <map> <memory>
+    <mutex> <optional> <ranges> <set> <span> <string> <thread> <variant> <vector> <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h>)
 set(COTERIE_HEADERS_tests <gmock/gmock.h>)
 # The project's own, which most units above that module include anyway. Only clang gains from them, since it also keeps their templates' instances.
 set(COTERIE_HEADERS_state state/all_commands.h state/data/activity.h state/data/memory_limits.h state/data/state_data.h state/execution/command_table.h

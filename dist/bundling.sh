@@ -37,7 +37,7 @@ packages_of() {
 }
 
 # Libraries that are compiled into the programs, by one of their headers.
-compiled_in=(/usr/include/{lua5.1/lua.h,CLI/CLI.hpp,tl/expected.hpp,boost/version.hpp})
+compiled_in=(/usr/include/{lua5.1/lua.h,CLI/CLI.hpp,boost/version.hpp})
 
 # write_licences FOLDER PACKAGE...: their terms, the texts that those refer to, and where their sources are.
 write_licences() {

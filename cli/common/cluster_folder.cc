@@ -42,7 +42,7 @@ bool is_node_number(const std::string& name) {
   return !name.empty() && name.find_first_not_of("0123456789") == std::string::npos;
 }
 
-tl::unexpected<Error> node_still_runs(const fs::path& folder) {
+std::unexpected<Error> node_still_runs(const fs::path& folder) {
   return fail(Fault::refused,
               fmt::format("a node is running in {}: stop it first. `coterie down` stops those that "
                           "`coterie up` has started",

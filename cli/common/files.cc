@@ -78,7 +78,7 @@ namespace {
 
 constexpr size_t password_file_bytes_max = 1 << 20;
 
-tl::unexpected<Error> refuse_file(std::string why) { return fail(Fault::invalid, std::move(why)); }
+std::unexpected<Error> refuse_file(std::string why) { return fail(Fault::invalid, std::move(why)); }
 
 }  // namespace
 

@@ -17,7 +17,7 @@ std::string milliseconds_text(Duration duration) {
   return fmt::format("{:.1f} ms", duration.seconds() * 1'000);
 }
 
-tl::unexpected<Error> unlike(std::string_view what, const resp::Value& value) {
+std::unexpected<Error> unlike(std::string_view what, const resp::Value& value) {
   return fail(Fault::refused, fmt::format("{}: {}", what, resp::describe(value)));
 }
 

@@ -48,7 +48,7 @@ Result<void> settle_number_of_nodes(const ClusterFolder& folder, UpOptions& opti
   const Result<ClusterRecord> before = folder.read();
   if (!before)
     return before.error().fault == Fault::not_found ? Result<void>()
-                                                    : tl::unexpected(before.error());
+                                                    : std::unexpected(before.error());
   const size_t bootstrapped = before->nodes.size();
   if (options.nodes_given && options.nodes != bootstrapped) {
     return fail(Fault::invalid, fmt::format("{} holds a cluster of {} nodes: leave --nodes out, or "
@@ -71,7 +71,7 @@ Result<void> settle_flags(const ClusterFolder& folder, UpOptions& options) {
   if (!options.forget.empty() && std::ranges::none_of(options.serve_arguments, drops))
     options.serve_arguments.insert(options.serve_arguments.begin(), "--drop-safeguards=all");
   const Result<KeptFlags> earlier = read_kept_flags(folder);
-  if (!earlier) return forgets("all") ? Result<void>() : tl::unexpected(earlier.error());
+  if (!earlier) return forgets("all") ? Result<void>() : std::unexpected(earlier.error());
   if (!options.fresh) options.earlier = *earlier;
   KeptFlags wanted = *earlier, dropped = *earlier;
   std::erase_if(wanted, [&](const KeptFlag& flag) { return forgets(flag.name); });

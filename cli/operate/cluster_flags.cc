@@ -83,7 +83,7 @@ Result<std::vector<client::RedisUrl>> ClusterFlags::read_urls() const {
   }
   if (!is_given && !is_inherited) {
     const Result<void> certain = check_default_target(urls);
-    if (!certain && harmful_) return tl::unexpected(certain.error());
+    if (!certain && harmful_) return std::unexpected(certain.error());
     if (!certain) client::warn(certain.error().message);
   }
   if (use_ == Use::importing && std::ranges::any_of(urls, &client::RedisUrl::database))

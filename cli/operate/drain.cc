@@ -85,7 +85,7 @@ class DrainLink {
   Result<resp::Value> ask(const client::Command& words) {
     Result<client::NodeReply> answer = client_.ask(words);
     has_reached_node_ |= answer || answer.error().fault == Fault::outcome_unknown;
-    if (!answer) return tl::unexpected(answer.error());
+    if (!answer) return std::unexpected(answer.error());
     const resp::Value& reply = answer->value;
     if (!reply.is_error()) return reply;
     const std::string& text = reply.text;
@@ -267,7 +267,8 @@ int drain(Arguments arguments) {
     flags.warn_unused({"--grace", "--timeout"}, "unless a drain begins");
   cluster.set_harmful(!request->target.empty());
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
-  const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
+  const Result<client::Client> client =
+      urls ? cluster.client(*urls) : std::unexpected(urls.error());
   if (!client)
     return report_failure(drain_name, client.error(), cluster.json(),
                           exit_code_for_login(client.error()));

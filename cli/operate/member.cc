@@ -189,7 +189,7 @@ class MemberRun {
       std::this_thread::sleep_for(member_poll_interval);
       changed = link_.change(words);
     }
-    if (!changed) return tl::unexpected(changed.error());
+    if (!changed) return std::unexpected(changed.error());
     changed_ |= *changed;
     say(fmt::format("node {} {} {}", node,
                     !*changed        ? "was already"

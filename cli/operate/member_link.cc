@@ -54,7 +54,7 @@ MemberLink::MemberLink(std::vector<client::RedisUrl> urls)
     : urls_(std::move(urls)), client_(client::Client::create({.urls = urls_, .discover = false})) {}
 
 Result<resp::Value> MemberLink::ask(const std::vector<std::string>& words, Duration keep_trying) {
-  if (!client_) return tl::unexpected(client_.error());
+  if (!client_) return std::unexpected(client_.error());
   client::Command command{"COTERIE", "MEMBER"};
   command.insert(command.end(), words.begin(), words.end());
   const auto has_no_cluster = [&](const resp::Value& reply) {
@@ -65,7 +65,7 @@ Result<resp::Value> MemberLink::ask(const std::vector<std::string>& words, Durat
   };
   COTERIE_TRY(reply, client_->ask(command, {.keep_trying = keep_trying, .passes_on = passes_on}));
   const std::string address = reply.node.address();
-  if (reply.value.is_error()) return tl::unexpected(member_error(reply.value.text, address));
+  if (reply.value.is_error()) return std::unexpected(member_error(reply.value.text, address));
   if (has_no_cluster(reply.value))
     return fail(Fault::timed_out, fmt::format("the node at {} is in no cluster yet", address));
   return std::move(reply.value);

@@ -233,7 +233,7 @@ std::string shard_table(const ShardList& list) {
 Result<ShardList> newest_shard_list(const ShardLink& link) {
   const Result<ShardPlan> plan = link.change({"set", "RATE", "0", "DRYRUN"});
   const bool is_unsharded = !plan && plan.error().fault == Fault::invalid;
-  if (!plan && !is_unsharded) return tl::unexpected(plan.error());
+  if (!plan && !is_unsharded) return std::unexpected(plan.error());
   const uint64_t version = plan ? plan->version : 0;
   COTERIE_TRY(list, link.list(version));
   if (list.version >= version) return list;
@@ -416,7 +416,8 @@ int manage_shards(Arguments arguments) {
   if (order.no_wait) flags.warn_unused({"--timeout"}, "with --no-wait");
   cluster.set_harmful(order.action != "list" && !order.dry_run);
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
-  const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
+  const Result<client::Client> client =
+      urls ? cluster.client(*urls) : std::unexpected(urls.error());
   if (!client)
     return report_failure(shard_command, client.error(), json, exit_code_for_login(client.error()));
   const ShardLink link(*client);

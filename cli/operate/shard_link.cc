@@ -86,7 +86,7 @@ std::string planned_move_step(const boost::json::value& json) {
                      shard_count(json.at("from")), shard_count(json.at("to")));
 }
 
-tl::unexpected<Error> malformed_shard_reply() {
+std::unexpected<Error> malformed_shard_reply() {
   return fail(Fault::corrupt, "the node's reply to COTERIE SHARD is malformed");
 }
 

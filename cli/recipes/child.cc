@@ -46,7 +46,7 @@ std::vector<std::string> child_environment(const ChildOptions& options) {
   return all;
 }
 
-tl::unexpected<Error> cannot_start_child(int reason) {
+std::unexpected<Error> cannot_start_child(int reason) {
   return fail(Fault::io, fmt::format("cannot start a process: {}", std::strerror(reason)));
 }
 

@@ -105,7 +105,7 @@ Result<void> add_schedule(const recipes::Schedules& schedules, const CronRequest
   return {};
 }
 
-tl::unexpected<Error> no_such_schedule(const CronRequest& request) {
+std::unexpected<Error> no_such_schedule(const CronRequest& request) {
   return fail(Fault::not_found,
               fmt::format("the queue '{}' has no schedule '{}' (`coterie cron list` shows all, and "
                           "--queue names another queue)",
@@ -125,7 +125,7 @@ Result<void> print_planned_runs(const recipes::Schedules& schedules, const CronR
           ? schedules.next(request.name, request.count)
           : schedules.preview(request.name, request.options.time_zone, request.count);
   if (!runs && runs.error().fault == Fault::not_found) return no_such_schedule(request);
-  if (!runs) return tl::unexpected(runs.error());
+  if (!runs) return std::unexpected(runs.error());
   std::string list;
   for (const recipes::PlannedRun& run : *runs) {
     const std::string time = recipes::planned_time_text(run.time, run.utc_offset);
@@ -175,7 +175,7 @@ Result<void> list_schedules(const client::Client& client, const CronRequest& req
         recipes::Schedules(client, queue).list();
     if (!schedules && request.queue.empty() && recipes::is_left_out_of_lists(schedules.error()))
       continue;
-    if (!schedules) return tl::unexpected(schedules.error());
+    if (!schedules) return std::unexpected(schedules.error());
     count += schedules->size();
     for (const recipes::Schedule& one : *schedules) {
       if (request.json) list += (list.empty() ? "" : ",") + schedule_json(queue, one);

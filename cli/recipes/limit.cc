@@ -72,7 +72,7 @@ int take_turn(const recipes::RateLimiter& limiter, const TurnRequest& request,
   } else if (const Result<void> waited =
                  limiter.acquire(request.cost, limit_of_wait(request.wait, signals.stop()));
              !waited) {
-    turn = tl::unexpected(waited.error());
+    turn = std::unexpected(waited.error());
   }
   if (signals.received() != 0) return signals.end_like_signal();
   if (!turn) return report_recipe_error(limit_subcommand, turn.error(), request.json);

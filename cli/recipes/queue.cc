@@ -134,7 +134,7 @@ Result<void> put_payloads(QueueVerb& verb, const std::string& id,
   for (size_t i = 0; verb.has_json_data() && i < payloads.size(); ++i) {
     if (const auto value = recipes::parse_job_json(payloads[i], fmt::format("payload {}", i + 1));
         !value)
-      return tl::unexpected(value.error());
+      return std::unexpected(value.error());
   }
   const client::Limit limit = limit_of_wait(wait, {});
   const size_t batch =

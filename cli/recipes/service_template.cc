@@ -104,7 +104,7 @@ class ServiceTemplate::Parser {
     return 1 + static_cast<size_t>(std::count(before.begin(), before.end(), '\n'));
   }
 
-  tl::unexpected<Error> wrong(const std::string& why) const {
+  std::unexpected<Error> wrong(const std::string& why) const {
     return fail(Fault::invalid, fmt::format("{}:{}: {}", file_, line_of(tag_), why));
   }
 

@@ -92,7 +92,7 @@ class WatchOutput {
     return path.replace_filename(fmt::format(".{}.{}", path.filename().string(), ending));
   }
 
-  tl::unexpected<Error> cannot_write(const std::string& why) const {
+  std::unexpected<Error> cannot_write(const std::string& why) const {
     return fail(Fault::io, fmt::format("cannot write {}: {}", order_.output, why));
   }
 
@@ -161,7 +161,7 @@ class ServiceWatch {
     while (signals_.received() == 0) {
       const Result<bool> read = watcher_.next({.stop = signals_.stop()});
       if (!read && (order_.once || read.error().fault != Fault::timed_out))
-        return tl::unexpected(read.error());
+        return std::unexpected(read.error());
       note_contact(read);
       if (!read) continue;
       if (!watcher_.in_doubt() || !output_.has_file()) break;

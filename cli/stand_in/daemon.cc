@@ -44,7 +44,7 @@ bool send_output_to(const std::string& path) {
          ::dup2(file.fd(), STDERR_FILENO) >= 0;
 }
 
-tl::unexpected<Error> cannot_write_to(std::string_view directive, const std::string& path) {
+std::unexpected<Error> cannot_write_to(std::string_view directive, const std::string& path) {
   return fail(Fault::io, fmt::format("cannot write the {} {}: {}", directive, readable(path),
                                      std::strerror(errno)));
 }

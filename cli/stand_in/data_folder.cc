@@ -48,7 +48,7 @@ void remove_abandoned_folders(const std::filesystem::path& parent) {
   }
 }
 
-tl::unexpected<Error> cannot_make(const std::string& path) {
+std::unexpected<Error> cannot_make(const std::string& path) {
   return fail(Fault::io,
               fmt::format("cannot write {}: {}. Give dir a folder in which this user may write",
                           readable(path), std::strerror(errno)));

@@ -66,7 +66,7 @@ Result<Directives> directives_in_input() {
 }
 
 Result<void> add_directives(const Result<Directives>& read, size_t depth, RedisConf& conf) {
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   for (const Directive& one : *read) {
     if (one.name != "include" && one.name != "dir") {
       conf.directives.push_back(one);
@@ -88,7 +88,7 @@ Result<void> add_directives(const Result<Directives>& read, size_t depth, RedisC
 
 std::string Directive::value() const { return fmt::format("{}", fmt::join(words, " ")); }
 
-tl::unexpected<Error> Directive::wrong(std::string_view why) const {
+std::unexpected<Error> Directive::wrong(std::string_view why) const {
   // In "requirepass=secret", the name has the value.
   const size_t end = name.find_first_of("=:,;\xC2");
   return fail(Fault::invalid, fmt::format("{}: '{}{}' {}", place, readable(name.substr(0, end)),

@@ -21,7 +21,7 @@ struct Directive {
 
   std::string value() const;  // the words, with a space between them
   // An error with its place and its name. The value is left out, because it may be a password.
-  tl::unexpected<Error> wrong(std::string_view why) const;
+  std::unexpected<Error> wrong(std::string_view why) const;
 };
 using Directives = std::vector<Directive>;
 

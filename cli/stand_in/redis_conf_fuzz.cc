@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const auto& directives : {cli::directives_in_text(text, "redis.conf"),
                                  cli::directives_in_flags(cli::words_between_spaces(text))}) {
     const auto translation =
-        directives ? cli::translate_directives(*directives) : tl::unexpected(directives.error());
+        directives ? cli::translate_directives(*directives) : std::unexpected(directives.error());
     if (!translation) {
       COTERIE_ASSERT(translation.error().message.find('\n') == std::string::npos);
       continue;

@@ -76,7 +76,7 @@ Result<server::ServeOptions> stand_in_options(const Translation& translation) {
   ServeSettings settings;
   apply_config(translation.settings, settings);
   Result<server::ServeOptions> options = check_serve_settings(settings);
-  if (!options) return tl::unexpected(with_place(options.error(), translation.settings));
+  if (!options) return std::unexpected(with_place(options.error(), translation.settings));
   for (world::ListenAddress& address : options->listen.tcp) address.is_v6_only = true;
   options->listen.plaintext_port = translation.plaintext_port;
   server::Settings& node = options->node_parameters;

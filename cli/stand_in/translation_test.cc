@@ -18,7 +18,7 @@ using testing::Not;
 
 Result<Translation> translated(const std::string& text) {
   const auto directives = directives_in_text(text, "r.conf");
-  if (!directives) return tl::unexpected(directives.error());
+  if (!directives) return std::unexpected(directives.error());
   return translate_directives(*directives);
 }
 

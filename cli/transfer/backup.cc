@@ -150,7 +150,7 @@ Result<void> verify_new_backup(object_store::ObjectStore& store, backup::Source&
   if (!head.left_out.empty()) return {};
   auto node = backup::NodeFinder(source, head.cluster).connect();
   const auto recorded =
-      node ? node->reader.record(true, head.until_ms) : tl::unexpected(node.error());
+      node ? node->reader.record(true, head.until_ms) : std::unexpected(node.error());
   if (!recorded)
     print_backup_note("the cluster has not recorded the verification: " + recorded.error().message);
   return {};

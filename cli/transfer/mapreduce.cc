@@ -70,7 +70,7 @@ struct JobEnd {
 JobEnd run_job_with_lock(const map_reduce::Request& request, Duration lease) {
   Result<map_reduce::Journal> journal = map_reduce::Journal::open(
       *request.client, request.job.output, lease, request.stop, request.say);
-  if (!journal) return {tl::unexpected(journal.error()), true};
+  if (!journal) return {std::unexpected(journal.error()), true};
   return {map_reduce::run_job(request, &*journal)};
 }
 
@@ -100,7 +100,7 @@ int run_mapreduce(Arguments arguments) {
   if (request->view_prefixes.empty()) flags.warn_unused({"--view-parts"}, "without --view");
   if (has_url || !request->view_prefixes.empty()) {
     const auto urls = cluster.urls();
-    Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
+    Result<client::Client> client = urls ? cluster.client(*urls) : std::unexpected(urls.error());
     if (!client) return report_connection_flags(mapreduce_name, client.error(), cluster.json());
     request->client = *std::move(client);
   } else {

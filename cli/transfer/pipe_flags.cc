@@ -19,7 +19,7 @@ namespace coterie::cli {
 
 namespace {
 
-tl::unexpected<Error> pipe_mistake(std::string what) {
+std::unexpected<Error> pipe_mistake(std::string what) {
   return fail(Fault::invalid, std::move(what));
 }
 

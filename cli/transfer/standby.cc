@@ -236,7 +236,7 @@ class SafeguardCheck {
     compare_at_ = now + std::min(seconds(5), run_.primary->patience());
     const Result<uint32_t> gap = lacked();
     if (!gap) return {};  // the next round deals with a cluster that does not answer
-    if (*gap != 0 && now >= end_at_) return tl::unexpected(refusal(*gap));
+    if (*gap != 0 && now >= end_at_) return std::unexpected(refusal(*gap));
     end_at_ = *gap == 0 ? Instant::never() : std::min(end_at_, now + run_.primary->patience());
     return {};
   }

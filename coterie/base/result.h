@@ -3,10 +3,9 @@
 // "it did not".
 #pragma once
 
+#include <expected>
 #include <string>
 #include <utility>
-
-#include <tl/expected.hpp>
 
 namespace coterie {
 
@@ -31,14 +30,14 @@ struct Error {
   bool operator==(const Error&) const = default;
 };
 
-inline tl::unexpected<Error> fail(Fault fault, std::string message) {
-  return tl::unexpected<Error>(Error{fault, std::move(message)});
+inline std::unexpected<Error> fail(Fault fault, std::string message) {
+  return std::unexpected<Error>(Error{fault, std::move(message)});
 }
 
 template <class T>
-class [[nodiscard]] Result : public tl::expected<T, Error> {
+class [[nodiscard]] Result : public std::expected<T, Error> {
  public:
-  using tl::expected<T, Error>::expected;
+  using std::expected<T, Error>::expected;
 };
 
 }  // namespace coterie
@@ -47,12 +46,12 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
 #define COTERIE_CONCAT(a, b) COTERIE_CONCAT_INNER(a, b)
 
 // Declares `name` with the value of `expression`, or returns its error. In statement position only.
-#define COTERIE_TRY(name, expression)                                          \
-  auto name##_result = (expression);                                           \
-  if (!name##_result) return tl::unexpected(std::move(name##_result).error()); \
+#define COTERIE_TRY(name, expression)                                           \
+  auto name##_result = (expression);                                            \
+  if (!name##_result) return std::unexpected(std::move(name##_result).error()); \
   auto name = *std::move(name##_result)
 
 // Returns the error of `expression` if it has one; for Result<void>.
 #define COTERIE_CHECK(expression)                                                                  \
   if (auto COTERIE_CONCAT(checked_, __LINE__) = (expression); !COTERIE_CONCAT(checked_, __LINE__)) \
-  return tl::unexpected(std::move(COTERIE_CONCAT(checked_, __LINE__)).error())
+  return std::unexpected(std::move(COTERIE_CONCAT(checked_, __LINE__)).error())

@@ -38,7 +38,7 @@ Connection::~Connection() {
 Result<bool> Connection::dial(Instant now) {
   COTERIE_TRY(stream, dialer_->advance());
   if (!stream) {
-    if (now >= dial_until_) return tl::unexpected(dialer_->timed_out());
+    if (now >= dial_until_) return std::unexpected(dialer_->timed_out());
     if (!dialer_->is_resolving()) dial_until_ = std::min(dial_until_, now + dial_timeout_);
     return false;
   }

@@ -80,7 +80,7 @@ Result<std::optional<Stream>> Dialer::advance() {
   using enum tls::Session::Handshake;
   const tls::Session::Handshake step = stream_->session_->handshake();
   if (step == done) return std::move(stream_);
-  if (step == failed) return tl::unexpected(tls_error(stream_->session_->failure()));
+  if (step == failed) return std::unexpected(tls_error(stream_->session_->failure()));
   awaited_.events = step == wants_read ? POLLIN : POLLOUT;
   return std::nullopt;
 }

@@ -37,7 +37,7 @@ class Dispatcher::Call {
     plan_.close(now());
     lock_.unlock();
     if (!answer_ && request_.rules.kind == CallKind::ask) answer_ = std::move(turned_away_);
-    if (!answer_) return tl::unexpected(plan_.error());
+    if (!answer_) return std::unexpected(plan_.error());
     answer_->in_doubt = plan_.is_in_doubt();
     return *std::move(answer_);
   }
@@ -132,7 +132,7 @@ class Dispatcher::Call {
       connection.takes_transactions = true;
     } else if (!connection.is_identified && needs_greeting()) {
       const Result<bool> known = unlocked([&] { return attempt.hello.advance(connection); });
-      if (!known && !is_left_to_command(known.error())) return tl::unexpected(known.error());
+      if (!known && !is_left_to_command(known.error())) return std::unexpected(known.error());
       if (known && !*known) return move_bytes(attempt);
     }
     return send(attempt);

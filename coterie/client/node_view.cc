@@ -213,7 +213,7 @@ Result<ClusterView> ask_cluster(const std::vector<RedisUrl>& entries, Duration p
     cluster.leader = agreed_leader(cluster.nodes);
     return cluster;
   }
-  return tl::unexpected(last);
+  return std::unexpected(last);
 }
 
 }  // namespace coterie::client

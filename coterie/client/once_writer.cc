@@ -79,7 +79,7 @@ Result<void> AbandonedNumbers::use_up(Dispatcher& dispatcher, Instant deadline,
                : outcome_of(reply);
   };
   if (const Result<Answer> answer = dispatcher.run(all); !answer) {
-    if (answer.error().fault != Fault::outcome_unknown) return tl::unexpected(answer.error());
+    if (answer.error().fault != Fault::outcome_unknown) return std::unexpected(answer.error());
     return fail(Fault::timed_out, "not sent, because an earlier write is still unanswered");
   }
   lock.lock();

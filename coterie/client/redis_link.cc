@@ -73,13 +73,13 @@ Result<resp::Value> RedisLink::receive(Duration patience) {
     Result<std::optional<resp::Value>> next = parser_.next();
     if (!next) {
       stream_.close();
-      return tl::unexpected(next.error());
+      return std::unexpected(next.error());
     }
     if (*next) return std::move(**next);
     const Result<std::string_view> bytes = stream_.receive(buffer, deadline);
     if (!bytes) {
       if (bytes.error().fault != Fault::timed_out) stream_.close();
-      return tl::unexpected(bytes.error());
+      return std::unexpected(bytes.error());
     }
     parser_.feed(*bytes);
   }

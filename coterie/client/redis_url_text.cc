@@ -117,7 +117,7 @@ class UrlReader {
   }
 
  private:
-  static tl::unexpected<Error> wrong(std::string why) {
+  static std::unexpected<Error> wrong(std::string why) {
     return fail(Fault::invalid, std::move(why));
   }
 

@@ -72,7 +72,7 @@ Result<Stream> Stream::connect(const RedisUrl& url, Duration patience) {
     COTERIE_TRY(stream, dialer.advance());
     if (stream) return *std::move(stream);
     const pollfd awaited = dialer.awaited();
-    if (!wait_for(awaited.fd, awaited.events, deadline)) return tl::unexpected(dialer.timed_out());
+    if (!wait_for(awaited.fd, awaited.events, deadline)) return std::unexpected(dialer.timed_out());
   }
 }
 
@@ -100,7 +100,7 @@ void Stream::close() {
 Result<size_t> Stream::send_some(std::string_view bytes) {
   if (session_) {
     const tls::Session::Written written = session_->write(bytes);
-    if (written.error != 0) return tl::unexpected(tls_error(session_->failure()));
+    if (written.error != 0) return std::unexpected(tls_error(session_->failure()));
     return written.bytes;
   }
   const ssize_t sent =
@@ -114,8 +114,8 @@ Result<size_t> Stream::receive_some(std::span<char> buffer) {
   if (session_) {
     const tls::Session::Read read = session_->read(buffer);
     if (!read.ended) return read.bytes;
-    return tl::unexpected(read.error == 0 ? Error{Fault::io, closed}
-                                          : tls_error(session_->failure()));
+    return std::unexpected(read.error == 0 ? Error{Fault::io, closed}
+                                           : tls_error(session_->failure()));
   }
   const ssize_t count =
       system_call([&] { return ::recv(socket_, buffer.data(), buffer.size(), 0); });

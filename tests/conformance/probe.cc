@@ -24,7 +24,7 @@ world::Disk::Done Probe::done(std::string note) {
   return [this, note](Result<void> result) {
     observe({.kind = Event::Kind::disk, .peer = {}, .frame = {}, .now = {}, .note = note});
     Result<Payload> outcome = result ? Result<Payload>(Payload())
-                                     : Result<Payload>(tl::unexpected(std::move(result).error()));
+                                     : Result<Payload>(std::unexpected(std::move(result).error()));
     EXPECT_TRUE(outcomes.emplace(note, std::move(outcome)).second) << note << " completed twice";
   };
 }

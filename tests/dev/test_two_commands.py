@@ -12,7 +12,7 @@ TOOL = """#!/usr/bin/env bash
 reach() { echo "$1" >&"$STEPS"; [[ $1 != "$HELD_AT" ]] || read -r <"$GATE"; }
 case ${0##*/} in
   dpkg-query) echo installed ;;
-  cmake) reach configuring ;;
+  cmake) if [[ $1 == --version ]]; then echo "cmake version ${CMAKE_IS:-4.10.0}"; else reach configuring; fi ;;
   ninja) [[ $1 == -t ]] || reach compiling ;;
   ctest) reach listing; echo "    Start 1: some.test"; reach testing ;;
 esac
@@ -28,11 +28,12 @@ class TwoCommands(unittest.TestCase):
             (self.root / name).chmod(0o755)
         os.mkfifo(self.root / "gate")
 
-    def start(self, verb, held_at=""):
+    def start(self, verb, held_at="", **more):
         """Returns the lines of its output, among which are the steps that it reaches."""
         reading, writing = os.pipe()
         variables = {"PATH": f"{self.root}:{os.environ['PATH']}", "HOME": str(self.root), "GATE": str(self.root / "gate"), "STEPS": str(writing)}
-        process = subprocess.Popen([self.root / "dev", verb], env=variables | {"HELD_AT": held_at}, stdout=writing, stderr=writing, pass_fds=[writing])
+        process = subprocess.Popen([self.root / "dev", verb], env=variables | more | {"HELD_AT": held_at}, stdout=writing, stderr=writing,
+                                   pass_fds=[writing])
         os.close(writing)
         self.addCleanup(process.wait)
         return map(str.strip, self.enterContext(open(reading)))
@@ -56,6 +57,10 @@ class TwoCommands(unittest.TestCase):
                 meanwhile, afterwards = self.second_command_while(step)
                 self.assertNotIn("configuring", meanwhile)
                 self.assertEqual(afterwards, ["configuring", "compiling"])
+
+    def test_an_old_tool_is_named_before_anything_is_configured(self):
+        self.assertEqual(list(self.start("program", CMAKE_IS="3.25.1")),
+                         ["./dev: cmake 4.4 or later must be on the path, but there is 3.25.1 (docs/operate/build.md)"])
 
     def test_it_does_not_wait_for_the_tests(self):
         self.assertIn("compiling", self.second_command_while("testing")[0])

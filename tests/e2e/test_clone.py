@@ -10,7 +10,7 @@ import unittest
 from harness import BINARY, in_threads
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(clone NONE)
 add_custom_target(coterie)
 foreach(name coterie-transfer coterie-tools)

@@ -58,7 +58,7 @@ def build(folder, optimization):
     run("cmake", f"-DLINKER={TRIPLE}-ld.bfd", f"-DNM={TRIPLE}-nm", f"-DARCHIVE={LIBRARIES}/liblua5.1.a", f"-DOBJECT={folder}/lua.o",
         "-P", SOURCE / "coterie/server/script/link_lua.cmake")
     flags = re.findall(r"-ffp-contract=\w+|-fsigned-char", (SOURCE / "cmake/flags.cmake").read_text())
-    compiler = [*filter(shutil.which, ["ccache"]), f"{TRIPLE}-g++", "-std=c++20", "-w", optimization, *flags, "-DFMT_HEADER_ONLY", f"-I{SOURCE}",
+    compiler = [*filter(shutil.which, ["ccache"]), f"{TRIPLE}-g++", "-std=c++23", "-w", optimization, *flags, "-DFMT_HEADER_ONLY", f"-I{SOURCE}",
                 f"-I{ROOT}/usr/include", f"-I{ROOT}/usr/include/{TRIPLE}"]
     objects = ["lua.o"]
     for number, sources in enumerate(_units()):

@@ -32,7 +32,7 @@ std::string shown(const Result<resp::Value>& reply) {
 }
 
 std::string shown(const Result<std::vector<resp::Value>>& replies) {
-  if (!replies) return shown(Result<resp::Value>(tl::unexpected(replies.error())));
+  if (!replies) return shown(Result<resp::Value>(std::unexpected(replies.error())));
   return resp::describe({resp::Value::Kind::array, 0, {}, *replies});
 }
 

@@ -14,7 +14,7 @@ if(NOT COTERIE_TESTS OR COTERIE_SANITIZE STREQUAL thread)  # a simulation has on
   return()
 endif()
 
-# Each seed twice; and against the builds that COTERIE_DIGEST_VARIANTS names, such as "clang++-14:-O0;clang++-14:-O3;g++:-O0;g++:-O3",
+# Each seed twice; and against the builds that COTERIE_DIGEST_VARIANTS names, such as "clang++-22:-O0;clang++-22:-O3;g++:-O0;g++:-O3",
 # each of which takes some minutes to build.
 set(COTERIE_DIGEST_VARIANTS "" CACHE STRING "builds whose runs must be the same, COMPILER:FLAGS")
 if(COTERIE_LABS AND NOT COTERIE_SANITIZE)

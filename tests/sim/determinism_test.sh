@@ -2,7 +2,7 @@
 # determinism_test.sh SOURCE FOLDER PROGRAMS VARIANT...
 # Each seed's digest, and what each lab finds, must be the same when it is run twice, and in builds by other compilers at other
 # levels of optimization. PROGRAMS is the folder with sim_digest and lab_digest.
-# A variant is COMPILER:FLAGS, as clang++-14:-O0; it is built below FOLDER, which may be kept: then only what changed is built anew.
+# A variant is COMPILER:FLAGS, as clang++-22:-O0; it is built below FOLDER, which may be kept: then only what changed is built anew.
 set -euo pipefail
 source=$1 folder=$2 here=$3
 shift 3
@@ -21,7 +21,7 @@ echo "the same when run twice"
 for variant in "$@"; do
   compiler=${variant%%:*} flags=${variant#*:}
   name=$(tr -c 'a-zA-Z0-9\n' _ <<<"$variant")
-  command -v "$compiler" >/dev/null || { echo "$compiler is not there: apt-get install clang-14" >&2; exit 1; }
+  command -v "$compiler" >/dev/null || { echo "$compiler is not there: apt-get install clang-22" >&2; exit 1; }
   cmake -S "$source" -B "$folder/$name" -G Ninja -DCMAKE_CXX_COMPILER="$compiler" -DCOTERIE_TESTS=OFF -DCOTERIE_SIM_DIGEST=ON \
     -DCMAKE_BUILD_TYPE=Variant -DCMAKE_CXX_FLAGS_VARIANT="$flags" >"$folder/$name.log" 2>&1 || { tail -20 "$folder/$name.log"; exit 1; }
   cmake --build "$folder/$name" --target sim_digest lab_digest >"$folder/$name.log" 2>&1 || { tail -20 "$folder/$name.log"; exit 1; }

@@ -60,7 +60,7 @@ constexpr std::string_view use_ordered =
     "its order differs between runs and libraries: std::map, or a table by hash";
 constexpr std::string_view use_links = "network code belongs into server/net and the server's glue";
 constexpr std::string_view use_callbacks =
-    "g++ 12 miscompiles coroutines: use callbacks or boost::asio::spawn";
+    "the project uses no coroutines: use callbacks or boost::asio::spawn";
 
 const Rule rules[] = {
     {whole_project, "coterie/server/net/", true, Match::word, "std::random_device", use_random},

@@ -22,7 +22,7 @@ constexpr double whole_double_max = 9'007'199'254'740'992;  // 2^53: beyond, som
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
-tl::unexpected<Error> refuse(std::string_view text, std::string_view why) {
+std::unexpected<Error> refuse(std::string_view text, std::string_view why) {
   return fail(Fault::invalid, fmt::format("'{}' {}", text.substr(0, number_bytes_max), why));
 }
 

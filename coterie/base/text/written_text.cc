@@ -199,7 +199,7 @@ Result<void> TextDecoder::put(uint32_t character, std::string& text) {
   return {};
 }
 
-tl::unexpected<Error> TextDecoder::wrong(std::string_view why) const {
+std::unexpected<Error> TextDecoder::wrong(std::string_view why) const {
   return fail(Fault::invalid, fmt::format("line {}, column {}: {}", line_, column_, why));
 }
 

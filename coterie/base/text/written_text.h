@@ -43,7 +43,7 @@ class TextDecoder {
   // REQUIRES: no byte of `run` is zero, a CR, or beyond ASCII
   void put_run(std::string_view run, std::string& text);
   Result<void> put(uint32_t character, std::string& text);
-  tl::unexpected<Error> wrong(std::string_view why) const;
+  std::unexpected<Error> wrong(std::string_view why) const;
 
   Guesses guesses_;
   Encoding encoding_ = Encoding::utf8;

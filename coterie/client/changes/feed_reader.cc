@@ -83,7 +83,7 @@ Result<void> FeedReader::wait_for_entry(Duration most, const client::Limit& limi
       {"FEED", "READ", feed_, position_, "COUNT", "1", "BLOCK", std::to_string(most.ms())}, most,
       limit.stop);
   if (!reply && !recipes::waiting::is_transient(reply.error()))
-    return tl::unexpected(reply.error());
+    return std::unexpected(reply.error());
   if (!reply || reply->is_error()) recipes::waiting::pause(limit);
   return {};
 }

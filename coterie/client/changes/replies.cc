@@ -23,10 +23,10 @@ Result<resp::Value> answer_of(Result<resp::Value> reply) {
     error.fault = Fault::not_found;
   if (error.message.starts_with("ERR unknown command"))
     error.message += " (feeds and views need feature level 8: upgrade every node)";
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
-tl::unexpected<Error> unexpected_reply(std::string_view expected, const resp::Value& reply) {
+std::unexpected<Error> unexpected_reply(std::string_view expected, const resp::Value& reply) {
   return fail(Fault::corrupt, fmt::format("expected {} from the server, but got {}", expected,
                                           readable(resp::describe(reply))));
 }

@@ -23,7 +23,7 @@ bool is_view_gone(const Error& error);
 // Passes the result of a call on, with an error reply turned into an Error.
 Result<resp::Value> answer_of(Result<resp::Value> reply);
 // Fault::corrupt.
-tl::unexpected<Error> unexpected_reply(std::string_view expected, const resp::Value& reply);
+std::unexpected<Error> unexpected_reply(std::string_view expected, const resp::Value& reply);
 // An integer, or its digits in a string.
 std::optional<int64_t> number_in(const resp::Value& value);
 

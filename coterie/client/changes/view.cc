@@ -99,7 +99,7 @@ struct View::Shared {
                                search_reply_timeout, passes_on, limit.stop});
       if (answer && !passes_on(answer->value)) return std::move(answer->value);
       if (limit.stop.stop_requested()) return fail(Fault::timed_out, "the call was cancelled");
-      if (!answer && answer.error().fault == Fault::refused) return tl::unexpected(answer.error());
+      if (!answer && answer.error().fault == Fault::refused) return std::unexpected(answer.error());
       is_undecided |= !answer;
     } while (is_undecided && client::now() < *limit.deadline);
     lost.text = "VIEWLOST no node that answers has a copy of the view: open a new one (" +

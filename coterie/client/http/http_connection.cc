@@ -34,7 +34,7 @@ bool parse_size(std::string_view text, int base, size_t& size) {
   return !text.empty() && error == std::errc{} && end == text.data() + text.size();
 }
 
-tl::unexpected<Error> corrupt(std::string_view what) {
+std::unexpected<Error> corrupt(std::string_view what) {
   return fail(Fault::corrupt, fmt::format("this is no HTTP answer: {}", what));
 }
 
@@ -150,7 +150,7 @@ Result<HttpAnswer> HttpConnection::receive(Instant deadline, const Stopping& sto
     if (stopping && stopping()) return fail(Fault::timed_out, "stopped");
     if (Stream::now() >= deadline) return fail(Fault::timed_out, "no answer in time");
     const Result<void> read = read_more(std::min(deadline, Stream::now() + http_look_interval));
-    if (!read && read.error().fault != Fault::timed_out) return tl::unexpected(read.error());
+    if (!read && read.error().fault != Fault::timed_out) return std::unexpected(read.error());
   }
   if (!parser.keeps_alive()) stream_.reset();
   return parser.answer();
@@ -169,7 +169,7 @@ Result<HttpAnswer> HttpConnection::exchange(const HttpRequest& request, Duration
   if (const Result<void> connected = connect(std::min(http_connect_patience, patience)); !connected)
     return fail(Fault::io, fmt::format("{}: {}", server_.address(), connected.error().message));
   const Result<void> sent = send(request, deadline);
-  Result<HttpAnswer> answer = sent ? receive(deadline, stopping) : tl::unexpected(sent.error());
+  Result<HttpAnswer> answer = sent ? receive(deadline, stopping) : std::unexpected(sent.error());
   if (answer) return answer;
   stream_.reset();
   return fail(Fault::outcome_unknown, answer.error().message);

@@ -22,7 +22,7 @@ Result<HttpAnswer> parse(std::string_view bytes, size_t size = 1) {
     parser.feed(bytes.substr(0, size));
     bytes.remove_prefix(std::min(size, bytes.size()));
     const Result<bool> complete = parser.complete();
-    if (!complete) return tl::unexpected(complete.error());
+    if (!complete) return std::unexpected(complete.error());
     if (*complete) return parser.answer();
   }
   return fail(Fault::timed_out, "incomplete");

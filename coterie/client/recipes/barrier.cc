@@ -42,7 +42,7 @@ Result<BarrierStanding> ask_barrier(const Object& object, std::string_view verb,
       .sent = sent};
 }
 
-tl::unexpected<Error> broken_barrier(const BarrierStanding& standing) {
+std::unexpected<Error> broken_barrier(const BarrierStanding& standing) {
   return fail(Fault::refused, "BROKEN the barrier is broken: " + readable(standing.reason, 600));
 }
 
@@ -87,7 +87,7 @@ class BarrierWait {
         if (const auto slept = waiting::next_entry(object_.client(), standing->stream, standing->id,
                                                    standing->wait, limit_);
             !slept) {
-          standing = tl::unexpected(slept.error());
+          standing = std::unexpected(slept.error());
           break;
         }
       }
@@ -145,7 +145,7 @@ Result<void> Inside::leave(const client::Limit& limit) {
   lease_.end();
   if (lost_before) {  // its work may have been cut short, so the others must not pass
     static_cast<void>(depart_from_barrier(*object, owner_));
-    return tl::unexpected(*lost_before);
+    return std::unexpected(*lost_before);
   }
   COTERIE_CHECK(BarrierWait(*object, owner_, "passed", limit).finish());
   return {};

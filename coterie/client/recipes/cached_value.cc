@@ -35,7 +35,7 @@ class CachedValue::Claim {
       const Instant sent = client::now();
       Result<resp::Value> reply = with_elements(1, object_.call("claim", lease_words(), request));
       if (!reply && has_waited && waiting::is_reached(limit)) break;
-      if (!reply) return tl::unexpected(reply.error());
+      if (!reply) return std::unexpected(reply.error());
       if (std::optional<Cached> served = served_value(*reply)) {
         is_settled_ = true;
         return *std::move(served);
@@ -64,7 +64,7 @@ class CachedValue::Claim {
                                std::to_string(options_.stale.ms())});
     is_settled_ = stored.has_value();
     if (stored) return Cached{std::move(value), Cached::Source::loaded};
-    if (stored.error().fault == Fault::invalid) return tl::unexpected(stored.error());
+    if (stored.error().fault == Fault::invalid) return std::unexpected(stored.error());
     return Cached{std::move(value), Cached::Source::loaded, stored.error()};
   }
 

@@ -54,7 +54,7 @@ Result<std::optional<Leader>> Election::observe(uint64_t known, const client::Li
     } else if (waiting::is_transient(seen.error())) {
       waiting::pause(limit);
     } else {
-      return tl::unexpected(seen.error());
+      return std::unexpected(seen.error());
     }
     if (waiting::is_reached(limit))
       return fail(Fault::timed_out, "no change of leader was seen before the wait ended");

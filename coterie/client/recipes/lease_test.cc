@@ -63,7 +63,7 @@ TEST(Lease, OtherFailuresLoseItOnlyAtItsEnd) {
        {Error{Fault::outcome_unknown, "no answer"}, Error{Fault::refused, "DISKFULL make room"}}) {
     const Instant sent = sent_to_end_in(milliseconds(100));
     const Lease lease(lease_hour, sent, [error](const client::Limit&) -> Result<void> {
-      return tl::unexpected(error);
+      return std::unexpected(error);
     });
     ASSERT_TRUE(fires_in_time(lease.lost()));
     EXPECT_GE(client::now(), lease_end(sent, lease_hour));

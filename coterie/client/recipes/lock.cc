@@ -27,7 +27,7 @@ namespace {
 constexpr Duration leaving_patience = seconds(2);
 
 Result<Standing> parse_standing(const Result<resp::Value>& reply) {
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const std::vector<resp::Value>& fields = reply->elements;
   COTERIE_CHECK(expect_elements(3, *reply));
   return Standing{static_cast<uint64_t>(fields[0].integer),
@@ -112,7 +112,7 @@ class Line::Request {
       step = next_step();
     if (step && !limit_.stop.stop_requested()) return hold();
     if (in_line_) (void)object_.call("cancel", {owner_}, client::Limit::in(leaving_patience));
-    return tl::unexpected(step ? gave_up() : std::move(step).error());
+    return std::unexpected(step ? gave_up() : std::move(step).error());
   }
 
  private:
@@ -155,7 +155,7 @@ class Line::Request {
       // If half of its lease is gone, it renews first, so that it starts with time to work.
       if (standing_.token != 0 && client::now() < sent_ + ttl() / 2) return {};
     }
-    if (waiting::is_reached(limit_)) return tl::unexpected(gave_up());
+    if (waiting::is_reached(limit_)) return std::unexpected(gave_up());
     Result<void> step = in_line_ ? ask("renew", {owner_, "0"}) : join();
     if (step) return {};
     if (has_code(step.error(), "LOST")) {
@@ -164,7 +164,7 @@ class Line::Request {
       return step;
     } else if (!waits_ || waiting::is_reached(limit_)) {
       // A limit that merely fell into a renewal says nothing about the cluster.
-      return waits_ && client::now() < lease_end(sent_, ttl()) ? tl::unexpected(gave_up()) : step;
+      return waits_ && client::now() < lease_end(sent_, ttl()) ? std::unexpected(gave_up()) : step;
     } else {
       waiting::pause(limit_);
     }

@@ -57,7 +57,7 @@ Result<resp::Value> with_library(const client::Client& client, const functions::
     COTERIE_TRY(reply, call());
     if (!reply.is_error()) return reply;
     if (!reply.text.starts_with(function_is_missing) || loads == library_loads_max)
-      return tl::unexpected(function_error(reply.text, library));
+      return std::unexpected(function_error(reply.text, library));
     COTERIE_CHECK(load_missing_library(client, library, limit));
   }
 }

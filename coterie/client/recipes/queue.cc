@@ -105,7 +105,7 @@ Lease::Renew job_renewal(std::shared_ptr<const Object> object, client::Command a
   return [object = std::move(object),
           arguments = std::move(arguments)](const client::Limit& limit) -> Result<void> {
     const Result<resp::Value> reply = object->call("renew", arguments, limit);
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     if (!reply->elements.empty() && reply->elements[0].integer == 1) return {};
     return fail(Fault::refused, "LOST the job's lease has ended, or its timeout has passed");
   };
@@ -144,7 +144,7 @@ Result<void> Job::report_progress(std::string progress, const client::Limit& lim
       state_->object->call("progress", {id(), std::to_string(token()), std::move(progress)}, limit);
   if (reply) return {};
   if (has_code(reply.error(), "LOST")) state_->lost.request_stop();
-  return tl::unexpected(reply.error());
+  return std::unexpected(reply.error());
 }
 
 Result<void> Job::ack(std::string result, std::span<const client::Command> writes,
@@ -175,7 +175,7 @@ Result<void> Job::end(std::string_view verb, std::string text,
   if (reply || has_code(reply.error(), "LOST")) state_->lease.end();
   if (reply) return {};
   if (has_code(reply.error(), "LOST")) state_->lost.request_stop();
-  return tl::unexpected(reply.error());
+  return std::unexpected(reply.error());
 }
 
 Queue::Queue(client::Client client, std::string_view name)
@@ -213,7 +213,7 @@ Result<std::vector<PutJob>> Queue::put_many(std::span<const NewJob> jobs, WhenFu
     } while (!reply &&
              (has_code(reply.error(), "FULL") || reply.error().fault == Fault::timed_out));
   }
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   COTERIE_CHECK(expect_elements(jobs.size(), *reply));
   all.reserve(jobs.size());
   for (resp::Value& one : reply->elements) {
@@ -269,7 +269,7 @@ Result<Job> Queue::take(const client::Limit& limit, Duration ttl) const {
     if (!taken) {
       if (was_answered && waiting::is_transient(taken.error()) && !waiting::is_reached(limit))
         continue;
-      return tl::unexpected(taken.error());
+      return std::unexpected(taken.error());
     }
     if (!taken->jobs.empty()) {
       Job& job = taken->jobs.front();
@@ -296,7 +296,7 @@ Result<std::string> Queue::result(std::string_view id, const client::Limit& limi
     if (!reply) {
       if (was_answered && waiting::is_transient(reply.error()) && !waiting::is_reached(limit))
         continue;
-      return tl::unexpected(reply.error());
+      return std::unexpected(reply.error());
     }
     COTERIE_CHECK(expect_elements(3, *reply));
     const std::string& state = reply->elements[0].text;

@@ -77,7 +77,7 @@ Result<std::map<std::string, QueueState>> inspect_all_queues(const client::Clien
     if (state) {
       queues.emplace(name, *state);
     } else if (!is_left_out_of_lists(state.error())) {
-      return tl::unexpected(state.error());
+      return std::unexpected(state.error());
     }
   }
   return queues;

@@ -50,7 +50,7 @@ class QueueWorker::Run {
     lock.unlock();
     has_work_.notify_all();
     for (std::thread& thread : threads_) thread.join();
-    if (failure_) return tl::unexpected(*failure_);
+    if (failure_) return std::unexpected(*failure_);
     return {};
   }
 

@@ -20,7 +20,7 @@ struct ServiceListing {
   std::vector<InstanceReport> reports;
 };
 
-tl::unexpected<Error> malformed_listing() {
+std::unexpected<Error> malformed_listing() {
   return fail(Fault::corrupt, "the reply of the registry's function is malformed");
 }
 

@@ -170,7 +170,7 @@ Result<Picked> Balancer::pick(std::string_view key, const client::Limit& limit) 
     state_->updated.wait(lock, limit.stop, try_again);
   else
     state_->updated.wait_for(lock, limit.stop, std::chrono::nanoseconds(patience.ns), try_again);
-  if (!picked && state_->unread) return tl::unexpected(*state_->unread);
+  if (!picked && state_->unread) return std::unexpected(*state_->unread);
   return picked;
 }
 

@@ -122,7 +122,7 @@ class Registration::Keeper {
     const Result<resp::Value> renewed =
         object_.call("renew", {owner_, instance_.address, std::string(state_name(state))}, limit);
     if (renewed) return {};
-    if (!has_code(renewed.error(), "LOST")) return tl::unexpected(renewed.error());
+    if (!has_code(renewed.error(), "LOST")) return std::unexpected(renewed.error());
     COTERIE_CHECK(send_registration(state, limit));
     if (options_.log) options_.log("the lease was lost, and the instance has registered again");
     return {};

@@ -84,7 +84,7 @@ Schedule parse_schedule(const std::vector<resp::Value>& fields) {
 }
 
 Result<std::vector<PlannedRun>> parse_planned_runs(const Result<resp::Value>& reply) {
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   std::vector<PlannedRun> runs;
   runs.reserve(reply->elements.size());
   for (const resp::Value& row : reply->elements) {

@@ -19,7 +19,7 @@ namespace coterie::algorithm_runner {
 
 namespace {
 
-tl::unexpected<Error> file_error(const std::string& path, int error = errno) {
+std::unexpected<Error> file_error(const std::string& path, int error = errno) {
   return fail(Fault::io, fmt::format("{}: {}", path, std::strerror(error)));
 }
 

@@ -28,7 +28,7 @@ Result<void> prepare_group(const Plan& plan, const std::string& dir) {
   for (NodeId node(1); node.value <= nodes; node = node.next()) {
     const Result<Setup> old = read_setup(folder_of(dir, node));
     if (!old && old.error().fault == Fault::not_found) continue;
-    if (!old) return tl::unexpected(old.error());
+    if (!old) return std::unexpected(old.error());
     if (old->algorithm == setup.algorithm && old->addresses == setup.addresses &&
         old->file_digest == setup.file_digest)
       return {};

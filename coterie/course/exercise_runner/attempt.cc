@@ -48,7 +48,7 @@ class Examination {
       attempt.picture.operations.push_back({operation_of(one), one.node});
     }
     if (const std::optional<Error>& failure = cluster_.failure()) {
-      if (failure->fault == Fault::io) return tl::unexpected(*failure);
+      if (failure->fault == Fault::io) return std::unexpected(*failure);
       const Rule rule = failure->fault == Fault::refused   ? Rule::ended
                         : failure->fault == Fault::invalid ? Rule::protocol
                                                            : Rule::limit;

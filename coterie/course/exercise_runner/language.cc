@@ -85,7 +85,7 @@ constexpr Language table[] = {
      javascript_handler},
     {"go", "go", "go", "go build -o {stem} {file} coterie_node.go", "./{stem}", "coterie_node.go",
      go_frame, go_handler},
-    {"c++", "cc", "g++", "g++ -std=c++20 -o {stem} {file} -lboost_json", "./{stem}",
+    {"c++", "cc", "g++", "g++ -std=c++23 -o {stem} {file} -lboost_json", "./{stem}",
      "coterie_node.h", cpp_frame, cpp_handler},
     {"ruby", "rb", "ruby", "", "ruby {file}"},
     {"shell", "sh", "bash", "", "bash {file}"},

@@ -57,7 +57,7 @@ Result<void> NodeProgram::step_until_done(const Packet* packet, Now now) {
               line.error().message, steps_,
               steps_ == 1 ? ". A program for Maelstrom needs --protocol maelstrom" : ""));
     }
-    if (!line) return tl::unexpected(line.error());
+    if (!line) return std::unexpected(line.error());
     COTERIE_TRY(done, take(*line));
     if (!done) continue;
     if (done->step != steps_)

@@ -26,7 +26,7 @@ std::string shortened(std::string_view text) {
   return fmt::format("{}{}", text.substr(0, end), end < text.size() ? "..." : "");
 }
 
-tl::unexpected<Error> wrong(std::string_view why, std::string_view line) {
+std::unexpected<Error> wrong(std::string_view why, std::string_view line) {
   return fail(Fault::invalid,
               fmt::format("printed a malformed line ({}): {}", why, shortened(line)));
 }

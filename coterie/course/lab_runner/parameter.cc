@@ -64,7 +64,7 @@ Error out_of_range(const Parameter& parameter, std::string_view given) {
 }
 
 // What is no value at all, with the reason.
-tl::unexpected<Error> unread(const Parameter& parameter, const Error& why) {
+std::unexpected<Error> unread(const Parameter& parameter, const Error& why) {
   return fail(Fault::invalid, fmt::format("{}; {} is {} ({})", why.message, parameter.name,
                                           parameter.range(), parameter.meaning));
 }
@@ -164,7 +164,7 @@ Result<void> Settings::set(std::string_view name, std::string_view text) {
     return fail(Fault::invalid,
                 fmt::format("there is no parameter '{}'; there are: {}", name, names));
   }
-  const auto refused = [&] { return tl::unexpected(out_of_range(*parameter, text)); };
+  const auto refused = [&] { return std::unexpected(out_of_range(*parameter, text)); };
   Value value{std::string(text), 0, 0};
   switch (parameter->kind) {
     case Parameter::Kind::whole:

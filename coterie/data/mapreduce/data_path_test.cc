@@ -48,7 +48,7 @@ class MapReduceData : public ::testing::Test {
     Merge merge(workspace_, std::move(runs), partition, partitions);
     MergedText text(merge);
     const Result<void> opened = merge.open();
-    Result<std::string> all = opened ? all_text_of(text) : tl::unexpected(opened.error());
+    Result<std::string> all = opened ? all_text_of(text) : std::unexpected(opened.error());
     lost_ = merge.lost();
     return all;
   }

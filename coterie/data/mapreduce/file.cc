@@ -24,7 +24,7 @@ int open_descriptor(const std::string& path, int flags) {
 
 }  // namespace
 
-tl::unexpected<Error> file_error(std::string_view verb, std::string_view path, int number) {
+std::unexpected<Error> file_error(std::string_view verb, std::string_view path, int number) {
   Fault fault = Fault::io;
   if (number == ENOENT) fault = Fault::not_found;
   if (number == ENOSPC || number == EDQUOT || number == EFBIG) fault = Fault::no_space;

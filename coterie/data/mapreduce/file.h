@@ -14,7 +14,7 @@
 namespace coterie::map_reduce {
 
 // "cannot `verb` `path`: ..." for the errno `number`.
-tl::unexpected<Error> file_error(std::string_view verb, std::string_view path, int number);
+std::unexpected<Error> file_error(std::string_view verb, std::string_view path, int number);
 
 Result<os::Pipe> create_pipe();
 

@@ -52,9 +52,9 @@ Result<JobFolder> JobFolder::take(const std::string& output, bool has_cluster_lo
   std::error_code error;
   std::filesystem::create_directories(folder.path_, error);
   if (error) {
-    Error failure = file_error("create", folder.path_, error.value()).value();
+    Error failure = file_error("create", folder.path_, error.value()).error();
     if (failure.fault == Fault::not_found) failure.fault = Fault::io;  // no input is missing
-    return tl::unexpected(failure);
+    return std::unexpected(failure);
   }
   COTERIE_CHECK(folder.lock(has_cluster_lock));
   COTERIE_CHECK(folder.adopt_run());

@@ -39,7 +39,7 @@ Result<recipes::Held> lock_unless_holder_lives(const recipes::Lock& lock, const 
   return held;
 }
 
-tl::unexpected<Error> lock_is_lost() {
+std::unexpected<Error> lock_is_lost() {
   return fail(Fault::refused,
               "LOST the job's lock is lost, and another driver may have taken over");
 }

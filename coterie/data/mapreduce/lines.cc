@@ -11,7 +11,7 @@ uint32_t partition_of(std::string_view key, uint32_t partitions) {
   return partitions == 1 ? 0 : static_cast<uint32_t>(hash_of(key) % partitions);
 }
 
-tl::unexpected<Error> line_too_long(std::string_view who, uint64_t line_bytes_max) {
+std::unexpected<Error> line_too_long(std::string_view who, uint64_t line_bytes_max) {
   return fail(Fault::invalid,
               fmt::format("{} has a line that is longer than {} bytes: check its line ends, or "
                           "raise --max-line",

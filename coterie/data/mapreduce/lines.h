@@ -52,6 +52,6 @@ class Sink {
 using Activity = std::atomic<uint64_t>;
 
 // Fault::invalid: `who` "has a line that is longer than ...", and what to do.
-tl::unexpected<Error> line_too_long(std::string_view who, uint64_t line_bytes_max);
+std::unexpected<Error> line_too_long(std::string_view who, uint64_t line_bytes_max);
 
 }  // namespace coterie::map_reduce

@@ -33,10 +33,10 @@ Merge::~Merge() {
   for (size_t run = given_; run < paths_.size(); ++run) ::unlink(paths_[run].c_str());
 }
 
-tl::unexpected<Error> Merge::blame(uint32_t run, const Error& error) {
+std::unexpected<Error> Merge::blame(uint32_t run, const Error& error) {
   if (run < given_ && (error.fault == Fault::not_found || error.fault == Fault::corrupt))
     lost_.push_back(run);
-  return tl::unexpected(error);
+  return std::unexpected(error);
 }
 
 // Looks at all runs even after an error, so that those that are lost can be made again together.
@@ -45,7 +45,7 @@ Result<std::vector<Merge::Input>> Merge::find_inputs() {
   for (uint32_t run = 0; run < given_; ++run) {
     const Result<File> file = File::open(paths_[run]);
     const Result<Segment> segment =
-        file ? find_segment(*file, partition_, partitions_) : tl::unexpected(file.error());
+        file ? find_segment(*file, partition_, partitions_) : std::unexpected(file.error());
     if (!segment) inputs = blame(run, segment.error());
     if (inputs && segment->bytes > 0) inputs->push_back({run, *segment});
     ++*workspace_.activity;

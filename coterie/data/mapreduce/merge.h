@@ -54,7 +54,7 @@ class Merge {
   Result<std::vector<Input>> find_inputs();
   Result<void> start(std::vector<Input> inputs);
   Result<Input> merge_to_file(std::vector<Input> inputs);
-  tl::unexpected<Error> blame(uint32_t run, const Error& error);
+  std::unexpected<Error> blame(uint32_t run, const Error& error);
   bool is_before(uint32_t a, uint32_t b) const;
 
   Workspace& workspace_;

@@ -26,7 +26,7 @@ uint32_t checksum_at(uint64_t place, std::string_view bytes) {
   return crc32c(bytes, static_cast<uint32_t>(place));
 }
 
-tl::unexpected<Error> damaged_run(const File& file) {
+std::unexpected<Error> damaged_run(const File& file) {
   return fail(Fault::corrupt, readable(file.path(), 1'000) + " is damaged");
 }
 
@@ -127,7 +127,7 @@ Result<bool> SegmentReader::advance() {
   if (at_ == block_.size() && rest_.bytes == 0) return false;
   if (read_record()) return true;
   if (error_.message.empty()) return damaged_run(file_);
-  return tl::unexpected(error_);
+  return std::unexpected(error_);
 }
 
 bool SegmentReader::read_block() {

@@ -9,7 +9,7 @@ namespace coterie::map_reduce {
 
 namespace {
 
-tl::unexpected<Error> no_memory_to_sort() {
+std::unexpected<Error> no_memory_to_sort() {
   return fail(Fault::io, "cannot get the memory for sorting: lower --memory or --max-line");
 }
 

@@ -24,7 +24,7 @@ void append_escaped(std::string& text, std::string_view bytes) {
   }
 }
 
-tl::unexpected<Error> value_too_long(const changes::Record& record) {
+std::unexpected<Error> value_too_long(const changes::Record& record) {
   return fail(Fault::invalid,
               fmt::format("the value of {} is too long for a line: raise --max-line",
                           readable(record.key)));

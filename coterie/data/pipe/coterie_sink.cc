@@ -128,7 +128,7 @@ class CoterieSink final : public Sink {
     if (has_rows())
       commands_.back().insert(commands_.back().end(), {"lists-rows", lists_rows_ ? "1" : "0"});
     COTERIE_TRY(reply, client_.transaction(commands_, limit()));
-    if (reply.is_error()) return tl::unexpected(failure_of_commit(reply.text));
+    if (reply.is_error()) return std::unexpected(failure_of_commit(reply.text));
     commands_.clear();
     refused_.clear();
     const Result<void> swept = must_sweep_ ? sweep() : Result<void>();

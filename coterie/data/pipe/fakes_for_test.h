@@ -122,12 +122,12 @@ class FakeSink final : public Sink {
   }
 
   Result<void> commit(const std::string& checkpoint) override {
-    if (store_.checkpoint != expected_) return tl::unexpected(checkpoint_changed());
+    if (store_.checkpoint != expected_) return std::unexpected(checkpoint_changed());
     if (store_.bug == Store::Bug::position_first) expected_ = store_.checkpoint = checkpoint;
     if (store_.bug == Store::Bug::rows_first) store_.contents.records = next_.records;
     if (store_.bug == Store::Bug::rejected_first) store_.contents.rejected = next_.rejected;
     COTERIE_CHECK(steps_.next());
-    if (store_.checkpoint != expected_) return tl::unexpected(checkpoint_changed());
+    if (store_.checkpoint != expected_) return std::unexpected(checkpoint_changed());
     store_.contents = next_;
     store_.checkpoint = checkpoint;
     store_.sizes.push_back(next_.records.size());

@@ -142,8 +142,8 @@ class FeedSource final : public Source {
                                 "lacks consumer groups and the deadlines of fields"));
   }
 
-  tl::unexpected<Error> explained(const Error& error) const {
-    if (!changes::is_no_feed(error)) return tl::unexpected(error);
+  std::unexpected<Error> explained(const Error& error) const {
+    if (!changes::is_no_feed(error)) return std::unexpected(error);
     const char* advice = options_.prefixes.empty()
                              ? "Check --url, or create the feed with FEED CREATE"
                              : "Check --url: a pipe from a second cluster needs a --name, table or "
@@ -179,7 +179,7 @@ class FeedSource final : public Source {
       error.message +=
           ". --snapshot copies without a feed, and FEED LIST shows those that earlier pipes have "
           "left";
-    return tl::unexpected(std::move(error));
+    return std::unexpected(std::move(error));
   }
 
   Result<void> begin_backfill() {
@@ -351,7 +351,7 @@ class FeedSource final : public Source {
   // REQUIRES: a change that needs a dump is a record of `view`
   Result<void> add(const changes::Change& change, const std::optional<changes::View>& view) {
     Result<Record> record = needs_dump(change) ? dump_of(change, *view) : record_of(change);
-    if (!record && record.error().fault != Fault::invalid) return tl::unexpected(record.error());
+    if (!record && record.error().fault != Fault::invalid) return std::unexpected(record.error());
     if (options_.groups == Groups::lost && omits_something(change) &&
         lossy_.insert(change.key).second) {
       batch_.rejected.push_back(make_rejected(
@@ -372,7 +372,7 @@ class FeedSource final : public Source {
   // Fault::invalid: there is none for this key.
   Result<Record> dump_of(const changes::Change& change, const changes::View& view) const {
     Result<std::optional<std::string>> dump = view.dump(change.key, limit());
-    if (!dump && !refuses_dump(dump.error())) return tl::unexpected(dump.error());
+    if (!dump && !refuses_dump(dump.error())) return std::unexpected(dump.error());
     if (!dump) return fail(Fault::invalid, "the source has answered: " + dump.error().message);
     if (!*dump) return fail(Fault::invalid, "this user may not read it any more");
     return Record{.op = Op::put,

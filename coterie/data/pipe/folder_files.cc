@@ -23,7 +23,7 @@ namespace {
 
 constexpr size_t folder_buffer_bytes = size_t{256} << 10;
 
-tl::unexpected<Error> disk_error(std::string_view verb, const FolderDisk::Path& path, int number) {
+std::unexpected<Error> disk_error(std::string_view verb, const FolderDisk::Path& path, int number) {
   const std::string text =
       fmt::format("cannot {} {}: {}", verb, readable(path.string(), 1'000), std::strerror(number));
   if (number == ENOSPC || number == EDQUOT || number == EFBIG)

@@ -42,7 +42,7 @@ class FolderSink final : public Sink {
     manifest_ = {};
     const Result<os::Descriptor> lock = FolderDisk::lock(root_, stop_);
     if (!lock && lock.error().fault == Fault::not_found) return "";
-    if (!lock) return tl::unexpected(lock.error());
+    if (!lock) return std::unexpected(lock.error());
     COTERIE_TRY(manifest, read_manifest());
     manifest_ = std::move(manifest);
     COTERIE_CHECK(reveal_parts());
@@ -51,7 +51,7 @@ class FolderSink final : public Sink {
   }
 
   Result<void> begin(const std::string& checkpoint) override {
-    if (checkpoint != manifest_.checkpoint) return tl::unexpected(checkpoint_changed());
+    if (checkpoint != manifest_.checkpoint) return std::unexpected(checkpoint_changed());
     COTERIE_TRY(next, next_manifest());
     if (folder_.keeps_formulas && next.format != "csv" && folder_.say &&
         !std::exchange(has_told_of_formulas_, true))
@@ -126,7 +126,7 @@ class FolderSink final : public Sink {
 
     COTERIE_TRY(lock, FolderDisk::lock(root_, stop_));
     COTERIE_TRY(present, read_manifest());
-    if (present.checkpoint != manifest_.checkpoint) return tl::unexpected(checkpoint_changed());
+    if (present.checkpoint != manifest_.checkpoint) return std::unexpected(checkpoint_changed());
     open_.reset();  // the manifest may name its parts from here on, so abandon() must leave them
     COTERIE_CHECK(disk_.rename(draft, root_ / manifest_name));
     COTERIE_CHECK(disk_.sync_folder(root_));
@@ -195,7 +195,7 @@ class FolderSink final : public Sink {
       return Result<void>();
     });
     if (!read && read.error().fault == Fault::not_found) return Manifest();
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     Result<Manifest> manifest = decode_manifest(text);
     if (manifest) return manifest;
     return fail(Fault::corrupt,
@@ -207,7 +207,7 @@ class FolderSink final : public Sink {
       COTERIE_CHECK(FolderDisk::list(root_, [&](const Path& path) -> Result<void> {
         if (!path.filename().string().starts_with("part-")) return {};
         COTERIE_TRY(present, read_manifest());
-        if (!present.checkpoint.empty()) return tl::unexpected(checkpoint_changed());
+        if (!present.checkpoint.empty()) return std::unexpected(checkpoint_changed());
         return fail(Fault::refused,
                     fmt::format("{} has parts that belong to no pipe: move them away, or "
                                 "choose another folder",

@@ -16,7 +16,7 @@ namespace coterie::pipe {
 
 namespace {
 
-tl::unexpected<Error> no_json_object(std::string_view line) {
+std::unexpected<Error> no_json_object(std::string_view line) {
   return fail(Fault::invalid, line == "{" ? "is not a JSON object on one line (give jq the flag -c)"
                                           : "is not a JSON object in UTF-8");
 }

@@ -43,7 +43,7 @@ class PipeRun {
     while (true) {
       const Result<void> ended = attempt();
       if (ended) return state_;
-      if (!may_pass(ended.error())) return tl::unexpected(ended.error());
+      if (!may_pass(ended.error())) return std::unexpected(ended.error());
       if (options_.stop.stop_requested()) return state_;
       if (ended.error() != refused_at_commit()) COTERIE_CHECK(wait_after(ended.error()));
       if (options_.stop.stop_requested()) return state_;
@@ -89,7 +89,7 @@ class PipeRun {
         continue;
       }
       if (open_ && open_->is_whole) COTERIE_CHECK(commit());
-      return tl::unexpected(batch.error());
+      return std::unexpected(batch.error());
     }
     return open_ && open_->is_whole ? commit() : Result<void>();
   }
@@ -111,7 +111,7 @@ class PipeRun {
     }
     // The process before this one cannot have committed again, so a failover has lost our commits.
     if (!found.owner.empty() && found.owner == predecessor_) start_.reset();
-    if (start_) return tl::unexpected(taken_over());
+    if (start_) return std::unexpected(taken_over());
     return take_over(found);
   }
 

@@ -63,7 +63,7 @@ class ProgramRun {
   }
 
  private:
-  static tl::unexpected<Error> failed(const std::string& how) {
+  static std::unexpected<Error> failed(const std::string& how) {
     return fail(Fault::refused, "the program " + how);
   }
 

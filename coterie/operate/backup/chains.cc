@@ -86,7 +86,7 @@ class PausingReader final : public object_store::ObjectReader {
 Result<void> read_ends(ObjectStore& store, Chain& chain) {
   auto manifest = read_header_part(store, chain.name, PartKind::manifest);
   if (!manifest) {
-    if (!is_damage(manifest.error())) return tl::unexpected(manifest.error());
+    if (!is_damage(manifest.error())) return std::unexpected(manifest.error());
     std::string text = damage_text(part_name(chain.name, PartKind::manifest), manifest.error());
     if (manifest.error().fault == Fault::not_found)
       text += ": the chain is incomplete, as after an interrupted backup or removal";
@@ -95,7 +95,7 @@ Result<void> read_ends(ObjectStore& store, Chain& chain) {
   }
   chain.manifest = chain.head = *std::move(manifest);
   auto head = read_header_part(store, chain.name, PartKind::head);
-  if (!head && !is_damage(head.error())) return tl::unexpected(head.error());
+  if (!head && !is_damage(head.error())) return std::unexpected(head.error());
   chain.has_head = head.has_value();
   if (head) {
     chain.head = *std::move(head);
@@ -390,7 +390,7 @@ Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,
   std::vector<const Chain*> covering;
   std::copy_if(usable.rbegin(), usable.rend(), std::back_inserter(covering),
                [&](const Chain* chain) { return covers(*chain, moment); });
-  if (covering.empty()) return tl::unexpected(not_covered(usable, moment));
+  if (covering.empty()) return std::unexpected(not_covered(usable, moment));
   for (const Chain* chain : covering) {
     if (chain->manifest->cluster == covering.front()->manifest->cluster) continue;
     return fail(Fault::invalid,

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Index end_of_any_log{INT64_MAX};
 
-tl::unexpected<Error> other_history(GroupId group) {
+std::unexpected<Error> other_history(GroupId group) {
   return fail(Fault::not_found,
               fmt::format("group {} was recovered, or has lost the end of its log", group));
 }

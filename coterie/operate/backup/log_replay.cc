@@ -62,7 +62,7 @@ class TimeLimit {
       previous_ms = entry.stamp_ms;
       return true;
     });
-    if (!walk) outcome_ = tl::unexpected(walk.error());
+    if (!walk) outcome_ = std::unexpected(walk.error());
   }
 
   object_store::ObjectStore& store_;

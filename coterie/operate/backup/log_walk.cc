@@ -84,9 +84,9 @@ Result<LogWalk> walk_log(object_store::ObjectStore& store, const Chain& chain,
     walk.read.insert(segment.name);
     auto in = store.open(segment.name);
     const Result<void> done = in ? SegmentWalk(chain, visit, walk).run(**in, segment, reading.keys)
-                                 : Result<void>(tl::unexpected(in.error()));
+                                 : Result<void>(std::unexpected(in.error()));
     if (done) continue;
-    if (!is_damage(done.error())) return tl::unexpected(done.error());
+    if (!is_damage(done.error())) return std::unexpected(done.error());
     walk.damage.push_back(damage_text(segment.name, done.error()));
   }
   return walk;

@@ -141,7 +141,7 @@ Result<void> NewDirectory::Impl::write_snapshot(world::Disk& disk, const state::
   }
   return await([&](world::Disk::Done done) {
     writer.finish([done = std::move(done)](const Result<store::SnapshotFile>& file) {
-      done(file ? Result<void>() : Result<void>(tl::unexpected(file.error())));
+      done(file ? Result<void>() : Result<void>(std::unexpected(file.error())));
     });
   });
 }
@@ -164,7 +164,7 @@ Result<void> NewDirectory::Impl::write(world::Disk& disk, const state::State& st
   bool closing = false, closed = false;
   while (!closed) {
     log.flush(world->now());
-    if (failure) return tl::unexpected(*failure);
+    if (failure) return std::unexpected(*failure);
     if (log.full()) return fail(Fault::no_space, "the disk is full");
     if (log.durable_number() == 1 && !std::exchange(closing, true))
       log.close([&closed] { closed = true; });
@@ -210,7 +210,7 @@ Result<NewDirectory> NewDirectory::claim(const std::string& path) {
   impl->world = std::move(world);
   impl->world->attach(*impl);
   const Result<void> marked = impl->create(store::unfinished_restore_file);
-  if (!marked && marked.error().fault != Fault::refused) return tl::unexpected(marked.error());
+  if (!marked && marked.error().fault != Fault::refused) return std::unexpected(marked.error());
   COTERIE_CHECK(impl->clear());
   return NewDirectory(std::move(impl));
 }

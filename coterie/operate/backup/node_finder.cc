@@ -18,7 +18,7 @@ Result<ReachedNode> NodeFinder::connect() {
   std::vector<Error> strangers;
   const auto attempt = [&](RouteId route) -> Result<void> {
     COTERIE_TRY(node, greet(route));
-    if (is_stranger(node)) return tl::unexpected(strangers.emplace_back(stranger_error(node)));
+    if (is_stranger(node)) return std::unexpected(strangers.emplace_back(stranger_error(node)));
     reached = std::move(node);
     return {};
   };
@@ -30,12 +30,12 @@ Result<ReachedNode> NodeFinder::connect() {
   if (strangers.size() == routes().size()) error.fault = Fault::invalid;
   if (!strangers.empty() && error.message != strangers.front().message)
     error.message += "; " + strangers.front().message;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 Result<ReachedNode> NodeFinder::connect_to(RouteId route) {
   Result<ReachedNode> node = greet(route);
-  if (node && is_stranger(*node)) return tl::unexpected(stranger_error(*node));
+  if (node && is_stranger(*node)) return std::unexpected(stranger_error(*node));
   return node;
 }
 
@@ -48,7 +48,7 @@ Result<NodeReader> NodeFinder::open(RouteId route) {
 Result<ReachedNode> NodeFinder::greet(RouteId route) {
   COTERIE_TRY(reader, open(route));
   const Result<client::NodeView> view = reader.status();
-  if (!view && reader.failed()) return tl::unexpected(view.error());
+  if (!view && reader.failed()) return std::unexpected(view.error());
   // A witness refuses the next request, but knows the nodes that will not.
   if (view && view->role == "witness" && (!cluster_ || view->cluster == cluster_.text()))
     router_.learn(route, *view, source_->now());

@@ -34,7 +34,7 @@ Result<NodeReader> NodeReader::connect(Source& source, const client::RedisUrl& n
               link.error().message);
 }
 
-tl::unexpected<Error> NodeReader::failure(Fault fault, std::string_view why) {
+std::unexpected<Error> NodeReader::failure(Fault fault, std::string_view why) {
   failed_ = failed_ || fault == Fault::timed_out;
   return fail(fault, fmt::format("{}: {}", address_, why));
 }

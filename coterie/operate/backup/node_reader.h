@@ -90,7 +90,7 @@ class NodeReader {
   Result<resp::Value> any_reply(Duration patience);  // an error reply is a value
   Result<resp::Value> unless_error(resp::Value value);
   Result<resp::Value> reply();
-  tl::unexpected<Error> failure(Fault fault, std::string_view why);
+  std::unexpected<Error> failure(Fault fault, std::string_view why);
 
   std::unique_ptr<Link> link_;
   std::string address_;

@@ -43,7 +43,7 @@ Result<StoredPoints> read_points(object_store::ObjectStore& store, const Chain& 
     if (segment.first > last.next()) break;
     Result<PartHeader> header = header_of_segment(store, segment, keys);
     if (!header) {
-      if (!is_damage(header.error())) return tl::unexpected(header.error());
+      if (!is_damage(header.error())) return std::unexpected(header.error());
       points.damage.push_back(damage_text(segment.name, header.error()));
       continue;
     }

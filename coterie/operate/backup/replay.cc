@@ -84,7 +84,7 @@ Result<ReplayedChain> ChainReplay::run(bool verifies) {
     result_.has_reached = false;
     result_.restorable.reset();
   } else {
-    return tl::unexpected(loaded.error());
+    return std::unexpected(loaded.error());
   }
   return std::move(result_);
 }
@@ -231,7 +231,7 @@ Result<Verdict> verify(object_store::ObjectStore& store, const Chain& chain,
     if (attempt.read.contains(segment.name)) continue;
     const Result<void> checked = check_part(store, segment.name);
     if (checked) continue;
-    if (!is_damage(checked.error())) return tl::unexpected(checked.error());
+    if (!is_damage(checked.error())) return std::unexpected(checked.error());
     std::string problem = damage_text(segment.name, checked.error());
     if (std::ranges::count(verdict.problems, problem) == 0)
       verdict.problems.push_back(std::move(problem));

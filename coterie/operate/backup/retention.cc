@@ -49,7 +49,7 @@ class Retention {
     const std::vector<Segment> segments = chain.all_segments();
     for (size_t i = 0; checked && i < segments.size(); ++i)
       checked = check_part(store_, segments[i].name, meanwhile_);
-    if (!checked && !is_damage(checked.error())) return tl::unexpected(checked.error());
+    if (!checked && !is_damage(checked.error())) return std::unexpected(checked.error());
     return good_[chain.name] = checked.has_value();
   }
 

@@ -89,7 +89,7 @@ const PartHeader* last_manifest(const std::vector<Chain>& chains, ClusterId clus
   return nullptr;
 }
 
-tl::unexpected<Error> no_continuous_backup() {
+std::unexpected<Error> no_continuous_backup() {
   return fail(Fault::refused,
               "a sharded cluster has no continuous backup below feature level 13: upgrade all "
               "nodes, or run `coterie backup` at intervals, without --continuous");
@@ -230,7 +230,7 @@ Result<void> Shipper::connect() {
 }
 
 Result<void> Shipper::read_from(Result<ReachedNode> node) {
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   if (continuous_) COTERIE_CHECK(node->reader.announce_continuous());
   if (node_) options_.note("reading from " + node->reader.address());
   cluster_ms_ = node->about.until_ms;
@@ -259,7 +259,7 @@ void Shipper::reload_keys() {
   Result<SharedKeys> keys = options_.read_keys();
   if (keys && !options_.may_change_key) {
     if (auto fits = check_change_of_key(current_key(options_.keys.get()), keys->get()); !fits)
-      keys = tl::unexpected(fits.error());
+      keys = std::unexpected(fits.error());
   }
   if (keys) options_.keys = *keys;
   const std::string problem = keys ? "" : keys.error().message;
@@ -394,7 +394,7 @@ Result<void> Shipper::begin_chain() {
   const auto leave_node = [&](const Error& error) {
     if (node_ == route) reader_.reset();
     nodes_.leave(route);
-    return tl::unexpected(error);
+    return std::unexpected(error);
   };
   auto reader = nodes_.open(route);
   if (!reader) return leave_node(reader.error());
@@ -424,7 +424,7 @@ Result<void> Shipper::begin_chain() {
   };
   const auto bytes =
       copy_snapshot(source_, *reader, *std::move(first), header, *out, options, keep_up);
-  if (!bytes) return reader->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
+  if (!bytes) return reader->failed() ? leave_node(bytes.error()) : std::unexpected(bytes.error());
   chain.head.kind = PartKind::head;
   chain.manifest.kind = PartKind::manifest;
   chain.manifest.snapshot_bytes = *bytes;

@@ -58,7 +58,7 @@ Result<bool> Shipper::ship_log() {
   }
   // What has arrived is stored: the node may be gone for good.
   if (log.bytes > 0) COTERIE_CHECK(write_log(log, 0));
-  if (piece.error().fault != Fault::not_found) return tl::unexpected(piece.error());
+  if (piece.error().fault != Fault::not_found) return std::unexpected(piece.error());
   if (piece.error().message.ends_with(node::sharded_cluster_has_no_log)) {
     COTERIE_TRY(now, reader_->log(Index(0)));
     sharded_ = true;
@@ -134,7 +134,7 @@ Result<bool> Shipper::ship_point(int retries) {
   Result<Piece> piece = reader_->point(false);
   const bool is_idle = piece && piece->about.point == head.point;
   if (piece && !is_idle && !groups.is_new(piece->about.point)) piece = reader_->point(true);
-  if (!piece) return tl::unexpected(piece.error());
+  if (!piece) return std::unexpected(piece.error());
   lacks_point_ = false;
   const node::BackupPiece& about = piece->about;
   cluster_ms_ = about.until_ms;
@@ -151,7 +151,8 @@ Result<bool> Shipper::ship_point(int retries) {
   if (!shipped && shipped.error().fault == Fault::timed_out && !reader_->failed() &&
       groups.failed_to_read() && retries > 0)
     return ship_point(retries - 1);
-  if (!shipped && shipped.error().fault != Fault::not_found) return tl::unexpected(shipped.error());
+  if (!shipped && shipped.error().fault != Fault::not_found)
+    return std::unexpected(shipped.error());
   if (!shipped) return reason_ = shipped.error().message, false;
   head.position = about.position;
   head.point = about.point;
@@ -164,7 +165,7 @@ Result<bool> Shipper::write_head(const PartHeader& head) {
     return true;
   // Another backup's retention, or the operator, may have removed the chain.
   if (auto manifest = read_header_part(store_, head.chain, PartKind::manifest); !manifest) {
-    if (!is_damage(manifest.error())) return tl::unexpected(manifest.error());
+    if (!is_damage(manifest.error())) return std::unexpected(manifest.error());
     reason_ = damage_text(part_name(head.chain, PartKind::manifest), manifest.error());
     return false;
   }

@@ -54,7 +54,7 @@ Result<void> GroupSnapshots::feed(std::string_view data) {
 Result<void> GroupSnapshots::end_group(const node::GroupPiece& last) {
   Result<state::State> state = loader_->finish();
   loader_.reset();
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   COTERIE_CHECK(compare_digest(*state, last.digest));
   if (state->data().shard == nullptr) return fail(Fault::corrupt, "it is of an unsharded cluster");
   return taker_.take(last.group, *std::move(state));

@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t stream_buffer_bytes = 1u << 20;
 
-tl::unexpected<Error> stream_failure(int error, std::string_view what) {
+std::unexpected<Error> stream_failure(int error, std::string_view what) {
   return fail(error == ENOSPC || error == EDQUOT ? Fault::no_space : Fault::io,
               fmt::format("{}: {}", what, std::strerror(error)));
 }
@@ -39,7 +39,7 @@ class StandardOutput final : public object_store::ObjectWriter {
   }
 
  private:
-  static tl::unexpected<Error> failure(int error) {
+  static std::unexpected<Error> failure(int error) {
     return stream_failure(error,
                           "the backup is incomplete, since standard output cannot be written");
   }

@@ -99,7 +99,7 @@ Validity Folder::valid_for(Duration lifetime) const {
 }
 
 Result<void> Folder::note(const Path& path, Result<bool> changed) {
-  if (!changed) return tl::unexpected(changed.error());
+  if (!changed) return std::unexpected(changed.error());
   if (*changed && std::ranges::count(written_, path) == 0) written_.push_back(path);
   return {};
 }

@@ -22,7 +22,7 @@ using Owned = std::unique_ptr<T, void (*)(T*)>;
 
 constexpr int serial_bits = 127;  // random, and positive in 16 bytes
 
-tl::unexpected<Error> openssl_failure(std::string_view what) {
+std::unexpected<Error> openssl_failure(std::string_view what) {
   const char* reason = ERR_reason_error_string(ERR_peek_error());
   ERR_clear_error();
   return fail(Fault::invalid,

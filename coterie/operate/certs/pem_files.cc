@@ -16,7 +16,7 @@ namespace coterie::certs {
 
 namespace {
 
-tl::unexpected<Error> cannot_write(const Path& path, int code) {
+std::unexpected<Error> cannot_write(const Path& path, int code) {
   return fail(Fault::io, fmt::format("cannot write {}: {}", path.string(), std::strerror(code)));
 }
 

@@ -63,11 +63,11 @@ class Download {
   }
 
  private:
-  tl::unexpected<Error> failure(Fault fault, std::string_view why) const {
+  std::unexpected<Error> failure(Fault fault, std::string_view why) const {
     return fail(fault, fmt::format("{}: {}", node_.address(), why));
   }
 
-  tl::unexpected<Error> refusal(std::string_view line) const {
+  std::unexpected<Error> refusal(std::string_view line) const {
     if (line.starts_with('-')) line.remove_prefix(1);
     const std::string said = readable(line, 1'000);
     if (line.starts_with("NOAUTH"))
@@ -170,7 +170,7 @@ Result<Report> export_file(const Options& options) {
     COTERIE_TRY(node, importer::Connection::open(router.url(route), options.patience));
     has_connected = true;
     Result<Report> report = Download(options, std::move(node)).run();
-    if (!report && report.error().fault == Fault::io) return tl::unexpected(report.error());
+    if (!report && report.error().fault == Fault::io) return std::unexpected(report.error());
     outcome = std::move(report);
     return {};
   };
@@ -185,7 +185,8 @@ Result<Report> export_file(const Options& options) {
   if (outcome) return *std::move(outcome);
   if (tried || options.is_interrupted())
     return fail(Fault::timed_out, "interrupted. No file was written");
-  if (!has_connected || tried.error().fault == Fault::refused) return tl::unexpected(tried.error());
+  if (!has_connected || tried.error().fault == Fault::refused)
+    return std::unexpected(tried.error());
   return fail(Fault::timed_out,
               tried.error().message + ". No file was written: run the export again");
 }

@@ -33,7 +33,7 @@ inline Result<void> try_nodes(client::Router& router, const client::CallRules& r
     plan.failed(step.attempt, guard::Outcome::failed, done.error(), clock.now());
   }
   plan.close(clock.now());
-  return tl::unexpected(plan.error());
+  return std::unexpected(plan.error());
 }
 
 }  // namespace coterie::failover

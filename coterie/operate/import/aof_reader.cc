@@ -12,7 +12,7 @@ namespace coterie::importer {
 
 namespace {
 
-tl::unexpected<Error> aof_damage(uint64_t offset, std::string_view why) {
+std::unexpected<Error> aof_damage(uint64_t offset, std::string_view why) {
   return fail(Fault::corrupt,
               fmt::format("is damaged at byte {} ({}). Copy it again, or give up all later writes "
                           "by running redis-check-aof --fix on a copy",

@@ -64,7 +64,7 @@ Result<bool> Lineage::includes(Source& source, Target& target) const {
     for (std::string& key : keys) by_owner[source.owner_of(key)].push_back(std::move(key));
     for (const auto& [owner, own] : by_owner) {
       const Result<std::vector<std::string>> absent = source.primaries[owner].absent(db, own);
-      if (!absent && absent.error().fault != Fault::refused) return tl::unexpected(absent.error());
+      if (!absent && absent.error().fault != Fault::refused) return std::unexpected(absent.error());
       missing += absent ? absent->size() : own.size();
     }
   }

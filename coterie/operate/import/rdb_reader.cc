@@ -185,7 +185,7 @@ Result<RdbReader> RdbReader::open(std::string_view file) {
 }
 
 // Damage can look like something unknown, so the checksum decides between the two.
-tl::unexpected<Error> RdbReader::failure(std::string_view unknown) const {
+std::unexpected<Error> RdbReader::failure(std::string_view unknown) const {
   const size_t end = file_.size() - checksum_bytes;
   const uint64_t stored = stored_checksum(file_.substr(end));
   const bool has_end = static_cast<uint8_t>(file_[end - 1]) == rdb::opcode_end;

@@ -61,7 +61,7 @@ class RdbReader {
   Result<bool> take(uint8_t opcode, RdbItem& item);
   Result<bool> take_auxiliary(RdbItem& item);
   Result<bool> take_key(uint8_t encoding, RdbItem& item);
-  tl::unexpected<Error> failure(std::string_view unknown = {}) const;
+  std::unexpected<Error> failure(std::string_view unknown = {}) const;
 
   std::string_view file_;
   uint16_t version_;

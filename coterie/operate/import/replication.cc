@@ -203,7 +203,7 @@ Result<MappedFile> Replication::take_copy() {
         [&] { return fmt::format("received {} from {}", mebibytes(bytes), url_.address()); });
     lock.lock();
   }
-  if (copy_ == nullptr) return tl::unexpected(*ended_);
+  if (copy_ == nullptr) return std::unexpected(*ended_);
   return std::exchange(copy_, nullptr)->map();
 }
 
@@ -220,7 +220,7 @@ Result<std::string_view> Replication::read(std::span<char> buffer, Duration wait
   };
   changed_.wait_for(lock, std::chrono::nanoseconds(wait.ns), [&] { return has_bytes() || ended_; });
   if (!has_bytes()) {
-    if (ended_) return tl::unexpected(*ended_);
+    if (ended_) return std::unexpected(*ended_);
     return std::string_view();
   }
   COTERIE_TRY(bytes, segments_.front()->read(read_bytes_, buffer));

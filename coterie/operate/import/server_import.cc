@@ -115,7 +115,7 @@ Result<Report> ServerImport::run() {
   for (std::string said;;) {
     const Result<void> done = attempt();
     if (done) return std::move(report_);
-    if (done.error().fault != Fault::io) return tl::unexpected(done.error());
+    if (done.error().fault != Fault::io) return std::unexpected(done.error());
     const std::string reason = "the source " + done.error().message;
     if (!has_answered_) return fail(Fault::io, reason);
     COTERIE_CHECK(target_.suspend());
@@ -139,7 +139,7 @@ Result<void> ServerImport::discover() {
   Result<Source> found = Source::discover(known_, options_.patience);
   if (!found && found.error().fault != Fault::io)
     return fail(found.error().fault, "the source " + found.error().message);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   source_ = *std::move(found);
   if (!std::exchange(has_answered_, true)) worked_at_ = client::Stream::now();
   const InfoFields& facts = source_.primaries[0].facts();
@@ -190,7 +190,7 @@ Result<bool> ServerImport::request_replications(const std::vector<Bookmark>& mar
   for (Replication* replication : asked) {
     const Result<void> answered = replication->await_answer();
     if (answered) continue;
-    if (answered.error().fault != Fault::refused) return tl::unexpected(answered.error());
+    if (answered.error().fault != Fault::refused) return std::unexpected(answered.error());
     const std::string why = fmt::format("the source forbids PSYNC ({})", answered.error().message);
     if (options_.switch_over != nullptr) {
       return fail(Fault::refused, why +
@@ -403,7 +403,7 @@ Result<void> ServerImport::compare() {
   Result<Comparison> comparison = compare_with_server(source_, to_place, target_, options_);
   if (comparison) return report_.comparison = *std::move(comparison), Result<void>();
   const Error& error = comparison.error();
-  if (error.fault != Fault::refused) return tl::unexpected(error);
+  if (error.fault != Fault::refused) return std::unexpected(error);
   return fail(error.fault, "while comparing (which --compare never leaves out): " + error.message);
 }
 

@@ -77,7 +77,7 @@ Result<Source> discover_from(const client::RedisUrl& url, std::vector<client::Re
   source.is_cluster = fact(facts, "cluster_enabled") == "1";
   if (!facts.contains("cluster_enabled")) {  // a proxy may shorten INFO
     const Result<resp::Value> slots = first.ask({"CLUSTER", "SLOTS"});
-    if (!slots && slots.error().fault != Fault::refused) return tl::unexpected(slots.error());
+    if (!slots && slots.error().fault != Fault::refused) return std::unexpected(slots.error());
     source.is_cluster = slots && !slots->elements.empty();
   }
   if (!source.is_cluster) {
@@ -120,7 +120,7 @@ Result<void> write_libraries(Primary& primary, const Options& options, state::rd
     if (payload.size() > end_bytes) out.raw(payload.substr(0, payload.size() - end_bytes));
     return {};
   }
-  if (libraries.error().fault != Fault::refused) return tl::unexpected(libraries.error());
+  if (libraries.error().fault != Fault::refused) return std::unexpected(libraries.error());
   options.say("functions are not copied: " + libraries.error().message);
   const auto count = state::parse_integer(fact(primary.facts(), "number_of_libraries"));
   if (count > 0)
@@ -202,7 +202,7 @@ Result<StreamPlace> Primary::place() {
 Result<std::vector<uint64_t>> Primary::databases() {
   constexpr uint64_t probed_max = 1'024;
   const Result<resp::Value> info = ask({"INFO", "keyspace"});
-  if (!info && info.error().fault != Fault::refused) return tl::unexpected(info.error());
+  if (!info && info.error().fault != Fault::refused) return std::unexpected(info.error());
   std::vector<uint64_t> numbers{0};
   bool is_listed = false;
   for (const auto& [name, text] : info_fields(info ? info->text : "")) {
@@ -214,7 +214,7 @@ Result<std::vector<uint64_t>> Primary::databases() {
   for (uint64_t db = 1; !is_listed && db < probed_max; ++db) {
     const Result<std::vector<resp::Value>> selected = ask_in(db, {});
     if (!selected && selected.error().fault != Fault::refused)
-      return tl::unexpected(selected.error());
+      return std::unexpected(selected.error());
     if (!selected) break;
     numbers.push_back(db);
   }

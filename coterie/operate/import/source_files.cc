@@ -76,7 +76,7 @@ Result<SourceFiles> check_append_only(std::vector<SourceFile> files, const Optio
 
 }  // namespace
 
-tl::unexpected<Error> SourceFile::failure(const Error& error) const {
+std::unexpected<Error> SourceFile::failure(const Error& error) const {
   return fail(error.fault, fmt::format("{} {}", readable(path), error.message));
 }
 

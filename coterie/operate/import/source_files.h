@@ -13,7 +13,7 @@ namespace coterie::importer {
 
 struct SourceFile {
   // For an error that continues the sentence "The file ...".
-  tl::unexpected<Error> failure(const Error& error) const;
+  std::unexpected<Error> failure(const Error& error) const;
 
   std::string path;
   MappedFile content;           // without a torn end

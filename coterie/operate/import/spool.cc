@@ -23,7 +23,7 @@ std::string system_reason(int64_t code) {
   return std::generic_category().message(static_cast<int>(code));
 }
 
-tl::unexpected<Error> spool_failure(const std::string& directory, int64_t code) {
+std::unexpected<Error> spool_failure(const std::string& directory, int64_t code) {
   return fail(Fault::no_space,
               fmt::format("cannot keep the source's data in {}: {}. Name a directory with room for "
                           "its RDB file with --spool",

@@ -24,7 +24,7 @@ constexpr Duration removal_check_interval = milliseconds(100);
 // One of them may stand before the stored position.
 constexpr std::string_view merge_mark = "merge ", replace_mark = "replace ";
 
-tl::unexpected<Error> target_refusal(std::string_view error) {
+std::unexpected<Error> target_refusal(std::string_view error) {
   std::string_view advice;
   if (error.starts_with("OOM")) advice = ". Then run the import again: it resumes";
   if (error.starts_with("NOAUTH")) advice = " (give the password with --password-file)";
@@ -137,7 +137,7 @@ Result<TargetStatus> Target::begin(const std::string& source, bool resumes) {
                 "--accept-clients");
   }
   if (merges || is_open) reply = exchange({"COTERIE", "IMPORT", "BEGIN", owner, source, how});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   COTERIE_TRY(found, status_in(*reply));
   owner_ = owner;
   step_ = 0;

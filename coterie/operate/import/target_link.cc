@@ -164,7 +164,7 @@ Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
     if (is_gone())
       error = {Fault::refused,
                error.message + ". To import into that cluster, run the import again"};
-    return tl::unexpected(error);
+    return std::unexpected(error);
   };
   const Result<void> done =
       failover::try_nodes(router_, {.kind = client::CallKind::write, .deadline = deadline},

@@ -34,7 +34,7 @@ Result<std::optional<resp::Value>> ask_if_allowed(Primary& primary,
                                                   std::initializer_list<std::string_view> words) {
   Result<resp::Value> reply = primary.ask(words);
   if (reply) return *std::move(reply);
-  if (reply.error().fault != Fault::refused) return tl::unexpected(reply.error());
+  if (reply.error().fault != Fault::refused) return std::unexpected(reply.error());
   return std::nullopt;
 }
 

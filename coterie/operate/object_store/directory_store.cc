@@ -31,7 +31,7 @@ constexpr size_t file_piece_bytes = 1u << 20;
 // that has its log on the same disk.
 constexpr int64_t write_back_bytes = 4 << 20;
 
-tl::unexpected<Error> file_error(std::string_view verb, const fs::path& path, int number) {
+std::unexpected<Error> file_error(std::string_view verb, const fs::path& path, int number) {
   const std::string text =
       fmt::format("cannot {} {}: {}", verb, path.string(), std::strerror(number));
   if (number == ENOSPC || number == EDQUOT || number == EFBIG)

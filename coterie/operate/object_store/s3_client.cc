@@ -78,7 +78,7 @@ Result<S3Response> S3Client::send(std::string_view verb, const S3Request& reques
 
 S3Client::Attempt S3Client::attempt(const S3Request& request) {
   const auto without_credentials = [](const Error& error) {
-    return Attempt{tl::unexpected(error), error.fault == Fault::io};
+    return Attempt{std::unexpected(error), error.fault == Fault::io};
   };
   const Result<AwsCredentials> used = credentials_.current(std::time(nullptr));
   if (!used) return without_credentials(used.error());

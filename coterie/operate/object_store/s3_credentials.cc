@@ -22,7 +22,7 @@ Result<AwsCredentials> CredentialCache::find_source(std::time_t now) {
       source_ = source;
       return **found;
     }
-    if (!found && source != instance) return tl::unexpected(found.error());
+    if (!found && source != instance) return std::unexpected(found.error());
     if (!found) remark = " (" + found.error().message + ")";
   }
   return fail(Fault::invalid,

@@ -74,7 +74,7 @@ class S3Writer final : public ObjectWriter {
 
  private:
   // The server does not know the upload, which is no missing input of the caller's.
-  static tl::unexpected<Error> failure_of_upload(const Error& error) {
+  static std::unexpected<Error> failure_of_upload(const Error& error) {
     return fail(error.fault == Fault::not_found ? Fault::io : error.fault, error.message);
   }
 
@@ -240,7 +240,7 @@ class S3Store final : public ObjectStore {
     const Result<S3Response> response =
         client_.send("remove", {.method = "DELETE", .key = prefix() + name});
     if (!response && response.error().fault != Fault::not_found)
-      return tl::unexpected(response.error());
+      return std::unexpected(response.error());
     return {};
   }
 

@@ -35,7 +35,7 @@ Role role_in(const resp::Value& reply) {
 
 }  // namespace
 
-tl::unexpected<Error> ClusterLink::named(const Error& error) const {
+std::unexpected<Error> ClusterLink::named(const Error& error) const {
   return fail(error.fault, fmt::format("{}: {}", name_, error.message));
 }
 
@@ -121,7 +121,7 @@ std::vector<backup::NodeReader> ClusterLink::connect_to_all(std::vector<std::str
   for (const backup::RouteId route : nodes_.routes()) {
     Result<backup::NodeReader> reader = nodes_.open(route);
     const Result<client::NodeView> view =
-        reader ? reader->status() : tl::unexpected(reader.error());
+        reader ? reader->status() : std::unexpected(reader.error());
     if (!view) {
       silent.push_back(nodes_.address_of(route));
     } else if (view->cluster == cluster() && view->role != "witness") {

@@ -42,7 +42,7 @@ class ClusterLink {
   std::string cluster() const { return nodes_.cluster().text(); }  // REQUIRES: it was connected
   backup::Source& source() const { return source_; }
   Duration patience() const { return patience_; }
-  tl::unexpected<Error> named(const Error& error) const;
+  std::unexpected<Error> named(const Error& error) const;
 
   Result<Role> role();
   // A connection to each member that holds data and answers. `silent` gets the addresses of the others.

@@ -203,7 +203,7 @@ Result<Follower::End> Follower::run() {
     // After a forced promotion the primary may never answer again.
     if (const Result<Role> role = standby_.role(); role && !role->is_standby())
       return End::promoted;
-    if (clock.now() - not_refused_at >= primary_.patience()) return tl::unexpected(done.error());
+    if (clock.now() - not_refused_at >= primary_.patience()) return std::unexpected(done.error());
     if (std::exchange(failure, done.error().message) != done.error().message)
       options_.note(done.error().message + "; trying again");
     if (done.error().fault == Fault::no_space || done.error().fault == Fault::corrupt)

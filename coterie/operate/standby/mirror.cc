@@ -107,7 +107,7 @@ Result<void> Mirror::follow_log(NodeReader& reader, Instant now) {
     place_kept_until_ = now + node::backup_idle_limit / 2;
     return {};
   }
-  return tl::unexpected(piece.error());
+  return std::unexpected(piece.error());
 }
 
 Result<void> Mirror::follow_groups(NodeReader& reader) {

@@ -94,7 +94,7 @@ Result<StandbyPosition> hand_over(ClusterLink& primary, ClusterLink& standby,
   return last;
 }
 
-tl::unexpected<Error> with_outcome(const Error& error, std::string_view outcome) {
+std::unexpected<Error> with_outcome(const Error& error, std::string_view outcome) {
   return fail(error.fault, fmt::format("{}. {}", error.message, outcome));
 }
 

@@ -36,7 +36,7 @@ Result<ChainedFile> ChainedFile::open(std::string path) {
   return file;
 }
 
-tl::unexpected<Error> ChainedFile::failure(std::string_view what, int error) const {
+std::unexpected<Error> ChainedFile::failure(std::string_view what, int error) const {
   return fail(Fault::io, fmt::format("cannot {} the audit log {}: {}", what, readable(path_),
                                      std::generic_category().message(error)));
 }

@@ -31,7 +31,7 @@ class ChainedFile {
   Result<void> open_path();
   Result<void> continue_chain(int64_t size);
   Result<void> write_rest();
-  tl::unexpected<Error> failure(std::string_view what, int error) const;
+  std::unexpected<Error> failure(std::string_view what, int error) const;
 
   std::string path_;
   world::Descriptor file_;

@@ -14,7 +14,7 @@ namespace coterie::encryption {
 
 namespace {
 
-tl::unexpected<Error> cannot_start(int error) {
+std::unexpected<Error> cannot_start(int error) {
   return fail(Fault::io, "it cannot be started: " + std::generic_category().message(error));
 }
 

@@ -18,7 +18,7 @@ constexpr size_t raw_key_bytes = sizeof(store::KeyBytes);
 constexpr std::string_view hex_digits = "0123456789abcdefABCDEF";
 constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 
-tl::unexpected<Error> no_key(std::string_view found) {
+std::unexpected<Error> no_key(std::string_view found) {
   return fail(Fault::invalid,
               fmt::format("{}, but a key is 32 raw bytes or 64 hex digits: make one with `openssl "
                           "rand -hex 32`",

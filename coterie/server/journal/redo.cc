@@ -27,7 +27,7 @@ Result<JournalScan> scan_file(world::Disk& disk, uint64_t file_bytes) {
     readable.append(sector ? sector->text() : std::string(sector_bytes, '\0'));
     if (!sector) lost_bytes += sector_bytes;
   }
-  if (lost_bytes == readable.size()) return tl::unexpected(whole.error());
+  if (lost_bytes == readable.size()) return std::unexpected(whole.error());
   COTERIE_TRY(scan, scan_journal(readable.take()));
   if (lost_bytes > 0) scan.damage = "a part of it cannot be read";
   return scan;
@@ -67,7 +67,7 @@ void drop_up_to_last_gap(std::vector<Patch>& patches) {
 Result<void> mark_damaged(world::Disk& disk, const std::string& prefix, Redo& redo) {
   const Result<Payload> identity = disk.load(prefix + std::string(store::identity_file));
   if (!identity && identity.error().fault == Fault::not_found) return {};
-  if (!identity) return tl::unexpected(identity.error());
+  if (!identity) return std::unexpected(identity.error());
   COTERIE_TRY(owner, store::scan_identity(identity->view()));
   if (!owner.identity || !owner.identity->cluster) return {};
   const std::string name = prefix + std::string(store::state_file);

@@ -150,7 +150,7 @@ Result<BacklogScan> scan_backlog(const Payload& file, uint64_t stream, const Key
     for (size_t at = 0; unfinished && at < file.size(); ++at)
       unfinished = backlog_batch_at(file.view(), stream, at).empty();
     if (unfinished) return scan;
-    return tl::unexpected(std::move(header).error());
+    return std::unexpected(std::move(header).error());
   }
   scan.header = *std::move(header);
   DataKey& key = scan.header.key;

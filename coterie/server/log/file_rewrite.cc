@@ -21,7 +21,7 @@ Step copying(world::Disk& disk, std::weak_ptr<void> owner, const FileRewrite& re
     disk.read(name, offset, size_bytes,
               [&disk, owner, to, offset, crc, done = std::move(done)](Result<Payload> piece) {
                 if (owner.expired()) return;
-                if (!piece) return done(tl::unexpected(std::move(piece).error()));
+                if (!piece) return done(std::unexpected(std::move(piece).error()));
                 *crc = crc32c(piece->view(), *crc);
                 disk.write(to, offset, {*std::move(piece)}, world::Sync::no, done);
               });

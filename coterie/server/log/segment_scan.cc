@@ -199,7 +199,7 @@ Result<void> read_segment_header(Scanner& scanner, const ReplicaId& replica, con
     scan.secret = header->secret;
     scanner.seed = record_seed(sequence, replica, scan.secret);
   } else if (header.error().fault == Fault::invalid) {
-    return tl::unexpected(std::move(header).error());
+    return std::unexpected(std::move(header).error());
   }
   for (const std::string_view copy : {std::string_view(wrapped), scanner.key_in_opening()}) {
     if (copy.empty()) continue;

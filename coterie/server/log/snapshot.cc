@@ -187,7 +187,7 @@ void SnapshotWriter::Impl::conclude() {
   // The callback may end the writer.
   const auto call = std::exchange(done, nullptr);
   if (error) {
-    call(tl::unexpected(*error));
+    call(std::unexpected(*error));
   } else {
     call(about);
   }

@@ -14,8 +14,8 @@ namespace {
 uint64_t check_of(const Entry& entry) { return load_le<uint64_t>(entry.bytes.data()); }
 
 template <class... Args>
-tl::unexpected<Error> broken(const Raft& machine, fmt::format_string<Args...> text,
-                             Args&&... args) {
+std::unexpected<Error> broken(const Raft& machine, fmt::format_string<Args...> text,
+                              Args&&... args) {
   return fail(Fault::corrupt,
               fmt::format("node {} ({} in term {}): {}", machine.node(), role_name(machine.role()),
                           machine.term(), fmt::format(text, std::forward<Args>(args)...)));

@@ -11,7 +11,7 @@ namespace coterie::raft {
 namespace {
 
 template <class... Args>
-tl::unexpected<Error> wrong_members(fmt::format_string<Args...> text, Args&&... args) {
+std::unexpected<Error> wrong_members(fmt::format_string<Args...> text, Args&&... args) {
   return fail(Fault::corrupt, "membership: " + fmt::format(text, std::forward<Args>(args)...));
 }
 

@@ -2,7 +2,7 @@
 #
 # The linker's --wrap silently does nothing if this build of Lua has inlined a function or calls it by another name, and replicas would
 # then disagree. So the build fails unless each wrap has taken effect, and all else that Lua calls is known to be harmless.
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 
 # Each of these must be called. Of names with | between them, one must be.
 set(wrapped luaC_step luaD_poscall luaD_precall luaF_findupval luaH_get luaH_getn luaH_getnum luaH_getstr luaH_next luaH_set luaH_setnum

@@ -18,6 +18,8 @@ BrowsingJob::BrowsingJob(world::Timers& timers, Hub& hub, size_t& running, Order
   ++running_;
 }
 
+BrowsingJob::~BrowsingJob() { end(); }
+
 void BrowsingJob::start(std::function<void(const http::HttpReply&)> done) {
   done_ = std::move(done);
   heard_at_ = world::monotonic_now();

@@ -39,7 +39,7 @@ class BrowsingJob final : public http::HttpJob, StreamHost, monitor::browse::Rig
 
   // `running` counts it until it has ended. All three outlive it.
   BrowsingJob(world::Timers& timers, Hub& hub, size_t& running, Order order);
-  ~BrowsingJob() override { end(); }
+  ~BrowsingJob() override;
   BrowsingJob(const BrowsingJob&) = delete;
   BrowsingJob& operator=(const BrowsingJob&) = delete;
 

@@ -36,7 +36,7 @@ void KeyReload::begin() {
     reading->keys = read();
     reading->done = true;
   });
-  if (!thread) return adopt(tl::unexpected(thread.error()));
+  if (!thread) return adopt(std::unexpected(thread.error()));
   thread->detach();
   reading_ = std::move(reading);
   await_keys();

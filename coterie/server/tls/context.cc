@@ -22,7 +22,7 @@ constexpr const char* usual_ciphersuites =
 constexpr const char* curves = "X25519:P-256:P-384:P-521";
 constexpr const char* curves_since_openssl_3_5 = "X25519MLKEM768:X25519:P-256:P-384:P-521";
 
-tl::unexpected<Error> refused_by_openssl(std::string_view what) {
+std::unexpected<Error> refused_by_openssl(std::string_view what) {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   return fail(Fault::invalid, fmt::format("{}: {}", what, reason == nullptr ? "refused" : reason));

@@ -69,7 +69,7 @@ Result<std::vector<PemBlock>> pem_blocks(std::string_view bytes, std::string_vie
   return fail(Fault::invalid, "is not PEM: it has no line that starts with -----BEGIN");
 }
 
-tl::unexpected<Error> holds_only(const std::vector<PemBlock>& blocks, std::string_view wanted) {
+std::unexpected<Error> holds_only(const std::vector<PemBlock>& blocks, std::string_view wanted) {
   return fail(Fault::invalid, fmt::format("holds no {}: its first block is a {}", wanted,
                                           readable(blocks.front().label, 40)));
 }

@@ -15,7 +15,7 @@ namespace coterie::token {
 
 namespace {
 
-tl::unexpected<Error> bad_token(std::string_view why) {
+std::unexpected<Error> bad_token(std::string_view why) {
   return fail(Fault::invalid, fmt::format("the token {}", why));
 }
 

@@ -25,7 +25,7 @@ namespace json = boost::json;
 constexpr size_t list_depth_max = 4;
 constexpr std::string_view outcomes = R"("ok", "fail" or "unknown")";
 
-tl::unexpected<Error> refuse(std::string message) {
+std::unexpected<Error> refuse(std::string message) {
   return fail(Fault::invalid, std::move(message));
 }
 
@@ -80,13 +80,13 @@ std::string shown(const json::value& value) {
 }
 
 // Every wrong value is reported in this form: what was found, then what was expected.
-tl::unexpected<Error> refuse_value(std::string_view what, const json::value& found,
-                                   std::string_view expected) {
+std::unexpected<Error> refuse_value(std::string_view what, const json::value& found,
+                                    std::string_view expected) {
   return refuse(fmt::format("{} is {}, expected {}", what, shown(found), expected));
 }
 
-tl::unexpected<Error> refuse_missing(const json::object& object, std::string_view name,
-                                     std::string_view expected) {
+std::unexpected<Error> refuse_missing(const json::object& object, std::string_view name,
+                                      std::string_view expected) {
   return refuse(fmt::format("\"{}\" is {}, expected {}", name,
                             object.contains(name) ? "null" : "missing", expected));
 }

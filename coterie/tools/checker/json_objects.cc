@@ -12,7 +12,7 @@ namespace coterie::checker {
 
 namespace {
 
-tl::unexpected<Error> refuse_object(std::string message) {
+std::unexpected<Error> refuse_object(std::string message) {
   return fail(Fault::invalid, std::move(message));
 }
 
@@ -118,7 +118,7 @@ Result<void> JsonObjects::take(std::string_view object, uint64_t line) {
   return fail(taken.error().fault, fmt::format("line {}: {}", line, taken.error().message));
 }
 
-tl::unexpected<Error> JsonObjects::too_long() const {
+std::unexpected<Error> JsonObjects::too_long() const {
   return refuse_object(fmt::format("line {}: longer than {} bytes",
                                    depth_ > 0 ? first_line_ : line_, object_bytes_max_));
 }

@@ -33,7 +33,7 @@ class JsonObjects {
   Result<void> take_objects(std::string_view text, bool ended, size_t& taken);
   Result<void> between_objects(char c);
   Result<void> take(std::string_view object, uint64_t line);
-  tl::unexpected<Error> too_long() const;
+  std::unexpected<Error> too_long() const;
 
   size_t object_bytes_max_;
   Take take_;

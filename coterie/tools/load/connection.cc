@@ -16,7 +16,7 @@ namespace coterie::load {
 
 namespace {
 
-tl::unexpected<Error> system_failure(int number) {
+std::unexpected<Error> system_failure(int number) {
   return fail(Fault::io, std::generic_category().message(number));
 }
 
@@ -49,22 +49,22 @@ Result<std::string_view> Connection::read(std::span<char> buffer) {
     const tls::Session::Read read = session_->read(buffer);
     if (!read.ended) return std::string_view(buffer.data(), read.bytes);
     if (read.error == 0) return fail(Fault::io, closed);
-    return tl::unexpected(client::tls_error(session_->failure()));
+    return std::unexpected(client::tls_error(session_->failure()));
   }
   const ssize_t size =
       system_call([&] { return ::recv(socket_.fd(), buffer.data(), buffer.size(), 0); });
   if (size == -EAGAIN) return std::string_view();
   if (size > 0) return std::string_view(buffer.data(), static_cast<size_t>(size));
   Error error =
-      (size == 0 ? fail(Fault::io, closed) : system_failure(static_cast<int>(-size))).value();
+      (size == 0 ? fail(Fault::io, closed) : system_failure(static_cast<int>(-size))).error();
   if (!codec_->is_ready() && (size == 0 || size == -ECONNRESET)) error.message += client::maybe_tls;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 Result<void> Connection::shake_hands() {
   using enum tls::Session::Handshake;
   const tls::Session::Handshake step = session_->handshake();
-  if (step == failed) return tl::unexpected(client::tls_error(session_->failure()));
+  if (step == failed) return std::unexpected(client::tls_error(session_->failure()));
   shakes_hands_ = step != done;
   wait_for_room(step == wants_write);
   return {};
@@ -73,7 +73,7 @@ Result<void> Connection::shake_hands() {
 Result<size_t> Connection::send_some(std::string_view bytes) {
   if (session_) {
     const tls::Session::Written written = session_->write(bytes);
-    if (written.error != 0) return tl::unexpected(client::tls_error(session_->failure()));
+    if (written.error != 0) return std::unexpected(client::tls_error(session_->failure()));
     return written.bytes;
   }
   const ssize_t size =

@@ -51,7 +51,7 @@ Result<void> Worker::connect() {
           fmt::format("no answer in time{}", endpoint_.tls_context ? client::maybe_plaintext : ""));
     }
   }
-  if (last_failure_) return tl::unexpected(*last_failure_);
+  if (last_failure_) return std::unexpected(*last_failure_);
   return {};
 }
 

@@ -198,7 +198,7 @@ class Chaos {
           return false;
         },
         options_.peace_max);
-    if (cluster_.failure()) return tl::unexpected<Error>(*cluster_.failure());
+    if (cluster_.failure()) return std::unexpected<Error>(*cluster_.failure());
     if (!recovered)
       return fail(Fault::timed_out, "the healed cluster did not become whole: " + state());
     ChaosReport report;

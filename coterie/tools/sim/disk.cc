@@ -216,7 +216,7 @@ void SimDisk::deliver(uint64_t number) {
   if (read_done) {
     read_done(std::move(result));
   } else if (done) {
-    done(result ? Result<void>() : Result<void>(tl::unexpected(std::move(result).error())));
+    done(result ? Result<void>() : Result<void>(std::unexpected(std::move(result).error())));
   }
 }
 

@@ -120,7 +120,7 @@ Result<void> SimDisk::write_now(std::string_view name, uint64_t offset, std::str
   pending.parts = {Payload::copy_of(bytes)};
   if (!exists(name)) files_.emplace(name, std::make_shared<FileImage>(0));
   if (const Result<Payload> written = carry_out_write(pending); !written)
-    return tl::unexpected(written.error());
+    return std::unexpected(written.error());
   return {};
 }
 

@@ -21,7 +21,7 @@ namespace {
 
 constexpr size_t command_output_max = 4096;
 
-tl::unexpected<Error> no_namespace(int error) {
+std::unexpected<Error> no_namespace(int error) {
   return fail(Fault::refused,
               fmt::format("cannot use network namespaces: {}{}", std::strerror(error),
                           error == EPERM ? ". Run as root, or leave --network out" : ""));
@@ -86,7 +86,7 @@ Result<std::string> NetNamespace::run(const std::vector<std::string>& words) con
   const ssize_t size = system_call([&] { return ::pread(file, output.data(), output.size(), 0); });
   output.resize(size < 0 ? 0 : static_cast<size_t>(size));
   ::close(file);
-  if (!child) return tl::unexpected(child.error());
+  if (!child) return std::unexpected(child.error());
   if (status == 0) return output;
   return fail(Fault::refused, fmt::format("{} {}: {}", words[0], os::describe_end(status),
                                           output.substr(0, output.find('\n'))));

@@ -263,7 +263,9 @@ class Reader {
   Scenario scenario;
 
  private:
-  static tl::unexpected<Error> bad(std::string why) { return fail(Fault::invalid, std::move(why)); }
+  static std::unexpected<Error> bad(std::string why) {
+    return fail(Fault::invalid, std::move(why));
+  }
 
   Result<void> client() {
     uint64_t number = 0;
@@ -404,7 +406,7 @@ class Reader {
     return {};
   }
 
-  static tl::unexpected<Error> unknown_mutant(std::string_view name) {
+  static std::unexpected<Error> unknown_mutant(std::string_view name) {
     std::vector<std::string> names;
     for (const MutantDescription& mutant : described_mutants()) names.emplace_back(mutant.name);
     return bad(

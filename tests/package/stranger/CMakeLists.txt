@@ -1,6 +1,6 @@
 # Somebody else's project, which uses Coterie's libraries: those that are installed, or with COTERIE_REPOSITORY fetched from there.
 # EXAMPLES are its programs; what each prints stands in the .txt beside it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(stranger LANGUAGES CXX)
 enable_testing()
 add_compile_options(-Wall -Wextra -Wpedantic -Werror)

@@ -33,11 +33,13 @@ constexpr int exit_not_begun = 126;  // as the shell's
 
 volatile std::sig_atomic_t interrupted = 0;
 
-tl::unexpected<Error> cannot_start() {
+std::unexpected<Error> cannot_start() {
   return fail(Fault::io, fmt::format("cannot be started: {}", std::strerror(errno)));
 }
 
-tl::unexpected<Error> exceeded(std::string what) { return fail(Fault::timed_out, std::move(what)); }
+std::unexpected<Error> exceeded(std::string what) {
+  return fail(Fault::timed_out, std::move(what));
+}
 
 void set_limit(int resource, rlim_t most) {
   const rlimit limit{most, most};

@@ -44,7 +44,7 @@ class TemporaryFolder {
   fs::path path_;
 };
 
-tl::unexpected<Error> no_temporary_folder() {
+std::unexpected<Error> no_temporary_folder() {
   return fail(Fault::io, "cannot create a temporary folder: set TMPDIR");
 }
 
@@ -97,7 +97,7 @@ Result<Source> copy_to(const fs::path& folder, const Submission& submission,
           is_main(file) ? fmt::format("main.{}", language.ending) : file_name(exercise, language);
       source = {copy.parent_path() / name, text->text};
     } else {
-      return tl::unexpected(text.error());
+      return std::unexpected(text.error());
     }
   }
   COTERIE_CHECK(write(source.file, source.text));

@@ -18,7 +18,7 @@ namespace coterie::real {
 namespace {
 
 // On a blocking socket EAGAIN means that its timeout is over.
-tl::unexpected<Error> socket_error(std::string_view what) {
+std::unexpected<Error> socket_error(std::string_view what) {
   if (errno == EAGAIN) errno = ETIMEDOUT;
   return cannot(what);
 }

@@ -12,7 +12,7 @@
 namespace coterie::real {
 
 // Fault::io, from errno: "cannot open a socket: Too many open files".
-inline tl::unexpected<Error> cannot(std::string_view what) {
+inline std::unexpected<Error> cannot(std::string_view what) {
   return fail(Fault::io, fmt::format("cannot {}: {}", what, std::strerror(errno)));
 }
 

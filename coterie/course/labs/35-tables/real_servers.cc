@@ -131,7 +131,7 @@ Result<void> Servers::launch() {
   }
   for (const Side side : {east, west}) {
     const std::string name = side_names[side];
-    if (!making[side].wait()) return tl::unexpected(failure_of(name));
+    if (!making[side].wait()) return std::unexpected(failure_of(name));
     // Background work and parallel plans would change the numbers from run to run.
     COTERIE_TRY(server, spawn(name, {"postgres", "-D", name, "-k", home(), "-p", port_of(side),
                                      "--listen_addresses=", "--fsync=off", "--jit=off",
@@ -143,7 +143,7 @@ Result<void> Servers::launch() {
   for (const Side side : {east, west}) {
     for (const real::Stopwatch watch; !sql(side, "SELECT"); usleep(20'000)) {
       if (watch.elapsed() > start_patience || os::identify(processes_[side].pid()).pid == 0)
-        return tl::unexpected(failure_of(side_names[side]));
+        return std::unexpected(failure_of(side_names[side]));
     }
   }
   return {};
@@ -197,7 +197,7 @@ Result<std::string> Servers::sql(Side side, std::string_view script) const {
   COTERIE_TRY(psql, spawn("psql", {"psql", "--no-psqlrc", "--quiet", "--no-align", "--tuples-only",
                                    "--set=ON_ERROR_STOP=1", "-h", home(), "-p", port_of(side), "-U",
                                    "lab", "-d", "postgres"}));
-  if (!psql.wait()) return tl::unexpected(failure_of("psql"));
+  if (!psql.wait()) return std::unexpected(failure_of("psql"));
   return text_of(folder_ + "/psql.out");
 }
 

@@ -209,7 +209,7 @@ Result<void> add_refusals(const Servers& servers, lab::Outcome& outcome) {
   uint64_t unexpected = 0;
   for (const Attempt& one : attempts) {
     const Result<std::string> done = servers.sql(east, one.script);
-    if (!done && done.error().fault != Fault::refused) return tl::unexpected(done.error());
+    if (!done && done.error().fault != Fault::refused) return std::unexpected(done.error());
     const std::string answer = done ? "accepted" : done.error().message;
     unexpected += answer.find(one.refusal) == std::string::npos ? 1 : 0;
     // A name at the end only makes the line too long.

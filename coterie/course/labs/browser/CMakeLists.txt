@@ -1,17 +1,18 @@
 # The labs as one WebAssembly program, for the pages. A project of its own, since it has another compiler; ../CMakeLists.txt builds it
 # as the target labs_wasm. The reasons are in docs/decisions/0023-labs-in-the-browser.md.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(CMAKE_SYSTEM_NAME Generic)
 find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++-20 REQUIRED)  # what ./dev installs on Debian, and on Ubuntu
 set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 project(coterie_labs_wasm LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 get_filename_component(root ${PROJECT_SOURCE_DIR}/../../../.. ABSOLUTE)
 set(NATIVE "" CACHE PATH "the build folder of the programs: it has the generated sources, and gets labs-wasm.js")
 include(${root}/cmake/ccache.cmake)
 coterie_use_ccache(${root})
 
 # Of the machine's own headers it needs those that are the same everywhere: Boost, fmt, xxHash.
-set(flags --target=wasm32-wasi -Wno-deprecated -std=c++20 -Oz -fno-exceptions -ffp-contract=off -idirafter/usr/include -DXXH_INLINE_ALL
+set(flags --target=wasm32-wasi -Wno-deprecated -std=c++23 -Oz -fno-exceptions -ffp-contract=off -idirafter/usr/include -DXXH_INLINE_ALL
           -DBOOST_DISABLE_THREADS)
 if(EXISTS ${NATIVE}/newer_fmt)
   list(APPEND flags -I${NATIVE}/newer_fmt)
@@ -37,8 +38,8 @@ target_include_directories(modules PUBLIC ${root})
 target_compile_options(modules PUBLIC -fmacro-prefix-map=${root}/=)
 
 # Precompiled by hand: CMake's own way writes the build folder into the file, and then no two clones share the compiler's cache.
-set(headers algorithm charconv cmath deque functional map memory optional set span string variant vector boost/pfr/core.hpp
-            boost/unordered/unordered_flat_map.hpp fmt/format.h tl/expected.hpp)
+set(headers algorithm charconv cmath deque expected functional map memory optional set span string variant vector boost/pfr/core.hpp
+            boost/unordered/unordered_flat_map.hpp fmt/format.h)
 list(TRANSFORM headers PREPEND --include=)
 add_custom_command(OUTPUT common.pch WORKING_DIRECTORY / VERBATIM DEPENDS ${CMAKE_CXX_COMPILER}
                    COMMAND ${CMAKE_CXX_COMPILER} ${flags} -fpch-instantiate-templates -Xclang -fno-pch-timestamp ${headers}

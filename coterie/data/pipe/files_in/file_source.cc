@@ -41,7 +41,7 @@ class FileNotes {
   std::vector<std::string> lines_;
 };
 
-tl::unexpected<Error> error_in_file(const InputFile& file, const Error& error) {
+std::unexpected<Error> error_in_file(const InputFile& file, const Error& error) {
   return fail(error.fault, file.name + ": " + error.message);
 }
 
@@ -236,7 +236,7 @@ class FileSource final : public Source {
     index_ = index;
     const SurveyedFile& file = files_[index];
     COTERIE_TRY(text, open_text_of(file, options_));
-    if (text->version() != file.version) return tl::unexpected(file_changed_while_read());
+    if (text->version() != file.version) return std::unexpected(file_changed_while_read());
     text_ = std::move(text);
     origin_prefix_ = file.input.name + ':';
     return {};

@@ -39,7 +39,7 @@ Result<bool> begins_as_utf16(std::string_view first_block) {
   // The decoder names a line unless it has recognized another format.
   if (auto fed = probe.feed(first_block.substr(0, 4), text);
       !fed && !fed.error().message.starts_with("line "))
-    return tl::unexpected(fed.error());
+    return std::unexpected(fed.error());
   return probe.encoding() == TextDecoder::Encoding::utf16_little_endian ||
          probe.encoding() == TextDecoder::Encoding::utf16_big_endian;
 }
@@ -154,7 +154,7 @@ Result<std::string_view> TextFile::read_stored() {
   if (count < 0) return fail(Fault::io, std::strerror(static_cast<int>(-count)));
   struct stat now = {};
   if (::fstat(descriptor_, &now) != 0) return fail(Fault::io, std::strerror(errno));
-  if (version_of_file(now) != version()) return tl::unexpected(file_changed_while_read());
+  if (version_of_file(now) != version()) return std::unexpected(file_changed_while_read());
   const std::string_view bytes(block_.data(), std::min(static_cast<size_t>(count), bytes_unread()));
   file_offset_ += bytes.size();
   return bytes;

@@ -105,7 +105,7 @@ std::shared_ptr<PGconn> connect_and_block(const std::string& url, bool needs_pri
   return connection;
 }
 
-tl::unexpected<Error> postgres_is_silent() {
+std::unexpected<Error> postgres_is_silent() {
   return fail(Fault::timed_out, "PostgreSQL does not answer");
 }
 
@@ -178,7 +178,7 @@ Result<std::unique_ptr<PostgresConnection>> PostgresConnection::connect(
   std::unique_ptr<PostgresConnection> made(new PostgresConnection(result.get(), stop));
   if (made->connection_ == nullptr) return fail(Fault::io, "libpq is out of memory");
   if (PQstatus(made->connection_) != CONNECTION_OK)
-    return tl::unexpected(error_of_connecting(made->connection_));
+    return std::unexpected(error_of_connecting(made->connection_));
   if (PQsetnonblocking(made->connection_, 1) != 0) return made->lost();
   return made;
 }
@@ -240,7 +240,7 @@ Result<SqlRows> PostgresConnection::query(const std::string& statements,
   while (true) {
     while (PQisBusy(connection_) != 0) {
       COTERIE_CHECK(wait_for(POLLIN));
-      if (PQconsumeInput(connection_) == 0) return error ? tl::unexpected(*error) : lost();
+      if (PQconsumeInput(connection_) == 0) return error ? std::unexpected(*error) : lost();
     }
     const std::unique_ptr<PGresult, void (*)(PGresult*)> result(PQgetResult(connection_), PQclear);
     if (!result) break;
@@ -258,7 +258,7 @@ Result<SqlRows> PostgresConnection::query(const std::string& statements,
       error = {fault_of_sqlstate(code), "PostgreSQL: " + first_line_of_libpq(message)};
     }
   }
-  if (error) return tl::unexpected(*error);
+  if (error) return std::unexpected(*error);
   return rows;
 }
 
@@ -267,7 +267,7 @@ Result<void> PostgresConnection::run(const std::string& statements, std::string_
   return {};
 }
 
-tl::unexpected<Error> PostgresConnection::lost() const {
+std::unexpected<Error> PostgresConnection::lost() const {
   return fail(Fault::timed_out, "the connection to PostgreSQL is lost: " +
                                     first_line_of_libpq(PQerrorMessage(connection_)));
 }

@@ -50,7 +50,7 @@ class PostgresConnection {
   bool is_session_gone() const;
   Result<void> flush();
   Result<void> send_copy_text(std::string_view text);
-  tl::unexpected<Error> lost() const;
+  std::unexpected<Error> lost() const;
 
   std::shared_ptr<pg_conn> owner_;
   pg_conn* connection_;

@@ -196,7 +196,7 @@ class PostgresSink final : public Sink {
     return sql_name(schema_) + '.' + sql_name(table);
   }
 
-  tl::unexpected<Error> table_error(std::string_view why) const {
+  std::unexpected<Error> table_error(std::string_view why) const {
     return fail(Fault::invalid,
                 fmt::format("table {}: {}", readable(in_schema(options_.table)), why));
   }
@@ -273,7 +273,7 @@ class PostgresSink final : public Sink {
     // A deferred constraint would fail the commit, where no record can be blamed.
     COTERIE_TRY(rows, connection_->query(fmt::format("{}; SET CONSTRAINTS ALL IMMEDIATE; {}",
                                                      begin_transaction, statement)));
-    if (rows.empty()) return tl::unexpected(checkpoint_changed());
+    if (rows.empty()) return std::unexpected(checkpoint_changed());
     return {};
   }
 

@@ -20,7 +20,7 @@ using ColumnRole = TableLayout::Role;
 
 constexpr std::string_view copy_null = "\\N", decimal_digits = "0123456789";
 
-tl::unexpected<Error> refuse_cell(const TableColumn& column, std::string_view why) {
+std::unexpected<Error> refuse_cell(const TableColumn& column, std::string_view why) {
   return fail(Fault::invalid, fmt::format("the value for column '{}' {}", column.name, why));
 }
 

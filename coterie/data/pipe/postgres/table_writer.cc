@@ -128,7 +128,7 @@ Result<bool> TableWriter::attempt(const std::string& statements, std::string_vie
   // One key twice, a data exception, a constraint, or a limit such as the size of an index entry.
   const std::string kind = connection_.sqlstate().substr(0, 2);
   if (kind != "21" && kind != "22" && kind != "23" && kind != "54")
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   COTERIE_CHECK(connection_.run("ROLLBACK TO batch; RELEASE batch"));
   return false;
 }

@@ -105,9 +105,9 @@ int FileStore::make_directory() {
 
 Result<void> FileStore::lock() {
   lock_ = calls_.open_at(directory_, lock_name, O_RDWR | O_CREAT);
-  if (lock_ < 0) return tl::unexpected(failure(-lock_, "open the lock file", lock_name));
+  if (lock_ < 0) return std::unexpected(failure(-lock_, "open the lock file", lock_name));
   if (const int error = system_call([&] { return ::flock(lock_, LOCK_EX | LOCK_NB); }); error < 0) {
-    if (error != -EWOULDBLOCK) return tl::unexpected(failure(-error, "lock", lock_name));
+    if (error != -EWOULDBLOCK) return std::unexpected(failure(-error, "lock", lock_name));
     char text[32] = {};
     const ssize_t length = ::pread(lock_, text, sizeof(text) - 1, 0);
     long holder = 0;
@@ -120,11 +120,11 @@ Result<void> FileStore::lock() {
   const std::string process = fmt::format("{}\n", ::getpid());
   const iovec text{const_cast<char*>(process.data()), process.size()};
   if (const int error = calls_.truncate(lock_, 0); error < 0)
-    return tl::unexpected(failure(-error, "write", lock_name));
+    return std::unexpected(failure(-error, "write", lock_name));
   // The number only serves a message, so a full disk need not stop the start.
   const ssize_t written = calls_.write_at(lock_, &text, 1, 0);
   if (written < 0 && written != -ENOSPC && written != -EDQUOT)
-    return tl::unexpected(failure(static_cast<int>(-written), "write", lock_name));
+    return std::unexpected(failure(static_cast<int>(-written), "write", lock_name));
   return {};
 }
 
@@ -132,7 +132,7 @@ Result<void> FileStore::lock() {
 Result<void> FileStore::remove_leftovers() {
   const int fd = ::openat(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   DIR* listing = fd < 0 ? nullptr : ::fdopendir(fd);
-  if (listing == nullptr) return tl::unexpected(failure(errno, "list", ""));
+  if (listing == nullptr) return std::unexpected(failure(errno, "list", ""));
   std::vector<std::string> leftovers;
   while (const dirent* entry = ::readdir(listing)) {
     if (std::string_view(entry->d_name).starts_with(unfinished_prefix)) {
@@ -162,7 +162,7 @@ std::optional<uint64_t> FileStore::free_bytes() const {
 Result<std::vector<FileInfo>> FileStore::list() {
   const int fd = ::openat(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   DIR* listing = fd < 0 ? nullptr : ::fdopendir(fd);
-  if (listing == nullptr) return tl::unexpected(failure(errno, "list", ""));
+  if (listing == nullptr) return std::unexpected(failure(errno, "list", ""));
   std::vector<FileInfo> files;
   while (const dirent* entry = ::readdir(listing)) {
     struct stat info {};
@@ -213,10 +213,10 @@ Result<FileStore::OpenFilePtr> FileStore::file(const std::string& name, bool rea
   if (fd == -ENOENT) {
     return fail(Fault::not_found, fmt::format("there is no file {}/{}", settings_.directory, name));
   }
-  if (fd < 0) return tl::unexpected(failure(-fd, "open", name, reads_back));
+  if (fd < 0) return std::unexpected(failure(-fd, "open", name, reads_back));
   auto opened = std::make_shared<OpenFile>(calls_, fd, name);
   const int64_t size = calls_.size_of(fd);
-  if (size < 0) return tl::unexpected(failure(static_cast<int>(-size), "look at", name));
+  if (size < 0) return std::unexpected(failure(static_cast<int>(-size), "look at", name));
   opened->size_bytes = static_cast<uint64_t>(size);
   opened->last_use = ++use_count_;
   if (files_.size() >= settings_.open_files_max) {

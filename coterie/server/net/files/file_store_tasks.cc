@@ -69,12 +69,12 @@ Result<void> FileStore::create(const DiskTask& task, const Breathe& breathe) {
   }
   const std::string unfinished = unfinished_prefix + task.name;
   const int fd = calls_.open_at(directory_, unfinished, O_RDWR | O_CREAT | O_TRUNC);
-  if (fd < 0) return tl::unexpected(failure(-fd, "create", task.name));
+  if (fd < 0) return std::unexpected(failure(-fd, "create", task.name));
   OpenFile target(calls_, fd, unfinished);
   Result<void> made = fill(target, task, breathe);
   if (made) {
     const int error = calls_.rename_at(directory_, unfinished, task.name);
-    if (error < 0) made = tl::unexpected(failure(-error, "create", task.name));
+    if (error < 0) made = std::unexpected(failure(-error, "create", task.name));
   }
   if (!made) {
     calls_.remove_at(directory_, unfinished);
@@ -91,22 +91,22 @@ Result<void> FileStore::fill(OpenFile& target, const DiskTask& task, const Breat
     // Without it the filling makes room, piece by piece.
     const int error = calls_.allocate(fd, task.size_bytes);
     if (error < 0 && !no_such_call(error) && error != -EINTR)
-      return tl::unexpected(failure(-error, "make room for", task.name));
+      return std::unexpected(failure(-error, "make room for", task.name));
   }
   for (uint64_t offset = 0; offset < task.size_bytes;) {
     const size_t length = std::min<uint64_t>(fill_slice_bytes, task.size_bytes - offset);
     const iovec part{std::memset(direct_buffer().data(), 0, length), length};
     ssize_t written = calls_.write_at(fd, &part, 1, offset);
     if (written == 0) written = -EIO;
-    if (written < 0) return tl::unexpected(failure(static_cast<int>(-written), "fill", task.name));
+    if (written < 0) return std::unexpected(failure(static_cast<int>(-written), "fill", task.name));
     const int error = calls_.write_out(fd, offset, static_cast<uint64_t>(written));
     if (error < 0 && !no_such_call(error))
-      return tl::unexpected(failure(-error, "fill", task.name));
+      return std::unexpected(failure(-error, "fill", task.name));
     offset += static_cast<uint64_t>(written);
     if (!breathe()) return fail(Fault::io, "the node is stopping");
   }
   const int error = calls_.sync_all(fd);
-  if (error < 0) return tl::unexpected(failure(-error, "sync", task.name));
+  if (error < 0) return std::unexpected(failure(-error, "sync", task.name));
   return {};
 }
 
@@ -119,13 +119,13 @@ void FileStore::write(std::span<DiskTask* const> group) {
     sync_wanted = sync_wanted || task->sync == Sync::yes;
   }
   if (!found) {
-    for (DiskTask* task : group) task->result = tl::unexpected(found.error());
+    for (DiskTask* task : group) task->result = std::unexpected(found.error());
     return;
   }
   OpenFile& target = **found;
   if (target.failed) {
     const Error error = failure(EIO, "write (an earlier sync failed) to", target.name);
-    for (DiskTask* task : group) task->result = tl::unexpected(error);
+    for (DiskTask* task : group) task->result = std::unexpected(error);
     return;
   }
   const bool at_once = sync_wanted && group.size() == 1 && write_synced_works_ &&
@@ -157,7 +157,7 @@ Result<bool> FileStore::write_direct(OpenFile& target, const DiskTask& task) {
     direct_works_ = false;
   } else if (written < 0 && !no_room(written)) {
     target.failed = true;
-    return tl::unexpected(failure(static_cast<int>(-written), "write", target.name));
+    return std::unexpected(failure(static_cast<int>(-written), "write", target.name));
   }
   return written == static_cast<ssize_t>(bytes);
 }
@@ -206,7 +206,7 @@ Result<void> FileStore::write_chunk(OpenFile& target, std::span<iovec> vector, u
       if (no_such_call(written)) write_synced_works_ = false;
       if (written < 0 && !no_such_call(written) && !no_room(written)) {
         target.failed = true;  // it cannot be told whether the write or the sync failed
-        return tl::unexpected(failure(static_cast<int>(-written), "write", target.name));
+        return std::unexpected(failure(static_cast<int>(-written), "write", target.name));
       }
     }
     // No room, said by a synced write, may come from its write (nothing has changed) or from its
@@ -214,7 +214,7 @@ Result<void> FileStore::write_chunk(OpenFile& target, std::span<iovec> vector, u
     if (!durable) written = calls_.write_at(target.fd, vector.data(), count, offset);
     if (written == 0) written = -EIO;
     if (written < 0)
-      return tl::unexpected(failure(static_cast<int>(-written), "write", target.name));
+      return std::unexpected(failure(static_cast<int>(-written), "write", target.name));
     if (!durable) target.mark_dirty(offset, offset + static_cast<uint64_t>(written));
     offset += static_cast<uint64_t>(written);
     target.size_bytes = std::max(target.size_bytes, offset);
@@ -238,7 +238,7 @@ Result<void> FileStore::sync(OpenFile& target) {
 
 Result<void> FileStore::sync_file(const DiskTask& task, const Breathe& breathe) {
   const auto found = file(task.name);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   OpenFile& target = **found;
   // Written out slice by slice, the final sync has little left to do and urgent work can go in
   // between.
@@ -258,7 +258,7 @@ Result<void> FileStore::sync_file(const DiskTask& task, const Breathe& breathe) 
 
 Result<void> FileStore::read(DiskTask& task) {
   const auto found = file(task.name, task.reads_back);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   COTERIE_ASSERT(task.buffer.size() == task.size_bytes);
   (*found)->set_direct(false);
   if (task.reads_back && task.offset == 0) {
@@ -271,7 +271,7 @@ Result<void> FileStore::read(DiskTask& task) {
         calls_.read_at((*found)->fd, task.place + task.read_bytes,
                        task.size_bytes - task.read_bytes, task.offset + task.read_bytes);
     if (got < 0)
-      return tl::unexpected(failure(static_cast<int>(-got), "read", task.name, task.reads_back));
+      return std::unexpected(failure(static_cast<int>(-got), "read", task.name, task.reads_back));
     if (got == 0) return fail(Fault::invalid, fmt::format("read beyond the end of {}", task.name));
     task.read_bytes += static_cast<size_t>(got);
   }
@@ -287,7 +287,7 @@ Result<void> FileStore::rename(const DiskTask& task) {
     return fail(Fault::not_found,
                 fmt::format("there is no file {}/{}", settings_.directory, task.name));
   }
-  if (error < 0) return tl::unexpected(failure(-error, "rename", task.name));
+  if (error < 0) return std::unexpected(failure(-error, "rename", task.name));
   return sync_directory();
 }
 
@@ -300,7 +300,7 @@ Result<void> FileStore::remove(const DiskTask& task, const Breathe& breathe) {
     return fail(Fault::not_found,
                 fmt::format("there is no file {}/{}", settings_.directory, task.name));
   }
-  if (error < 0) return tl::unexpected(failure(-error, "remove", task.name));
+  if (error < 0) return std::unexpected(failure(-error, "remove", task.name));
   COTERIE_CHECK(sync_directory());  // or it could come back, shorter than it was
   if (kept_open == nullptr) return {};
   if (kept_open->size_bytes < closed_apart_bytes) {

@@ -202,7 +202,7 @@ void NetDisk::deliver(const std::function<bool()>& stopped) {
       if (task->done) task->done(std::move(task->result));
     } else if (task->read_done) {
       task->read_done(task->result ? Result<Payload>(task->buffer.take())
-                                   : Result<Payload>(tl::unexpected(task->result.error())));
+                                   : Result<Payload>(std::unexpected(task->result.error())));
     }
   }
 }

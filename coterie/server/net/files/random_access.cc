@@ -54,7 +54,7 @@ Result<void> RandomAccess::write_now(const std::string& name, uint64_t offset,
   // No other thread changes `writers_`.
   if (!writers_.contains(name)) {
     const int fd = store_.calls_.open_at(store_.directory_, name, O_RDWR | O_CREAT);
-    if (fd < 0) return tl::unexpected(store_.failure(-fd, "create", name));
+    if (fd < 0) return std::unexpected(store_.failure(-fd, "create", name));
     const std::lock_guard guard(mutex_);
     if (writers_.size() >= store_.settings_.open_files_max / 2) writers_.erase(writers_.begin());
     writers_[name] = std::make_shared<FileStore::OpenFile>(store_.calls_, fd, name);
@@ -77,7 +77,7 @@ auto RandomAccess::reader_of(const std::string& name) -> Result<File> {
   }
   const int fd = store_.calls_.open_at(store_.directory_, name,
                                        O_RDONLY | (store_.direct_works_ ? O_DIRECT : 0));
-  if (fd < 0) return tl::unexpected(store_.failure(-fd, "open", name));
+  if (fd < 0) return std::unexpected(store_.failure(-fd, "open", name));
   return readers_[name] = std::make_shared<FileStore::OpenFile>(store_.calls_, fd, name);
 }
 
@@ -113,7 +113,7 @@ Result<void> RandomAccess::carry_out(Request& request) {
     const ssize_t count = store_.calls_.read_at(file->fd, request.sectors.data() + got,
                                                 request.sectors.size() - got, request.first + got);
     if (count < 0)
-      return tl::unexpected(store_.failure(static_cast<int>(-count), "read", request.name));
+      return std::unexpected(store_.failure(static_cast<int>(-count), "read", request.name));
     if (count == 0) return fail(Fault::invalid, "read beyond the end of " + request.name);
     got += static_cast<size_t>(count);
   }
@@ -222,7 +222,7 @@ void RandomAccess::deliver(const std::function<bool()>& stopped) {
       request->on_synced(request->result);
     } else {
       request->on_read(request->result ? Result<Payload>(request->bytes)
-                                       : tl::unexpected(request->result.error()));
+                                       : std::unexpected(request->result.error()));
     }
   }
 }

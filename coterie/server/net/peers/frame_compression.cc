@@ -38,7 +38,7 @@ Result<Payload> FrameCompression::unpack(Payload frame) {
       decompressor_.decompress(frame.view().substr(1), frame_bytes_max, plain_);
   if (done) frame = Payload::copy_of(plain_);
   release_buffers();
-  if (!done) return tl::unexpected(done.error());
+  if (!done) return std::unexpected(done.error());
   return frame;
 }
 

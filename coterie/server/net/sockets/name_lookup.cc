@@ -70,7 +70,7 @@ void NameLookup::start(const HostPort& place, Done done) {
   };
   Result<std::thread> thread =
       start_thread_without_signals([place, answer] { answer(look_up_now(place)); });
-  if (!thread) return answer(tl::unexpected(thread.error()));
+  if (!thread) return answer(std::unexpected(thread.error()));
   thread->detach();
 }
 

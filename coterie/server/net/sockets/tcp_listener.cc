@@ -31,7 +31,7 @@ void turn_away(int socket, std::string_view last_words) {
   receive_some(socket, unread);
 }
 
-tl::unexpected<Error> cannot_listen(const HostPort& address, std::string_view what, int error) {
+std::unexpected<Error> cannot_listen(const HostPort& address, std::string_view what, int error) {
   const std::string start = fmt::format("cannot listen for {} at {}: ", what, address.text());
   if (error == EADDRINUSE) {
     // Test fixtures for Redis look for the system's words.

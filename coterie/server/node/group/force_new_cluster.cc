@@ -61,7 +61,7 @@ Result<void> ForceNewCluster::open() {
   log_ = std::make_unique<store::Log>(
       *files_, store::LogOptions{.keys = keys_},
       [this](uint64_t) { log_->close([this] { std::exchange(done_, nullptr)({}); }); },
-      [this](Error error) { std::exchange(done_, nullptr)(tl::unexpected(std::move(error))); });
+      [this](Error error) { std::exchange(done_, nullptr)(std::unexpected(std::move(error))); });
   StateTaker taker(codec_);  // a snapshot that a start could not use is none
   COTERIE_TRY(recovery, log_->open(&taker, {.bytes = 0}));
   recovery_ = std::move(recovery);

@@ -41,7 +41,7 @@ void BackupLog::read_entries(Index first, Index last,
                        alive = std::weak_ptr(alive_)](Result<std::vector<Entry>> read) {
     if (alive.expired()) return;
     io_.want_turn();
-    if (!read) return done(tl::unexpected(read.error()));
+    if (!read) return done(std::unexpected(read.error()));
     const Index end(first.value + read->size());
     done(LogPiece{state_.applied(), *std::move(read), digests_between(first, end)});
   };

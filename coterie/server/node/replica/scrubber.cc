@@ -118,7 +118,7 @@ void Scrubber::take(const Result<Payload>& piece) {
     return;
   }
   const Result<store::FileRange> next =
-      piece ? check.take(check.next.offset, *piece) : tl::unexpected(piece.error());
+      piece ? check.take(check.next.offset, *piece) : std::unexpected(piece.error());
   if (next && next->bytes > 0) {
     check.next = *next;
     return;

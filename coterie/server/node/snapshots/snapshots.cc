@@ -287,7 +287,7 @@ void Snapshots::made(Result<store::SnapshotFile> file, const raft::SnapshotPoint
   if (!file) {
     callbacks_.note(world::LogLevel::warning, "snapshot at " + std::to_string(point.index.value) +
                                                   " not written: " + file.error().message);
-    return callbacks_.made(point, tl::unexpected(std::move(file).error()));
+    return callbacks_.made(point, std::unexpected(std::move(file).error()));
   }
   if (newest_ && newest_->index > file->index && !COTERIE_MUTANT("older-snapshot-wins")) {
     // The log behind the older one is gone: it must not take the place of the leader's.
@@ -467,7 +467,7 @@ Result<void> Snapshots::load() {
   auto loaded = receiving_->load->step();
   if (!loaded) {
     receiving_->load.reset();
-    return tl::unexpected(std::move(loaded).error());
+    return std::unexpected(std::move(loaded).error());
   }
   if (*loaded) put_in_force(std::move(**loaded));
   return {};

@@ -31,7 +31,7 @@ Result<void> ValueFiles::open(std::span<const world::FileInfo> directory) {
     if (format && format->key) {
       const auto key = store::Keyring::unwrap(io_.keys(), format->key.wrapped, file.name());
       if (key) format->key = *key;
-      if (!key) format = tl::unexpected(key.error());
+      if (!key) format = std::unexpected(key.error());
     }
     if (!format && format.error().fault == Fault::invalid)
       return fail(Fault::invalid, io_.file_prefix + found.name + ": " + format.error().message);

@@ -17,7 +17,7 @@ namespace {
 
 constexpr size_t usual_copies = 3;
 
-tl::unexpected<Error> refuse_plan(std::string why) { return fail(Fault::refused, std::move(why)); }
+std::unexpected<Error> refuse_plan(std::string why) { return fail(Fault::refused, std::move(why)); }
 
 class ChangePlanner {
  public:

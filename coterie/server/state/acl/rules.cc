@@ -230,17 +230,17 @@ constexpr Complaint many_rules =
 static_assert(user_words_max == 2'048 && user_bytes_max == 65'536);
 
 // Makes one rule of each selector, and with `preparation` a hash of each password.
-tl::expected<std::vector<std::string>, Refusal> join_rules(Rules rules,
-                                                           const Preparation* preparation) {
+std::expected<std::vector<std::string>, Refusal> join_rules(Rules rules,
+                                                            const Preparation* preparation) {
   std::vector<std::string> joined;
   size_t words = 0, bytes = 0;
   const std::string_view* open = nullptr;
   for (const std::string_view& rule : rules) {
     const bool is_password = open == nullptr && (rule.starts_with('>') || rule.starts_with('<'));
     bytes += is_password && preparation != nullptr ? 65 : rule.size();
-    if (bytes > 2 * user_bytes_max) return tl::unexpected(Refusal{many_rules});
+    if (bytes > 2 * user_bytes_max) return std::unexpected(Refusal{many_rules});
     words += is_password ? 1 : std::max<size_t>(split_at_spaces(rule).size(), 1);
-    if (words > 2 * user_words_max) return tl::unexpected(Refusal{many_rules});
+    if (words > 2 * user_words_max) return std::unexpected(Refusal{many_rules});
     if (open != nullptr) {
       joined.back().append(" ").append(rule);
     } else if (is_password && preparation != nullptr) {
@@ -251,7 +251,7 @@ tl::expected<std::vector<std::string>, Refusal> join_rules(Rules rules,
     }
     if (rule.ends_with(')')) open = nullptr;
   }
-  if (open != nullptr) return tl::unexpected(Refusal{unmatched_parenthesis, std::string(*open)});
+  if (open != nullptr) return std::unexpected(Refusal{unmatched_parenthesis, std::string(*open)});
   return joined;
 }
 
@@ -269,7 +269,7 @@ std::optional<Refusal> apply_joined(User& user, const std::vector<std::string>& 
   return std::nullopt;
 }
 
-tl::unexpected<Error> reply_to(const Refusal& refusal) {
+std::unexpected<Error> reply_to(const Refusal& refusal) {
   if (!refusal.rule) return fail(Fault::invalid, fmt::format("ERR {}", refusal.complaint));
   const std::string rule = quotable(*refusal.rule);
   if (refusal.complaint == unmatched_parenthesis) {

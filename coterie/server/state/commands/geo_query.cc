@@ -30,7 +30,7 @@ class QueryParser {
     if (!by_keywords()) {
       COTERIE_CHECK(syntax_ == Syntax::radius ? take_point() : take_member());
       const Result<void> radius = take_radius();
-      if (!radius && (from_point_ || places_.size() > 0)) return tl::unexpected(radius.error());
+      if (!radius && (from_point_ || places_.size() > 0)) return std::unexpected(radius.error());
     }
     while (!words_.empty()) {
       COTERIE_CHECK(take_option());

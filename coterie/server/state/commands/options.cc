@@ -116,7 +116,7 @@ Result<ExpireOptions> parse_expire_options(std::span<const std::string_view> opt
   return parsed;
 }
 
-tl::unexpected<Error> DeadlineClock::refusal() const {
+std::unexpected<Error> DeadlineClock::refusal() const {
   return fail(
       Fault::refused,
       fmt::format("ERR log time is ahead of the clocks by {} s, so this deadline would come "

@@ -25,7 +25,7 @@ struct DeadlineClock {
   // While log time is ahead of the clocks, it would reach a point in time between these two too early.
   int64_t clocks_ms() const { return now_ms - ahead_ms; }
   int64_t caught_up_ms() const { return add_ms(now_ms, ahead_ms); }
-  tl::unexpected<Error> refusal() const;
+  std::unexpected<Error> refusal() const;
 
   int64_t now_ms;    // log time
   int64_t ahead_ms;  // as in TimeResets

@@ -23,11 +23,11 @@ bool parse_part_of_id(std::string_view text, uint64_t& part) {
 
 }  // namespace
 
-tl::unexpected<Error> refuse(std::string_view text) {
+std::unexpected<Error> refuse(std::string_view text) {
   return fail(Fault::invalid, std::string(text));
 }
 
-tl::unexpected<Error> refuse_subcommand_syntax(const Execution& x) {
+std::unexpected<Error> refuse_subcommand_syntax(const Execution& x) {
   std::string name(x.command().name);
   for (char& c : name) c = c == '|' ? c : static_cast<char>(c - 'a' + 'A');
   const size_t bar = name.find('|');
@@ -36,7 +36,7 @@ tl::unexpected<Error> refuse_subcommand_syntax(const Execution& x) {
                   name.substr(bar + 1), name.substr(0, bar)));
 }
 
-tl::unexpected<Error> refuse_missing_group(std::string_view key, std::string_view group) {
+std::unexpected<Error> refuse_missing_group(std::string_view key, std::string_view group) {
   return refuse(fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", group, key));
 }
 

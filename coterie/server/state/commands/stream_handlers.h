@@ -15,9 +15,9 @@
 
 namespace coterie::state::streams {
 
-tl::unexpected<Error> refuse(std::string_view text);
-tl::unexpected<Error> refuse_subcommand_syntax(const Execution& execution);
-tl::unexpected<Error> refuse_missing_group(std::string_view key, std::string_view group);
+std::unexpected<Error> refuse(std::string_view text);
+std::unexpected<Error> refuse_subcommand_syntax(const Execution& execution);
+std::unexpected<Error> refuse_missing_group(std::string_view key, std::string_view group);
 
 // The function of a command, made of one that writes its reply or returns its error.
 template <Result<void> (*function)(Execution&)>

@@ -60,7 +60,7 @@ Result<int64_t> parse_block(const Execution& x, std::string_view text) {
   return ms == 0 ? no_deadline : x.now_ms() + ms;
 }
 
-tl::unexpected<Error> refuse_unbalanced(const Execution& x, bool of_group) {
+std::unexpected<Error> refuse_unbalanced(const Execution& x, bool of_group) {
   const std::string_view of_xread =
       x.has(Feature::xread_last_entry) ? "ID, '+', or '$'" : "ID or '$'";
   return refuse(fmt::format(

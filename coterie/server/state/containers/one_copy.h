@@ -30,7 +30,7 @@ Result<std::shared_ptr<const T>> one_copy_of(std::string_view bytes, const Make&
   std::shared_ptr<const Made> made = known.lock();
   if (made == nullptr || made->bytes != bytes) {
     Result<T> object = make();
-    if (!object) return tl::unexpected(object.error());
+    if (!object) return std::unexpected(object.error());
     known = made = std::make_shared<const Made>(Made{std::string(bytes), *std::move(object)});
   }
   return std::shared_ptr<const T>(made, &made->object);

@@ -17,7 +17,7 @@ namespace {
 // In a snapshot, beside the number of connections.
 constexpr int64_t order_per_group_bit = int64_t{1} << 62;
 
-tl::unexpected<Error> wrong_limits_syntax(uint16_t level) {
+std::unexpected<Error> wrong_limits_syntax(uint16_t level) {
   return fail(
       Fault::invalid,
       fmt::format(

@@ -15,7 +15,7 @@ using Words = std::span<const std::string_view>;
 
 // A user's text for an error message: short, printable and in quotes.
 std::string shown(std::string_view text);
-inline tl::unexpected<Error> refusal(std::string error) {
+inline std::unexpected<Error> refusal(std::string error) {
   return fail(Fault::invalid, std::move(error));
 }
 

@@ -22,7 +22,7 @@ struct SnapshotLoader::Impl {
   }
   static Result<void> malformed_unless(bool is_read, const char* what) {
     if (is_read) return {};
-    return tl::unexpected(malformed(what));
+    return std::unexpected(malformed(what));
   }
 
   Keep keep = Keep::all;

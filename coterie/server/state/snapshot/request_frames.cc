@@ -21,13 +21,13 @@ Result<void> SnapshotLoader::Impl::take_session(FrameReader& in) {
   session.heard_ms = in.get<int64_t>();
   if (!session_id || session.acknowledged > session.last_applied || session.heard_ms < 0 ||
       state.sessions.all().size() >= Limits::sessions_max) {
-    return tl::unexpected(malformed("a malformed session"));
+    return std::unexpected(malformed("a malformed session"));
   }
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_kept_replies(FrameReader& in) {
-  if (!session_id) return tl::unexpected(malformed("a reply of no session"));
+  if (!session_id) return std::unexpected(malformed("a reply of no session"));
   while (in.ok() && !in.at_end()) {
     Reply reply = Payload::copy_of(in.get_bytes());
     session.kept_bytes += reply.size();
@@ -46,24 +46,24 @@ Result<void> SnapshotLoader::Impl::take_late_reply(FrameReader& in) {
   const bool fits = session_id && late.number <= session.last_applied &&
                     late.given_after <= session.last_applied && !late.reply.empty();
   if (!fits || !session.late.insert(std::move(late)).second)
-    return tl::unexpected(malformed("a malformed late reply"));
+    return std::unexpected(malformed("a malformed late reply"));
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::complete_session() {
   if (session.kept.size() != session.last_applied - session.acknowledged) {
-    return tl::unexpected(malformed("a session cut short"));
+    return std::unexpected(malformed("a session cut short"));
   }
   if (!state.sessions.restore(std::exchange(session_id, SessionId{}),
                               std::exchange(session, Session{}))) {
-    return tl::unexpected(malformed("sessions out of order"));
+    return std::unexpected(malformed("sessions out of order"));
   }
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
   if (!state.has(Feature::offers))
-    return tl::unexpected(malformed("an offer below its feature level"));
+    return std::unexpected(malformed("an offer below its feature level"));
   const auto until_ms = in.get<int64_t>();
   const std::string_view key = in.get_bytes();
   offer = Offer{Bytes(key), Bytes(in.get_bytes()), until_ms};
@@ -91,7 +91,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
       (waiter.offer && definition->kind != CommandClass::blocking) ||
       command->size_bytes() != waiter.command.size() ||
       !arity_fits(*definition, size_t{command->argc()} + 1)) {
-    return tl::unexpected(malformed("a malformed waiting request"));
+    return std::unexpected(malformed("a malformed waiting request"));
   }
   const bool answered = of->reply(waiter.number).has_value();
   const bool repeated =
@@ -100,7 +100,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
   waiter.db = GroupExecutor::database_of_waiter(*command);
   waiter.needs_streams = (definition->flags & flag_needs_streams) != 0;
   if (answered || repeated || !state.waiters.restore(std::move(waiter))) {
-    return tl::unexpected(malformed("a waiting request out of order"));
+    return std::unexpected(malformed("a waiting request out of order"));
   }
   return {};
 }
@@ -113,32 +113,32 @@ Result<void> SnapshotLoader::Impl::take_once_client(FrameReader& in) {
   client.use = in.get<uint64_t>();
   replies_missing = in.get<uint64_t>();
   if (replies_missing > Limits::once_replies_max)
-    return tl::unexpected(malformed("a malformed ONCE client"));
+    return std::unexpected(malformed("a malformed ONCE client"));
   return replies_missing == 0 ? complete_client() : Result<void>{};
 }
 
 Result<void> SnapshotLoader::Impl::take_once_reply(FrameReader& in) {
-  if (replies_missing == 0) return tl::unexpected(malformed("a reply of no ONCE client"));
+  if (replies_missing == 0) return std::unexpected(malformed("a reply of no ONCE client"));
   const auto marked = in.get<uint64_t>(), number = marked & ~snapshot::once_reply_has_command;
   const uint64_t command = marked != number ? in.get<uint64_t>() : 0;
   Reply reply = Payload::copy_of(in.get_bytes());
   if ((marked != number && command == 0) ||
       !client.kept.insert({number, std::move(reply), command}).second) {
-    return tl::unexpected(malformed("a malformed ONCE reply"));
+    return std::unexpected(malformed("a malformed ONCE reply"));
   }
   return --replies_missing == 0 ? complete_client() : Result<void>{};
 }
 
 Result<void> SnapshotLoader::Impl::complete_client() {
   if (!state.once.restore(std::exchange(client, OnceClient{}))) {
-    return tl::unexpected(malformed("contradicting ONCE clients"));
+    return std::unexpected(malformed("contradicting ONCE clients"));
   }
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
   if (state.has(Feature::fingerprints) && state.once.restore_retired(in)) return {};
-  return tl::unexpected(malformed("malformed retired ONCE clients"));
+  return std::unexpected(malformed("malformed retired ONCE clients"));
 }
 
 Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
@@ -149,7 +149,7 @@ Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
     good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
                                            : state.fences.read_family(in);
   }
-  if (!good) return tl::unexpected(malformed("a malformed FENCE resource"));
+  if (!good) return std::unexpected(malformed("a malformed FENCE resource"));
   return {};
 }
 

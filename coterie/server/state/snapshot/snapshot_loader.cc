@@ -59,7 +59,7 @@ SnapshotLoader::~SnapshotLoader() = default;
 
 Result<void> SnapshotLoader::feed(std::string_view piece) {
   Impl& impl = *impl_;
-  if (impl.failed) return tl::unexpected(*impl.failed);
+  if (impl.failed) return std::unexpected(*impl.failed);
   Result<void> result;
   if (impl.waiting.empty()) {
     result = impl.frames(piece);
@@ -97,9 +97,9 @@ Result<void> SnapshotLoader::Impl::frames(std::string_view& bytes) {
     const uint64_t size_bytes =
         uint64_t{load_le<uint32_t>(bytes.data())} + snapshot::frame_size_bytes;
     if (size_bytes == snapshot::frame_size_bytes || size_bytes > payload_bytes_max) {
-      return tl::unexpected(malformed("a frame of an impossible size"));
+      return std::unexpected(malformed("a frame of an impossible size"));
     }
-    if (ended) return tl::unexpected(malformed("bytes after its end"));
+    if (ended) return std::unexpected(malformed("bytes after its end"));
     if (size_bytes > bytes.size()) break;
     const bool is_end = static_cast<FrameKind>(bytes[snapshot::frame_size_bytes]) == FrameKind::end;
     if (is_end) sum_taken();
@@ -119,27 +119,27 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   const auto kind = static_cast<FrameKind>(whole[snapshot::frame_size_bytes]);
   FrameReader in(whole.substr(snapshot::frame_size_bytes + 1));
   if (begun == (kind == FrameKind::header))
-    return tl::unexpected(malformed("its header out of place"));
+    return std::unexpected(malformed("its header out of place"));
   if (kind == FrameKind::kept_blocks) parts.need_exact_bases();
   if (kind == FrameKind::changed_record || !merger.is_done()) {
     COTERIE_TRY(is_merged, merge(whole.substr(snapshot::frame_size_bytes)));
     if (is_merged) return bytes_before += whole.size(), Result<void>();
   }
   if (elements_missing > 0 && !continues_key(kind, stored.trees.has_value()))
-    return tl::unexpected(malformed("a key cut short"));
+    return std::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
-    return tl::unexpected(malformed("a ONCE client cut short"));
-  if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
+    return std::unexpected(malformed("a ONCE client cut short"));
+  if (offer && kind != FrameKind::waiter) return std::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
   if (const Index base = parts.awaited()) {
     // References to blocks fit only the very base. Once they are resolved, a later one will do.
     begun =
         parts.read_older_header(in, state.applied) && (merger.is_done() || parts.oldest() == base);
-    if (!begun) return tl::unexpected(malformed("an increment on the wrong base"));
+    if (!begun) return std::unexpected(malformed("an increment on the wrong base"));
   } else if (parts.counts(kind, in, whole.size()) && (keep == Keep::all || is_always_read(kind))) {
     COTERIE_CHECK(take(kind, in));
-    if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
+    if (!in.ok() || !in.at_end()) return std::unexpected(malformed("a malformed frame"));
   }
   bytes_before += whole.size();
   return {};
@@ -247,7 +247,7 @@ Result<void> SnapshotLoader::Impl::take_structure(FrameKind kind, FrameReader& i
       return malformed_unless(in.get<uint64_t>() == bytes_before && in.get<uint32_t>() == crc,
                               "a wrong checksum");
     default:
-      return tl::unexpected(malformed("a frame of a kind this version does not know"));
+      return std::unexpected(malformed("a frame of a kind this version does not know"));
   }
 }
 
@@ -275,18 +275,18 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
                       ", written by a newer version: install that version here too");
     }
     if (in.ok() && version != snapshot::format_version_of(state.feature_level))
-      return tl::unexpected(malformed("a level that has another format"));
+      return std::unexpected(malformed("a level that has another format"));
   }
   begun = true;
-  if (state.now_ms < 0) return tl::unexpected(malformed("a time before 1970"));
+  if (state.now_ms < 0) return std::unexpected(malformed("a time before 1970"));
   if (state.told_us < 0 || state.told_us > INT64_MAX / 4 * 3)
-    return tl::unexpected(malformed("a reply of TIME that is out of range"));
+    return std::unexpected(malformed("a reply of TIME that is out of range"));
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
   if (!state.has(Feature::cluster_settings) || state.settings != state.settings.defaults())
-    return tl::unexpected(malformed("settings out of place"));
+    return std::unexpected(malformed("settings out of place"));
   COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes(), state.feature_level));
   state.settings = std::move(settings);
   return {};
@@ -294,17 +294,17 @@ Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
   if (!state.has(Feature::database_swaps) || state.creations.last_swap())
-    return tl::unexpected(malformed("swaps out of place"));
+    return std::unexpected(malformed("swaps out of place"));
   for (uint8_t each = 0; each < databases; ++each)
     state.creations.note_swap(each, Revision(in.get<uint64_t>()));
   if (state.creations.last_swap() > state.revision)
-    return tl::unexpected(malformed("a swap above the revision of the state"));
+    return std::unexpected(malformed("a swap above the revision of the state"));
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_users(FrameReader& in) {
   if (!state.has(Feature::users) || state.users != nullptr)
-    return tl::unexpected(malformed("users out of place"));
+    return std::unexpected(malformed("users out of place"));
   COTERIE_TRY(users, Users::decode_shared(in.get_bytes()));
   state.users = std::move(users);
   return {};
@@ -314,25 +314,25 @@ Result<void> SnapshotLoader::Impl::take_limits(FrameKind kind, FrameReader& in) 
   if (state.has(Feature::quotas) &&
       (kind == FrameKind::quotas ? read_quotas(state, in) : read_user_limits(state, in)))
     return {};
-  return tl::unexpected(malformed("malformed quotas or limits"));
+  return std::unexpected(malformed("malformed quotas or limits"));
 }
 
 Result<void> SnapshotLoader::Impl::take_code(FrameKind kind, FrameReader& in) {
   const bool script = kind == FrameKind::script;
   if (state.has(Feature::scripts) && (script ? state.scripts.read(in) : state.libraries.read(in)))
     return {};
-  return tl::unexpected(malformed(script ? "an impossible script" : "an impossible library"));
+  return std::unexpected(malformed(script ? "an impossible script" : "an impossible library"));
 }
 
 Result<void> SnapshotLoader::Impl::take_slots(FrameKind kind, FrameReader& in) {
   if (kind == FrameKind::prefixes) {
     if (read_prefixes(state, in)) return {};
-    return tl::unexpected(malformed("malformed prefix rules"));
+    return std::unexpected(malformed("malformed prefix rules"));
   }
   const bool arriving = kind == FrameKind::slot_import;
   if (arriving ? read_import_frame(state, in, stored.values.get()) : read_shard_state(state, in))
     return {};
-  return tl::unexpected(
+  return std::unexpected(
       malformed(arriving ? "malformed slots that are arriving" : "malformed slots or locks"));
 }
 
@@ -346,15 +346,15 @@ Result<void> SnapshotLoader::Impl::take_record(FrameKind kind, FrameReader& in) 
   record.key = Bytes(in.get_bytes());
   const bool known = type >= 1 && type <= last_type_at(state.feature_level);
   if (!in.ok() || db >= databases || !known || elements_missing == 0) {
-    return tl::unexpected(malformed("a malformed key"));
+    return std::unexpected(malformed("a malformed key"));
   }
   record.value = Value(static_cast<ValueType>(type));
   if (record.value.is(ValueType::string) && elements_missing != 1)
-    return tl::unexpected(malformed("a malformed key"));
+    return std::unexpected(malformed("a malformed key"));
   if (record.value.is(ValueType::stream) && !state.has(Feature::streams))
-    return tl::unexpected(malformed("a stream where there can be none"));
+    return std::unexpected(malformed("a stream where there can be none"));
   if (timed_hash && (!record.value.is(ValueType::hash) || !state.has(Feature::field_expiry)))
-    return tl::unexpected(malformed("deadlines of fields where there can be none"));
+    return std::unexpected(malformed("deadlines of fields where there can be none"));
   if (kind != FrameKind::record_by_trees) return take_elements(in);
   return malformed_unless(
       state.has(Feature::cold_collections) && stored.begin_trees(in, db, record, elements_missing),
@@ -362,10 +362,10 @@ Result<void> SnapshotLoader::Impl::take_record(FrameKind kind, FrameReader& in) 
 }
 
 Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
-  if (elements_missing == 0) return tl::unexpected(malformed("elements of no key"));
+  if (elements_missing == 0) return std::unexpected(malformed("elements of no key"));
   while (elements_missing > 0 && in.ok() && !in.at_end()) {
     const uint64_t read = record.value.read_elements(in, elements_missing, timed_hash);
-    if (read == 0) return tl::unexpected(malformed("an element that is malformed or there twice"));
+    if (read == 0) return std::unexpected(malformed("an element that is malformed or there twice"));
     elements_missing -= read;
   }
   if (!in.ok()) return {};
@@ -380,14 +380,14 @@ Result<void> SnapshotLoader::Impl::take_stored(FrameKind kind, FrameReader& in) 
            ? stored.read_record(in, db, record)
            : stored.read_blocks(in, keep == Keep::all ? &record.value : nullptr, elements_missing));
   if (!is_read)
-    return tl::unexpected(malformed("a stored value that is malformed or out of place"));
+    return std::unexpected(malformed("a stored value that is malformed or out of place"));
   return keep == Keep::all && elements_missing == 0 ? complete_record() : Result<void>();
 }
 
 Result<void> SnapshotLoader::Impl::take_leaves(FrameKind kind, FrameReader& in) {
   Value* collection = keep == Keep::all ? &record.value : nullptr;
   if (!stored.read_leaves(kind, in, collection, elements_missing))
-    return tl::unexpected(malformed("leaves that are malformed or out of place"));
+    return std::unexpected(malformed("leaves that are malformed or out of place"));
   if (collection == nullptr) return {};
   if (kind == FrameKind::leaf_elements)
     stored.store_if_short(state, record.value, elements_missing == 0);
@@ -408,11 +408,11 @@ Result<void> SnapshotLoader::Impl::complete_record() {
   } else if (!state.keyspace.put_with_documents(place, std::move(value), record.revision,
                                                 record.deadline_ms,
                                                 documents ? &*documents : nullptr, saved, &added)) {
-    return tl::unexpected(malformed("a stored value without its documents"));
+    return std::unexpected(malformed("a stored value without its documents"));
   }
   added->usage.set(state.now_ms);
   if (state.keyspace.records(db) == records_before)
-    return tl::unexpected(malformed("a key that is there twice"));
+    return std::unexpected(malformed("a key that is there twice"));
   return {};
 }
 
@@ -426,7 +426,7 @@ Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
     creation.revision = Revision(in.get<uint64_t>());
   }
   if (!state.has(Feature::creations) || !state.creations.restore(bucket))
-    return tl::unexpected(malformed("malformed creations"));
+    return std::unexpected(malformed("malformed creations"));
   return {};
 }
 
@@ -434,7 +434,7 @@ Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
   const SessionId of(in.get<uint64_t>());
   if (!state.has(Feature::subscriber_counts) || state.sessions.find(of) == nullptr ||
       !state.subscribers.read(of, in))
-    return tl::unexpected(malformed("malformed counts of subscribers"));
+    return std::unexpected(malformed("malformed counts of subscribers"));
   return {};
 }
 
@@ -452,7 +452,7 @@ uint64_t SnapshotLoader::key_bytes() const {
 }
 
 Result<State> SnapshotLoader::finish() {
-  if (impl_->failed) return tl::unexpected(*impl_->failed);
+  if (impl_->failed) return std::unexpected(*impl_->failed);
   const bool has_keys = impl_->keep == Keep::all;
   if ((!impl_->ended || !impl_->waiting.empty()) && (has_keys || !awaited_base()))
     return fail(Fault::corrupt, "snapshot that ends too early");

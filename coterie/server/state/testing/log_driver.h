@@ -182,7 +182,8 @@ inline Result<State> load(std::string_view snapshot, Random& random) {
   SnapshotLoader loader;
   while (!snapshot.empty()) {
     const size_t count = std::min<size_t>(snapshot.size(), 1 + random.below(9'000));
-    if (auto fed = loader.feed(snapshot.substr(0, count)); !fed) return tl::unexpected(fed.error());
+    if (auto fed = loader.feed(snapshot.substr(0, count)); !fed)
+      return std::unexpected(fed.error());
     snapshot.remove_prefix(count);
   }
   return loader.finish();

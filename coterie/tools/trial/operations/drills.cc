@@ -43,7 +43,7 @@ Result<void> recover_group(sim::SimDisk& disk, GroupId group, const node::NodeOp
         std::make_unique<node::ForceNewCluster>(world, options.log.keys, options.replica.codec);
     if (group != state::control_group) tool->choose(group, files.emplace(world, group));
     if (const auto found = tool->look(); !found) {
-      outcome = tl::unexpected(found.error());
+      outcome = std::unexpected(found.error());
     } else {
       if (skipped) std::ignore = tool->skip(skipped);
       tool->force([&](const Result<void>& forced) { outcome = forced; });

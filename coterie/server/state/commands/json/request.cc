@@ -19,11 +19,11 @@ constexpr size_t weighed_text_bytes_least = 16 << 10;
 // What scripts are charged. It is format.
 constexpr uint64_t script_steps_per_step = 8, script_steps_per_parsed_node = 48;
 
-tl::unexpected<Error> answered() { return refusal(""); }
+std::unexpected<Error> answered() { return refusal(""); }
 
 }  // namespace
 
-tl::unexpected<Error> refusal(std::string_view reply) {
+std::unexpected<Error> refusal(std::string_view reply) {
   return fail(Fault::refused, std::string(reply));
 }
 
@@ -122,7 +122,7 @@ Result<void> Request::may_reply(uint64_t bytes) {
   return {};
 }
 
-tl::unexpected<Error> Request::missing_path(size_t path_at, std::string_view more) const {
+std::unexpected<Error> Request::missing_path(size_t path_at, std::string_view more) const {
   constexpr size_t quoted_bytes_max = 256;
   std::string_view text = path_at < x.argc() ? x.arg(path_at) : ".";
   if (text.size() > quoted_bytes_max) {
@@ -145,7 +145,7 @@ std::string_view kind_name(Kind kind) {
   return names[static_cast<size_t>(kind)];
 }
 
-tl::unexpected<Error> wrong_kind(Kind expected, const Node& found) {
+std::unexpected<Error> wrong_kind(Kind expected, const Node& found) {
   return refusal(fmt::format("WRONGTYPE wrong type of path value - expected {} but found {}",
                              kind_name(expected), kind_name(found.kind())));
 }

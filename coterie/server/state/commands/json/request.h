@@ -40,7 +40,7 @@ class Request {
   Result<void> may_reply(uint64_t bytes);
 
   // "ERR Path 'PATH' does not exist", and `more`.
-  tl::unexpected<Error> missing_path(size_t path_at, std::string_view more = {}) const;
+  std::unexpected<Error> missing_path(size_t path_at, std::string_view more = {}) const;
 
   void finish(const Result<void>& result);  // answers its error, and tells scripts the work
 
@@ -63,9 +63,9 @@ inline constexpr auto& read_key = one_key<key_ro | key_access>;
 // A filter lets whoever may write a document learn what is in it.
 inline constexpr auto& written_key = one_key<key_rw | key_access | key_update>;
 
-tl::unexpected<Error> refusal(std::string_view reply);
+std::unexpected<Error> refusal(std::string_view reply);
 std::string_view kind_name(Kind kind);  // as JSON.TYPE answers
-tl::unexpected<Error> wrong_kind(Kind expected, const Node& found);
+std::unexpected<Error> wrong_kind(Kind expected, const Node& found);
 // Whether a value that is `depth` deep may stand below so many levels.
 Result<void> check_depth(size_t levels, size_t depth);
 

@@ -318,7 +318,7 @@ Result<std::vector<Match>> Path::find(const Node& root, Budget& budget) const {
   selection.location.reserve(std::min(query_.size(), depth_max));
   PathEvaluator evaluator(root, budget);
   evaluator.select(root, query_, selection);
-  if (evaluator.error()) return tl::unexpected(*evaluator.error());
+  if (evaluator.error()) return std::unexpected(*evaluator.error());
   return matches;
 }
 

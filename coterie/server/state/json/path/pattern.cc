@@ -38,7 +38,7 @@ class PatternTranslator {
     if (!rest_.empty()) invalid("a ) without its (");
     limit(size.ranges);
     steps += 16 * ranges_read_;
-    if (error_) return tl::unexpected(*std::move(error_));
+    if (error_) return std::unexpected(*std::move(error_));
     // For a long row of optional parts RE2 needs more than linear time to compile.
     steps += 500 + 100 * size.ranges + size.weight * size.weight / 16;
     pattern_.weight = size.weight;

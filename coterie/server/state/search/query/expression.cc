@@ -280,7 +280,7 @@ Result<Datum> Expression::evaluate(const Row& row) const {
     stack.resize(stack.size() - count);
     stack.push_back(outcome);
   }
-  if (stack.back() == nullptr) return tl::unexpected(*first_failure);
+  if (stack.back() == nullptr) return std::unexpected(*first_failure);
   return *stack.back();
 }
 

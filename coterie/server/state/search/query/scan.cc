@@ -155,7 +155,7 @@ Result<std::optional<Row>> Scan::take_row(int64_t& work, bool may_wait, bool is_
                                   ? load_cells(request_, matches_.matcher(), hit.document, value,
                                                setting_.now_ms, setting_.bytes_max, budget, row)
                                   : Result<void>();
-  if (!loaded && !leading_) return tl::unexpected(loaded.error());
+  if (!loaded && !leading_) return std::unexpected(loaded.error());
   if (!loaded) leading_->note_failure(row, loaded.error().message);  // their rows come in any order
   if (request_.query.is_exact) work -= static_cast<int64_t>(budget.used) / path_steps_a_unit;
   if (Datum& sorted = request_.sorts_again() ? row.sorted : row.rank;
