@@ -19,10 +19,10 @@ trap 'rm -rf "$work"' EXIT
 # loader_of PROGRAM: the path of the dynamic loader that it asks for.
 loader_of() { readelf --program-headers "$1" | sed -n 's/.*program interpreter: \(.*\)]/\1/p'; }
 
-# libraries_of PROGRAM...: the paths of all shared libraries that they load, except the loader.
+# libraries_of PROGRAM...: the paths of all shared libraries that they load, except the loader. The system's own go before those of the compiler.
 libraries_of() {
   local listed
-  listed=$(ldd "$@")
+  listed=$(LD_LIBRARY_PATH=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH) ldd "$@")
   if grep 'not found' <<<"$listed" >&2; then return 1; fi
   awk '$2 == "=>" { print $3 }' <<<"$listed" | sort -u
 }
@@ -32,7 +32,8 @@ packages_of() {
   local file real
   for file in "$@"; do
     real=$(realpath "$file")
-    dpkg -S "$real" 2>/dev/null || dpkg -S "${real#/usr}" 2>/dev/null || { echo "$file is in no package, so its licence is unknown" >&2; return 1; }
+    dpkg -S "$real" 2>/dev/null || dpkg -S "${real#/usr}" 2>/dev/null || dpkg -S "$file" 2>/dev/null ||
+      { echo "$file is in no package, so its licence is unknown" >&2; return 1; }
   done | grep -v '^diversion' | cut -d: -f1 | sort -u
 }
 
