@@ -178,10 +178,10 @@ Error Servers::failure_of(const std::string& name) const {
   for (std::string line; std::getline(log, line);) {
     constexpr std::string_view error = "ERROR:  ";
     if (const size_t at = line.find(error); at != std::string::npos)
-      return fail(Fault::refused, line.substr(at + error.size())).value();
+      return fail(Fault::refused, line.substr(at + error.size())).error();
     if (last.find("FATAL:") == std::string::npos && !line.empty()) last = line;
   }
-  return fail(Fault::io, "PostgreSQL has failed: " + last).value();
+  return fail(Fault::io, "PostgreSQL has failed: " + last).error();
 }
 
 Result<void> Servers::clear() const {

@@ -115,12 +115,12 @@ struct PlannedClient {
   uint64_t hurry_permille = 0;  // so often it gives up after some milliseconds
   // Of the client whose connection it uses: what the two ask goes out as a pipeline. None, or none
   // that is there: one of its own.
-  std::optional<uint32_t> shares;
+  std::optional<uint32_t> shares = {};
   uint64_t conversations_max = UINT64_MAX;
-  std::set<uint64_t> left_out;  // conversations that are not held
+  std::set<uint64_t> left_out = {};  // conversations that are not held
   // When there are some, just these are held, whatever the two above say. What is left out then
   // moves none of the others in time.
-  std::map<uint64_t, PlannedConversation> held;
+  std::map<uint64_t, PlannedConversation> held = {};
   std::optional<ShardClientKind> across = {};  // in the place of `kind`; only in a sharded cluster
 
   bool operator==(const PlannedClient&) const = default;
@@ -214,7 +214,7 @@ struct PlanOptions {
   bool distant = false;        // nodes take the shortcuts for distant peers
   bool draws_cluster = false;  // the seed also adds shards, tiering, search, a witness or progress
   bool draws_focus = false;    // most seeds give a focused plan instead: plan_focus.h
-  std::string focus;           // not empty: all seeds give one of this name
+  std::string focus = {};      // not empty: all seeds give one of this name
   int64_t fault_density = 1;   // faults come so many times as often
 };
 
