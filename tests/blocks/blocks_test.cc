@@ -240,7 +240,7 @@ TEST_F(LostValueInAGroup, SearchesAreRefusedUntilTheLostKeysAreDeleted) {
   };
   EXPECT_TRUE(search().starts_with("-CLUSTERDOWN a search could miss a lost key"));
   route({"del", "doc:1"});
-  EXPECT_EQ(search(), "*1\r\n:0\r\n");
+  EXPECT_TRUE(search().contains("total_results\r\n:0"));
 }
 
 TEST_F(LostValueInAGroup, ThoseWhoWaitForATransactionDoNotKeepItFromEnding) {

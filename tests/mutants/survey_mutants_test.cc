@@ -22,7 +22,7 @@ void PrintTo(const SurveyBug& bug, std::ostream* out) { *out << bug.name; }
 
 constexpr SurveyBug survey_bugs[] = {
     {"survey-abort-leaves-waiting-lock", 29},
-    {"survey-answered-round-outlives-term", 17},
+    {"survey-answered-round-outlives-term", 9},
     {"survey-any-beat-counts-for-leader", 2},
     {"survey-backlog-scan-skips-batch", 12},
     {"survey-backlog-sequence-restarts", 12},

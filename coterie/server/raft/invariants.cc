@@ -68,7 +68,14 @@ Result<void> Invariants::check_hard_state(const Raft& machine, Seen& seen) {
 }
 
 Result<void> Invariants::check_leader(const Raft& machine, Seen& seen) {
-  if (machine.role() != Role::leader || seen.led == machine.term()) return {};
+  if (machine.role() != Role::leader) return {};
+  // Such an answer would confirm reads that are yet to be asked.
+  for (const auto& [node, peer] : machine.progress()) {
+    if (peer.round_acked > machine.last_round())
+      return broken(machine, "node {} has answered round {}, which has not begun", node,
+                    peer.round_acked);
+  }
+  if (seen.led == machine.term()) return {};
   seen.led = machine.term();
   const auto [at, first] = leaders_.emplace(machine.term(), machine.replica());
   if (!first) return broken(machine, "election safety: the term had a leader already");

@@ -1,7 +1,8 @@
 // Invariants watches all machines of a group from outside and says when one of Raft's properties is
 // violated (Ongaro & Ousterhout 2014, figure 3): election safety, leader append-only, log matching,
 // leader completeness, state machine safety; and with them that terms and commit indexes do not
-// fall, that a vote is given once a term, and that a leader counts only entries of its own term.
+// fall, that a vote is given once a term, and that a leader counts only entries and rounds of
+// its own term.
 //
 // It is incremental: observing a machine costs what has changed in it since it was last observed.
 // So it runs after every event of a simulation. It knows what all machines have ever shown, crashed

@@ -120,6 +120,7 @@ class Raft {
   bool committed_in_term() const;        // a leader that has: then read indexes can be served
   // Of a leader. For a moment it also holds a removed member: see Progress::removed_at.
   const std::map<NodeId, Progress>& progress() const;
+  uint64_t last_round() const { return round_; }  // that it has begun as the leader of this term
   HardState hard_state() const;
   uint64_t log_bytes() const;  // of the entries kept in memory
   uint64_t digest() const;     // of all state that matters: equal machines go on equally

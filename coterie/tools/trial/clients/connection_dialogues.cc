@@ -117,7 +117,7 @@ A CONFIG GET slowlog-max-len => ["slowlog-max-len", "77"]
 # a monitor
 A MONITOR => OK
 B DEL ^ => 0
-A RESET => RESET
+A~ RESET => RESET
 B DEL ^ => 0
 A ECHO ^ => "^"
 

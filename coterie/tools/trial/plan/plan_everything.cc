@@ -58,8 +58,8 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
     plan.clients[options.clients + i].kind = workload::Kind::contender;
 }
 
-// Some limits are drawn for a state of a few KiB. The recipes' libraries are larger, and the many
-// names take a megabyte.
+}  // namespace
+
 void fit_knobs_to_state(Plan& plan) {
   Knobs& knobs = plan.knobs;
   if (plan.recipes > 0 || plan.many_names) knobs.catch_up_log_kib = 0;
@@ -70,8 +70,6 @@ void fit_knobs_to_state(Plan& plan) {
   knobs.snapshot_log_kib = 128;
   knobs.snapshot_chunk_bytes = knobs.snapshot_step_bytes = 32 << 10;
 }
-
-}  // namespace
 
 PlanOptions everything_plan_options() {
   PlanOptions options;

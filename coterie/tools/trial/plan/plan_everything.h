@@ -11,6 +11,9 @@ namespace coterie::trial {
 PlanOptions everything_plan_options();
 // Carries out PlanOptions::draws_cluster. A sharded run is slower, so it gets fewer clients and less time.
 Plan draw_with_any_cluster(PlanOptions options);
+// Some limits are drawn for a state of a few KiB. The recipes' libraries are larger, and the many names take a
+// megabyte.
+void fit_knobs_to_state(Plan& plan);
 // A feature that `options` asks for is in every plan.
 // REQUIRES: options.shards == 0; draw_plan() adds the shards afterwards
 Plan draw_everything(const PlanOptions& options);

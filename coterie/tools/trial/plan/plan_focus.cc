@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/tools/trial/plan/focus_draft.h"
+#include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_lagging.h"
@@ -249,6 +250,7 @@ void focus_on_access(Draft& draft) {
   (draft.random.chance(0.6) ? draft.plan.logins : draft.plan.replays) = true;
   draft.plan.many_names = draft.plan.replays && draft.random.chance(0.5);
   draw_lagging_nodes(draft.random, true, draft.plan);
+  fit_knobs_to_state(draft.plan);
 }
 
 void focus_on_recipes(Draft& draft) {
