@@ -392,6 +392,7 @@ TEST_F(ThreeNodes, NoReplyHidesTheClientsOfANodeThatDoesNotAnswer) {
 }
 
 TEST_F(ThreeNodes, AKillIsNotDeniedIfItsAnswerIsLost) {
+  start();
   Client &asker = connect(1), &target = connect(2);
   const std::string id = call(target, "CLIENT ID");
   simulation.block(NodeId(2), NodeId(1));

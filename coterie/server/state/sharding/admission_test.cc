@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_state.h"

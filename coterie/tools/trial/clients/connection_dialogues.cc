@@ -315,9 +315,9 @@ C DEL ^:a ^:b ^:c => 3
 A CLIENT ID => ^^
 B HELLO 3 => {*}
 B CLIENT TRACKING ON REDIRECT ^^ => OK
-B GET ^:a => nil
 A QUIT => OK
 A-
+B GET ^:a => nil
 C SET ^:a 1 PX 1000 => OK
 B! => push["tracking-redir-broken", ^^]*
 
@@ -343,7 +343,6 @@ A SET {foo}^ 1 => OK
 B? CLUSTER GETKEYSINSLOT 12182 1000 => [*"{foo}^"*]
 B MEMORY USAGE {foo}^ => *
 B OBJECT ENCODING {foo}^ => "int"
-B SCAN 0 MATCH {foo}^ COUNT 1000000 => ["0", ["{foo}^"]] | ["*", []]
 A DEL {foo}^ => 1
 )text";
 

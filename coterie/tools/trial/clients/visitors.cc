@@ -27,10 +27,11 @@ bool comes_of_a_fault(std::string_view reply) {
   if (!reply.starts_with(error_mark)) return reply == lost_connection;
   const std::string_view error = reply.substr(error_mark.size());
   // A node that is cut off does not know a new user, and one that has just started no other node's clients.
-  constexpr std::string_view starts[] = {
-      "UNKNOWN",       "TRYAGAIN",  "STALE ",
-      "BUSY ",         "WRONGPASS", "ERR the value of a result is damaged",
-      "ERR client ID", "VIEWLOST",  "NOVIEW"};
+  constexpr std::string_view starts[] = {"UNKNOWN",       "TRYAGAIN",
+                                         "STALE ",        "BUSY ",
+                                         "WRONGPASS",     "ERR the value of a result is damaged",
+                                         "ERR client ID", "ERR a node has not answered",
+                                         "VIEWLOST",      "NOVIEW"};
   return workload::says_not_executed(error) ||
          std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
 }

@@ -27,8 +27,11 @@ std::optional<std::string> unexplained_complaint(const sim::LogLine& line, const
                                [&](auto one) { return line.text.find(one) != std::string::npos; });
   };
   // These files have two copies, because a loss of power can tear the one that is being written.
+  // Only the first write of a history file has no second copy, and a founder makes it before the faults.
+  const bool begins_late = plan.early || plan.changes_members() || line.text.starts_with("group ");
   const bool may_be_torn =
-      says_any({"the other one is used", "the file identity", "the file state"});
+      says_any({"the other one is used", "the file identity", "the file state"}) ||
+      (begins_late && says_any({"the history file"}));
   if (says_any({"which is a bug", "malformed ", "differ at index", "computes different results"}) ||
       (says_any({" is damaged", " are damaged", "cannot be read", "went back in time"}) &&
        !may_be_torn && !damages_disks(plan)))

@@ -116,6 +116,7 @@ constexpr Exclusion exclusion_table[] = {
      "they refuse or move clients, whose progress could then not be measured"},
     {"erasures", "encryption", "the check reads the files"},
     {"erasures", "members", "the check reads the files of removed nodes, which no erasure reaches"},
+    {"erasures", "feeds", "a feed keeps the values that it has recorded"},
     {"backups", "imports", "an import keeps backups out"}};
 
 bool lists(std::string_view names, std::string_view name) {
