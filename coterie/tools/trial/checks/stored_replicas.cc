@@ -218,6 +218,9 @@ void StoredReplicas::read_up_to_cut(Directory& directory, const store::LogEnd& c
   Stored found;
   read_records(found, cut.sequence, directory.segment_keys[cut.sequence],
                {first, content.substr(first)});
+  // The cut has revived replaced entries, of which the first lie in an earlier segment and are forgotten here.
+  if (found.first > std::max(stored.first + stored.entries.size(), stored.snapshot().next()))
+    return;
   for (size_t i = 0; i < found.entries.size(); ++i) {
     if (!stored.entries.empty() && stored.entries.back().place < found.entries[i].place)
       put(stored, found.first + i, found.entries[i]);
