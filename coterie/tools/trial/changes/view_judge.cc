@@ -66,7 +66,9 @@ bool ViewJudge::has_entry_at(const std::string& feed, const std::string& positio
 // The readers send VIEW OPEN FEED feed TTL ms.
 void ViewJudge::executed(const workload::model::Command& command, const resp::Value& reply,
                          int64_t now_ms) {
-  if (command.name == "view|open" && !reply.is_error()) {
+  if (command.name == "view|open" && !reply.is_error() && command.args.at(0) != "FEED") {
+    unjudged_.insert(field_named(reply, "id"));  // a visitor's, whose dialogue judges it
+  } else if (command.name == "view|open" && !reply.is_error()) {
     std::erase_if(views_, [&](const auto& one) { return one.second.deadline_ms <= now_ms; });
     const state::State state = unobserved_state();
     const auto ask = [&](const MirroredValue::Words& words) {
@@ -80,6 +82,7 @@ void ViewJudge::executed(const workload::model::Command& command, const resp::Va
   }
   if (command.name != "view|renew" && command.name != "view|close") return;
   const std::string& id = command.args.at(0);
+  if (unjudged_.contains(id)) return;
   const bool closes = command.name == "view|close";
   const bool is_open = find(id) != nullptr;
   if (is_open != (closes ? reply.integer == 1 : !reply.is_error())) {

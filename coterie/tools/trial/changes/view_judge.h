@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,6 +45,7 @@ class ViewJudge {
   Oracle& oracle_;
   std::map<std::string, std::vector<std::string>> prefixes_;  // by feed
   std::map<std::string, Opened> views_;                       // by id
+  std::set<std::string> unjudged_;                            // the ids of views without a feed
 };
 
 }  // namespace coterie::trial

@@ -338,7 +338,9 @@ class Drills {
     });
     for (const auto& [key, end] : std::map(ends_)) {
       const Duration left = milliseconds(insist(any_of(nodes_), {"PTTL", key}).integer);
-      if (simulation_.now() + left + slack < end) fails(fmt::format("{} expires too early", key));
+      if (simulation_.now() + left + slack < end)
+        fails(fmt::format("{} expires too early: its PTTL is {} instead of {}", key, left.ms(),
+                          (end - simulation_.now()).ms()));
       if (key == "drill-lease" && left > seconds(200))
         fails("a lease takes more than twice its time");
     }
