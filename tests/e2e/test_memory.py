@@ -107,6 +107,24 @@ class Memory(ClusterTest):
         self.assertEqual(node.start().wait_exit(), 78)
         self.assertIn("out of memory", node.log_text())
 
+    def test_a_small_ulimit_leaves_room_for_what_the_program_reserves(self):
+        for limit in (f"--data={64 * MIB}", f"--as={120 * MIB}"):
+            with self.subTest(limit):
+                cluster = self.cluster(1, start=False)
+                cluster[1].started_by = ["prlimit", "--core=0", limit]
+                client = cluster.start()[1].client()
+                with self.assertRaisesRegex(redis.ResponseError, "command not allowed when used memory"):
+                    for number in range(1_000):
+                        client.mset({f"{number}:{i}": "x" * 1_000 for i in range(100)})
+                client.save()
+                self.assert_survives_a_restart(cluster)
+
+    def test_a_node_does_not_start_without_room_for_data(self):
+        node = self.cluster(1, start=False)[1]
+        node.started_by = ["prlimit", f"--data={48 * MIB}"]
+        self.assertEqual(node.start().wait_exit(), 78)
+        self.assertIn("leave no room for data", node.log_text())
+
     def killed_by_an_entry(self, limit, is_encrypted=False):
         """A cluster whose only node was told that it has more memory than it has."""
         cluster = self.cluster(1, ["--memory-limit", "1gb"], start=False)

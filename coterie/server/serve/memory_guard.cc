@@ -28,6 +28,8 @@ constexpr Duration limit_look_interval = seconds(1), socket_look_interval = mill
 // A node that has been ready for so many looks has applied all that it found at its start.
 constexpr int looks_of_a_start = 250;
 constexpr uint64_t limits_in_heap_file = 16;
+constexpr uint64_t limit_bytes_least = 36u
+                                       << 20;  // the buffers of a node cannot shrink any further
 
 template <class Number>
 void lower(Number& limit, uint64_t bytes) {
@@ -57,6 +59,13 @@ MemoryGuard::MemoryGuard(uint64_t limit_bytes)
 MemoryGuard::~MemoryGuard() { explain_out_of_memory(nullptr); }
 
 Result<void> MemoryGuard::reserve() const {
+  if (const MemoryLimit& limit = allocator_.limit();
+      limit.counts != &ProcessSize::resident && limit.bytes < limit_bytes_least) {
+    return fail(
+        Fault::refused,
+        "out of memory: this process's limits leave no room for data. Raise them (ulimit -v "
+        "and -d; LimitAS= and LimitDATA= under systemd)");
+  }
   std::set_new_handler(out_of_memory);
   give_new_threads_small_stacks();
   return script::reserve_memory(

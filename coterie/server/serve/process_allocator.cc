@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <atomic>
-#include <string>
 #include <utility>
 
 #include <sys/prctl.h>
 
+#include "coterie/server/node/messages/memory_plan.h"
 #include "coterie/server/serve/jemalloc.h"
 #include "coterie/server/serve/page_runs.h"
 #include "coterie/server/serve/process_memory.h"
@@ -29,12 +29,8 @@ struct SlabUse {
 std::atomic<PageRuns*> page_runs = nullptr;
 const extent_hooks_t* usual_hooks = nullptr;
 
-// Only arena 0, that of the data, unmaps pages. The other arenas can then map theirs into its gaps, and
-// jemalloc would join them with the run behind the gap. So each of their mappings ends with a spare page.
 void* map_run(extent_hooks_t* own, void* at, size_t bytes, size_t alignment, bool* zero,
               bool* commit, unsigned arena) {
-  if (arena != 0)
-    return usual_hooks->alloc(own, at, bytes + page_bytes(), alignment, zero, commit, arena);
   PageRuns* runs = page_runs;
   if (runs == nullptr) return usual_hooks->alloc(own, at, bytes, alignment, zero, commit, arena);
   // jemalloc first asks for a stock of uncommitted addresses, and only then for just what it needs. The
@@ -52,8 +48,7 @@ void* map_run(extent_hooks_t* own, void* at, size_t bytes, size_t alignment, boo
 // True: jemalloc keeps its addresses.
 bool unmap_run(extent_hooks_t* own, void* run, size_t bytes, bool committed, unsigned arena) {
   PageRuns* runs = page_runs;
-  if (runs == nullptr || arena != 0 || !committed)
-    return usual_hooks->dalloc(own, run, bytes, committed, arena);
+  if (runs == nullptr || !committed) return usual_hooks->dalloc(own, run, bytes, committed, arena);
   return !runs->give_back(run, bytes);
 }
 
@@ -76,8 +71,7 @@ void install_page_hooks() {
   hooks.merge = join_runs;
   // Unless it can read that the system overcommits, jemalloc would give each free run a mapping of its own.
   hooks.decommit = nullptr;
-  for (unsigned arena = 0; arena < ask_jemalloc<unsigned>("opt.narenas"); ++arena)
-    tell_jemalloc(("arena." + std::to_string(arena) + ".extent_hooks").c_str(), &hooks);
+  tell_jemalloc("arena.0.extent_hooks", &hooks);
 }
 
 uint64_t surplus(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
@@ -109,10 +103,16 @@ void ProcessAllocator::read_limits() {
       shared_bytes_ < physical_bytes() || given_bytes_ > 0 ? std::optional(cgroup) : std::nullopt;
   if (of_system_.counts != &ProcessSize::resident && has_jemalloc()) {
     if (page_runs == nullptr) page_runs = new PageRuns(gaps_max, of_system_.bytes / gaps_max);
+    // A ulimit also counts addresses that are never touched, so the program can take more than its share.
+    constexpr uint64_t start_bytes = 26u << 20;  // the heap of scripts, stacks, and an empty node
+    limit_.bytes =
+        node::limit_beside_program(limit_.bytes, size_at_start_.*of_system_.counts + start_bytes);
+    if (limit_.bytes < of_system_.bytes) limit_.source = "its ulimit, less what the program takes";
     // Longer values cannot use these addresses, so the ceiling falls: writes are refused in time.
     const uint64_t step = std::max<uint64_t>(of_system_.bytes / 32, 1);
-    limit_.bytes = surplus(limit_.bytes, page_runs.load()->kept_bytes() / step * step);
-    if (limit_.bytes < of_system_.bytes) limit_.source = "its ulimit, less the gaps in its heap";
+    const uint64_t gap_bytes = page_runs.load()->kept_bytes() / step * step;
+    limit_.bytes = surplus(limit_.bytes, gap_bytes);
+    if (gap_bytes > 0) limit_.source = "its ulimit, less the gaps in its heap";
   }
   if (given_bytes_ > 0) limit_ = {given_bytes_, "--memory-limit"};
 }

@@ -35,6 +35,7 @@ class ProcessAllocator final : public node::Allocator {
 
  private:
   const uint64_t given_bytes_;
+  const ProcessSize size_at_start_ = process_size();
   MemoryLimit of_system_, limit_;
   uint64_t shared_bytes_ = 0;     // as in shared_memory_bytes()
   std::optional<Cgroup> cgroup_;  // none: it cannot be what limits the process

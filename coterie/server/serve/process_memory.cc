@@ -12,9 +12,9 @@
 
 // Read by jemalloc. Without the first, a thread that frees 8 MiB in a row gives them back to the
 // kernel itself, which holds up a turn for up to 20 ms after FLUSHALL. The second asks for huge
-// pages (docs/decisions/0030-huge-pages.md). Without the third, each thread that syncs for a slow disk
-// could get an arena of its own, which takes megabytes.
-const char* malloc_conf = "oversize_threshold:0,thp:always,narenas:4";
+// pages (docs/decisions/0030-huge-pages.md). Without the third, helper threads would get arenas of their
+// own, which take megabytes each and never give their addresses back.
+const char* malloc_conf = "oversize_threshold:0,thp:always,narenas:1";
 
 namespace coterie::server {
 
@@ -69,8 +69,8 @@ void ProcessMemory::return_unused() {
 
 void ProcessMemory::return_unused_in_background() {
   constexpr ssize_t decay_ms = 3'000;
-  tell_jemalloc("arena.0.dirty_decay_ms", decay_ms);  // that of the first thread
-  tell_jemalloc("arenas.dirty_decay_ms", decay_ms);   // those to come
+  tell_jemalloc("arena.0.dirty_decay_ms", decay_ms);
+  tell_jemalloc("arenas.dirty_decay_ms", decay_ms);  // for that of heap_file.h
   tell_jemalloc("max_background_threads", size_t{1});
   tell_jemalloc("background_thread", true);
 }

@@ -26,5 +26,8 @@ struct MemoryPlan {
   uint64_t input = 0;    // requests that are incomplete, and as much for those under way
 };
 MemoryPlan plan_memory(uint64_t limit_bytes);
+// A plan leaves the program at most a third of the limit. This is the limit to plan with if the program is known
+// to take `program_bytes` of `limit_bytes`.
+uint64_t limit_beside_program(uint64_t limit_bytes, uint64_t program_bytes);
 
 }  // namespace coterie::node
