@@ -119,6 +119,7 @@ class GroupLink {
   }  // by this node's replica
   // Whether the group could end now without this node having missed a message.
   bool has_last_notices() const { return has_last_notices_; }
+  void note_unused_group() { has_last_notices_ = true; }  // it has never had slots, and never will
   // Requests that wait in the state do not count.
   bool idle() const { return session_.pending_bytes() == 0 && reads_.empty(); }
   // Idle, and the session has no request of its own either, such as one that accepts an offer.

@@ -89,6 +89,14 @@ void NodeGroups::follow_map() {
 
 void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
   if (map_) reconciler_.note_forgotten_groups(*map_, *map);
+  if (map_ && map->version == map_->version + 1) {
+    // A group that is dropped before it is founded says no last word, but it has published nothing.
+    for (const state::GroupRecord& record : map_->groups) {
+      GroupLink* link = find_link(record.id);
+      if (link != nullptr && !record.identity && record.slots.empty() && !map->find(record.id))
+        link->note_unused_group();
+    }
+  }
   in_doubt_ = groups_in_doubt(*map);
   for (const state::GroupRecord& record : map->groups) drop_outdated_link(record);
   const GroupId known = map_ ? map_->last_group : state::control_group;
