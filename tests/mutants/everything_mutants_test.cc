@@ -84,6 +84,7 @@ TEST(EverythingMutants, ThatTheChecksOfFocusedRunsFind) {
         {"operations", "backup-without-read-index", "a backup lacks"},
         {"operations", "time-reset-write-precedes-note", "expires too early"},
         {"operations", "time-reset-distrusts-corrected-peers", "expires too early"},
+        {"operations", "time-reset-spares-idle-groups", "log time stays ahead"},
         {"backups", "shard-backup-without-locks", "a point lacks|holds a part of a transaction"},
         {"links", "shard-tracking-hears-nothing", "does not invalidate"},
         {"snapshots", "mixed-hash-forgets-order", "has lost the order"},

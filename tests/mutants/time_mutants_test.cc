@@ -28,6 +28,11 @@ TEST_F(TimeMutants, ADeadlineJustBeyondLogTimeThatIsAcceptedIsFound) {
   EXPECT_FALSE(deadlines_hold_after_a_correction(1, 0));
 }
 
+TEST_F(TimeMutants, AResetThatWaitsForARequestIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-spares-idle-groups"));
+  EXPECT_FALSE(idle_groups_follow_a_correction(1));
+}
+
 TEST_F(TimeMutants, AResetThatTrustsClocksThatAreBehindIsFound) {
   ASSERT_TRUE(choose_mutant("time-reset-moves-all-deadlines"));
   EXPECT_FALSE(leases_survive_clocks_that_are_behind(1));

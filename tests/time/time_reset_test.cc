@@ -37,6 +37,8 @@ TEST(TimeReset, ComesByItselfAndNoDeadlineIsMissedMeanwhile) {
     EXPECT_TRUE(deadlines_hold_after_a_correction(1 + groups, groups)) << groups;
 }
 
+TEST(TimeReset, ReachesGroupsThatGetNoRequests) { EXPECT_TRUE(idle_groups_follow_a_correction(1)); }
+
 TEST(TimeReset, ClocksThatAreWronglyBehindRemoveNoKey) {
   EXPECT_TRUE(leases_survive_clocks_that_are_behind(1));
 }

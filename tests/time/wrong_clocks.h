@@ -169,6 +169,18 @@ inline ::testing::AssertionResult deadlines_hold_after_a_correction(uint64_t see
   return cluster.no_lease_ends_early();
 }
 
+// No client asks anything while log time is set back by itself.
+inline ::testing::AssertionResult idle_groups_follow_a_correction(uint64_t seed) {
+  WrongClocks cluster(3, seed, 3);
+  const std::vector<std::string> tags{"{a}", "{b}", "{c}", "{d}", "{e}", "{f}"};
+  cluster.step_clocks(clock_error);
+  for (const std::string& tag : tags) EXPECT_TRUE(cluster.session({tag}, clock_error * 2));
+  cluster.step_clocks(Duration{} - clock_error);
+  cluster.simulation.run_for(seconds(10));
+  if (!cluster.time_is_right()) return ::testing::AssertionFailure() << "log time is still wrong";
+  return cluster.no_lease_ends_early();
+}
+
 // The clocks are wrongly behind for a minute, and log time follows them there and back.
 inline ::testing::AssertionResult leases_survive_clocks_that_are_behind(uint64_t seed) {
   WrongClocks cluster(3, seed);

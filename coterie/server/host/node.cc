@@ -210,7 +210,11 @@ void Node::end_turn() {
   follow_map();
   groups_->begin_turn();
   if (stop_ == Stop::none) erasures_->turn(world_.now().monotonic);
-  if (stop_ == Stop::none && control_.options().replica.resets_time) clock_watch_.look(*groups_);
+  if (stop_ == Stop::none && control_.options().replica.resets_time) {
+    clock_watch_.look(*groups_, [this](GroupId group) {
+      router_->lanes().coordinator().send_catalog(group, [](const Reply& /*reply*/) {});
+    });
+  }
   work_across_groups();
   run_groups();
   watch_readiness();

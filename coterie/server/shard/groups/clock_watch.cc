@@ -32,13 +32,28 @@ Instant ClockWatch::step_known_at(Now now) const {
   return went_back ? now.monotonic + seconds(2) : step_known_at_;
 }
 
-void ClockWatch::look(Groups& groups) {
+// Otherwise a group gets the catalog only with a client's request. An idle one would keep its wrong time, and
+// its keys would expire early.
+void ClockWatch::pass_reset_on(const Groups& groups, const SendCatalog& send_catalog) {
+  if (groups.catalog() == nullptr) return;
+  const uint64_t asked = groups.catalog()->settings().time_resets.asked;
+  if (asked == 0) return;
+  for (const GroupId group : groups.led_here()) {
+    uint64_t& known = known_resets_[group];
+    if (known >= asked || !groups.summary(group).has_keys) continue;
+    known = groups.snapshot(group)->settings().time_resets.asked;
+    if (known < asked) send_catalog(group);
+  }
+}
+
+void ClockWatch::look(Groups& groups, const SendCatalog& send_catalog) {
   const Now clocks = groups.now();
   const Instant now = clocks.monotonic;
   step_known_at_ = step_known_at(clocks);
   wall_lead_ms_ = clocks.wall.ms - now.ms_floor();
   if (now < look_at_) return;
   look_at_ = now + milliseconds(500);
+  pass_reset_on(groups, send_catalog);
   if (std::ranges::none_of(groups.led_here(),
                            [&](GroupId group) { return is_ahead_of_clocks(groups, group); }))
     return ahead_since_.reset();

@@ -1,10 +1,14 @@
 // Asks for a reset of log time when a group that this node leads has stayed ahead of the clocks
 // (server/state/time_reset.h). It goes through the control group, because all groups must be reset together.
+// It also passes such a request on to the data groups that this node leads.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 
+#include "coterie/base/ids.h"
 #include "coterie/base/time.h"
 
 namespace coterie::shard {
@@ -16,11 +20,16 @@ class ClockWatch {
   static constexpr Duration usual_patience = seconds(5);
 
   // In every turn. A leader has at least one in each second while its log time is ahead.
-  void look(Groups& groups);
+  using SendCatalog = std::function<void(GroupId)>;
+  void look(Groups& groups, const SendCatalog& send_catalog);
   // As NodeView::clock_step_known_at().
   Instant step_known_at(Now now) const;
 
  private:
+  void pass_reset_on(const Groups& groups, const SendCatalog& send_catalog);
+
+  std::map<GroupId, uint64_t>
+      known_resets_;                  // TimeResets::asked, as each group was last seen to have it
   int64_t wall_lead_ms_ = INT64_MIN;  // over the monotonic clock, in the last turn
   Instant step_known_at_{0};
   Instant look_at_{INT64_MIN};

@@ -61,13 +61,6 @@ std::vector<GroupId> Routing::founded_groups() const {
 void Routing::spread_catalog(Done done) {
   std::vector<GroupId> targets = groups_with_slots();
   std::erase(targets, state::control_group);
-  // A group without slots gets no requests, but its log time must be reset too.
-  if (coordinator.time_resets() > 0 && groups.map() != nullptr) {
-    for (const state::GroupRecord& record : groups.map()->groups) {
-      if (record.id != state::control_group && record.slots.empty())
-        coordinator.send_catalog(record.id, [](const Reply& /*reply*/) {});
-    }
-  }
   if (targets.empty()) return catch_up(std::move(done));
   const auto missing = std::make_shared<size_t>(targets.size());
   for (const GroupId group : targets) {

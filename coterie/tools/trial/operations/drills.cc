@@ -332,9 +332,16 @@ class Drills {
     for (int64_t round = 0; round < 30; pass(milliseconds(20 * round++)))
       send_deadline(any_of(corrected), error * (1 + 2 * random_.between(0, 2)) / 2);
     await([&]() -> std::optional<std::string> {
-      const int64_t ahead_ms =
-          node_of(simulation_, corrected[0])->status().log_time.ms - wall_ms(corrected[0]);
-      return ahead_ms < slack.ms() ? std::nullopt : std::optional("log time stays ahead");
+      // No request may be needed for it, so all groups are looked at before any is read.
+      for (const NodeId node : nodes_) {
+        for (const GroupId group : groups_.held_by(node)) {
+          const node::Replica* replica = groups_.replica(node, group);
+          if (replica != nullptr && !replica->raft().is_witness() &&
+              replica->state().now_ms() >= wall_ms(corrected[0]) + slack.ms())
+            return fmt::format("log time stays ahead in group {} at node {}", group, node);
+        }
+      }
+      return std::nullopt;
     });
     for (const auto& [key, end] : std::map(ends_)) {
       const Duration left = milliseconds(insist(any_of(nodes_), {"PTTL", key}).integer);
