@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-MODULES = ("raft", "log", "node", "shard")  # those that CMakeLists.txt instruments
+MODULES = ("raft", "log", "journal", "state", "node", "shard", "host", "connection")  # those that CMakeLists.txt instruments
 # Nothing should execute a planted bug or a failed assertion.
 NEVER_MEANT = re.compile(r"COTERIE_(MUTANT|UNREACHABLE)")
 
@@ -54,7 +54,7 @@ def main(build, version, *flags):
     for module in MODULES:
         executed = sum(sum(lines.values()) for name, lines in sources.items() if name.startswith(f"coterie/server/{module}/"))
         missed = sum(len(gap) for name, gap in gaps if name.startswith(f"coterie/server/{module}/"))
-        print(f"{module:6}{100 * executed / max(executed + missed, 1):5.1f} % of {executed + missed} lines")
+        print(f"{module:11}{100 * executed / max(executed + missed, 1):5.1f} % of {executed + missed} lines")
     print(f"{report} lists the lines that were never executed, the longest runs first.")
     return code
 
