@@ -5,6 +5,7 @@
 #include "coterie/server/shard/moves/testing/mirror_trial.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/view_leases.h"
 
 namespace coterie::shard {
 namespace {
@@ -225,6 +226,51 @@ TEST_F(ShardedChanges, ALeaseHoldsInAllGroups) {
   EXPECT_EQ(ask({"once", "me", "1", "view", "close", id}).text, "1");
   EXPECT_THAT(ask({"view", "scan", id, "0"}).text, StartsWith("NOVIEW"));
   EXPECT_EQ(cluster_.state(GroupId(3)).data().views, nullptr);
+}
+
+// The home commits, and other groups do not get their parts for a while. The late one still serves reads.
+class ViewsOfALateGroup : public ShardedChanges {
+ protected:
+  std::string commit_without(GroupId late, const Words& words, GroupId down = {}) {
+    const auto views = [&] { return cluster_.state(GroupId(4)).data().views; };
+    const auto before = views();
+    const node::Ticket ticket = cluster_.submit(words);
+    while (views() == before && cluster_.step()) continue;
+    cluster_.full = late;
+    cluster_.down = down;
+    return cluster_.await(ticket);
+  }
+  std::string ask_elsewhere(const Words& words) {
+    const node::Ticket ticket = cluster_.submit(words, 2, 2);
+    cluster_.pass(milliseconds(100));
+    cluster_.full = cluster_.down = {};
+    return cluster_.await(ticket);
+  }
+};
+
+TEST_F(ViewsOfALateGroup, AreNotReadOnceTheyAreClosed) {
+  ask({"set", "c", "old"});
+  const std::string id = open_view();
+  // So the reader's node still knows the view.
+  ASSERT_EQ(commit_without(GroupId(3), {"view", "close", id}, state::control_group), ":1\r\n");
+  EXPECT_THAT(ask_elsewhere({"view", "get", id, "c", "0"}), StartsWith("-NOVIEW"));
+}
+
+TEST_F(ViewsOfALateGroup, AreNotDescribedOnceTheyAreClosed) {
+  const std::string id = open_view();
+  ASSERT_EQ(commit_without(state::control_group, {"view", "close", id}), ":1\r\n");
+  EXPECT_THAT(ask_elsewhere({"view", "info", id}), StartsWith("-NOVIEW"));
+  ASSERT_EQ(commit_without(state::control_group, {"view", "close", open_view()}), ":1\r\n");
+  EXPECT_EQ(ask_elsewhere({"view", "list"}), "*0\r\n");
+}
+
+TEST_F(ViewsOfALateGroup, AreNotDeniedOnceTheyAreOpen) {
+  ask({"set", "c", "old"});
+  for (const GroupId late : {GroupId(3), state::control_group}) {
+    ASSERT_THAT(commit_without(late, {"view", "open"}), HasSubstr("revision"));
+    const std::string id = cluster_.state(GroupId(4)).data().views->all.back().id;
+    EXPECT_THAT(ask_elsewhere({"view", "get", id, "c", "0"}), HasSubstr("old")) << late.value;
+  }
 }
 
 }  // namespace

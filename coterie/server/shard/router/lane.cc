@@ -258,7 +258,8 @@ void Lane::await_feeds(Request& request) {
 }
 
 void Lane::read_view(Request& request) {
-  if (!knows_view(routing_.groups, request) && !std::exchange(request.view_sought, true)) {
+  const bool is_known = knows_view(routing_.groups, request);
+  if (!is_known && !std::exchange(request.view_sought, true)) {
     return routing_.catch_up(of_round([this, &request](const Response& reply) {
       if (is_error(reply)) answer(request, reply);
     }));
@@ -270,7 +271,8 @@ void Lane::read_view(Request& request) {
   routing_.groups.read(
       route.group,
       {request.command, view.db(), args, view.caller(), false, catalog_, request.ticket},
-      of_round([this, &request, route](Response bytes) {
+      of_round([this, &request, route, is_known](Response bytes) {
+        if (!is_known && knows_view(routing_.groups, request)) return;  // it needs another route
         RoutedReply reply(std::move(bytes));
         reply.answer ? on_refusal(request, route.group, *reply.answer)
                      : answer(request, route.reply_for(std::move(reply.bytes)));

@@ -212,10 +212,12 @@ void Lane::on_interruption(Request& request, const state::RoutedOutcome& outcome
   request.arrived = now;
 }
 
-// In the log a read waits in line. A stale one must not depend on the log.
+// In the log a read waits in line for its keys. A stale one must not depend on the log, and a view has no line.
 void Lane::on_lock(Request& request, uint64_t holder) {
   constexpr unsigned tries_max = 20;
-  if (request.stale && request.reads_without_locks(routing_)) {
+  if (request.command->has(state::trait_of_views)) {
+    ++refusals_;
+  } else if (request.stale && request.reads_without_locks(routing_)) {
     request.needs_transaction = true;
   } else if (request.lock_wait.meets(holder) && request.lock_wait.tries() <= tries_max) {
     refusals_ = request.lock_wait.tries();

@@ -113,6 +113,8 @@ void LockPlan::lock_all_groups(Locks& locks) const {
     if (retired_.contains(group)) continue;
     state::Lock& lock = locks[group];
     lock.all |= with_all_ && plan_.shown.empty();
+    // Every group has the lease of a view, and its readers must wait until it has changed there.
+    if (group != state::control_group) lock.names.append_range(names_);
     lock.collects = feed_;
     if (feed_) lock.names.push_back(fmt::format("feed {} {}", unsigned{feed_->db}, feed_->name));
     if (plan_.collects) lock.clock = plan_.collects->clock;

@@ -6,9 +6,35 @@
 #include "coterie/base/codec.h"
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/sharding/group_probe.h"
 
 namespace coterie::state {
+
+namespace {
+
+// A client may have been told already that the view is open or closed. VIEW OPEN locks all names, because it
+// has no id yet. So do other transactions, which need not hold up the readers of an open view.
+Obstacle obstacle_to_view(const StateData& state, std::string_view id) {
+  const LockName name = lock_of_name(lock_name_of_view(id));
+  const GroupTransaction* writer = state.shard->locks.writer_of(name);
+  if (writer == nullptr ||
+      (find_view(state, id) != nullptr && !std::ranges::binary_search(writer->locks.names, name)))
+    return {};
+  return {Refusal::locked, writer};
+}
+
+// Without arguments, the command lists all views.
+Obstacle obstacle_to_views(const StateData& state, std::span<const std::string_view> args) {
+  if (!state.shard->locks.holds_any()) return {};
+  if (!args.empty()) return obstacle_to_view(state, args[0]);
+  for (size_t i = 0; state.views != nullptr && i < state.views->all.size(); ++i) {
+    if (const Obstacle obstacle = obstacle_to_view(state, state.views->all[i].id)) return obstacle;
+  }
+  return obstacle_to_view(state, "");
+}
+
+}  // namespace
 
 Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys) {
   const ShardState& shard = *state.shard;
@@ -63,6 +89,7 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
   // A script would meet a reader's lock at its first call.
   if (obstacle.refusal == Refusal::locked && command.reach != Reach::script)
     obstacle = obstacle_to_reading(state, scope.keys);
+  if (!obstacle && command.has(trait_of_views)) obstacle = obstacle_to_views(state, args);
   Refusal& refusal = obstacle.refusal;
   if (refusal == Refusal::locked && command.number == number::key_usage) return std::nullopt;
   if (state.shard->map == nullptr)

@@ -49,6 +49,8 @@ std::string lock_name_of_resource(std::string_view resource) {
   return fmt::format("fence {}", resource);
 }
 
+std::string lock_name_of_view(std::string_view id) { return fmt::format("view {}", id); }
+
 bool is_lock_name_of_wrapper(std::string_view name) {
   return name.starts_with("once ") || name.starts_with("fence ");
 }
@@ -173,7 +175,7 @@ void Scope::add_for_all_groups(const CommandDefinition& command,
   const bool of_views = command.has(trait_of_views), creates = command.has(trait_creates);
   all_groups = control = true;
   if (of_views && !creates) {
-    names.push_back(fmt::format("view {}", args[0]));
+    names.push_back(lock_name_of_view(args[0]));
     return;
   }
   everything = true;

@@ -33,6 +33,7 @@ inline bool is_publication(const CommandDefinition& command) {
 // As in Scope::names. `client`: its name in the table of ONCE.
 std::string lock_name_of_number(std::string_view client, uint64_t number);
 std::string lock_name_of_resource(std::string_view resource);
+std::string lock_name_of_view(std::string_view id);
 bool is_lock_name_of_wrapper(std::string_view name);
 
 // Its views point into the arguments, and into `guards`.

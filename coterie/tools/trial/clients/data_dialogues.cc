@@ -107,7 +107,7 @@ B? GET ^:a => nil
 A VIEW GET ^^ ^:a 0 => ["0", [["key", "^:a", *"value", "1"*]]]
 A VIEW GET ^^ ^:b 0 => ["0", [["key", "^:b", *"old"]]]
 A VIEW CLOSE ^^ => 1
-A VIEW GET ^^ ^:b 0 => (error) NOVIEW *
+B VIEW GET ^^ ^:b 0 => (error) NOVIEW *
 B DEL ^:b => 1
 
 # libraries of scripts (data)
