@@ -166,10 +166,12 @@ TEST_P(LostBlocks, HarmNothingAtAnyPlaceInARequest) {
 // A group without peers, in which the value of "lost" is damaged.
 class LostValueInAGroup : public ::testing::Test {
  protected:
-  LostValueInAGroup() {
+  explicit LostValueInAGroup(const std::vector<LogDriver::Words>& commands = {
+                                 {"set", "lost", std::string(4'000, 'v')},
+                                 {"ft.create", "docs", "prefix", "1", "doc:", "schema", "f",
+                                  "tag"}}) {
     for (TieredLog* one : {&plain_, &cold_}) {
-      one->run({"set", "lost", std::string(4'000, 'v')});
-      one->run({"ft.create", "docs", "prefix", "1", "doc:", "schema", "f", "tag"});
+      for (const LogDriver::Words& words : commands) one->run(words);
       StateData data = one->log.state.data();
       auto shard = std::make_shared<ShardState>();
       shard->group = group;
@@ -209,10 +211,18 @@ class LostValueInAGroup : public ::testing::Test {
       part.steps.emplace_back(CommandStep{Payload::copy_of(encoded(words)), cold_.log.now_ms,
                                           cold_.log.state.revision()});
     }
+    finish_part(part);
+  }
+  void finish_part(const Part& part) {
     EXPECT_EQ(reply(operate(Finish{id, part})), "+OK\r\n");
     EXPECT_TRUE(cold_.log.state.data().shard->locks.all().empty());
   }
   std::string reply(uint64_t number) const { return cold_.log.reply_of(cold_.session, number); }
+  // "lost", "whole" or "absent".
+  std::string fate_of(uint8_t db, std::string_view key) const {
+    const Record* record = cold_.log.state.data().keyspace.find(db, KeyPlace(key), 0);
+    return record == nullptr ? "absent" : is_unknown(record->value) ? "lost" : "whole";
+  }
   bool is_refused(uint64_t number) const { return reply(number).starts_with("-CLUSTERDOWN"); }
 
   static constexpr GroupId group{2};
@@ -255,6 +265,56 @@ TEST_F(LostValueInAGroup, ThoseWhoWaitForATransactionDoNotKeepItFromEnding) {
   EXPECT_TRUE(is_refused(command));
   EXPECT_EQ(reply(harmless), ":1\r\n");
   EXPECT_TRUE(is_refused(locking));
+}
+
+TEST_F(LostValueInAGroup, ACommittedCopyOrMoveLosesItsTarget) {
+  route({"mset", "kept", "1", "replaced", "1"});
+  lock({"lost", "derived", "copy", "kept", "replaced"});
+  finish({{"bitop", "NOT", "derived", "lost"},
+          {"copy", "derived", "copy", "DB", "1"},
+          {"copy", "derived", "kept"},
+          {"copy", "derived", "replaced", "REPLACE"},
+          {"move", "derived", "2"}});
+  EXPECT_EQ(fate_of(1, "copy"), "lost");
+  EXPECT_EQ(fate_of(0, "copy"), "absent");
+  EXPECT_EQ(fate_of(0, "kept"), "whole");
+  EXPECT_EQ(fate_of(0, "replaced"), "lost");
+  EXPECT_EQ(fate_of(2, "derived"), "lost");
+}
+
+// These steps read a value only because an index covers its key.
+class LostDocumentInAGroup : public LostValueInAGroup {
+ protected:
+  LostDocumentInAGroup()
+      : LostValueInAGroup({{"ft.create", "all", "SCHEMA", "text", "TEXT"},
+                           {"hset", "lost", "text", std::string(4'000, 'v')},
+                           {"hset", "good", "text", std::string(4'000, 'w'), "size", "1"},
+                           {"hset", "unfit", "size", "large"}}) {}
+};
+
+TEST_F(LostDocumentInAGroup, ACommittedCopyEnds) {
+  lock({"lost", "copy"});
+  finish({{"copy", "lost", "copy"}});
+  EXPECT_EQ(fate_of(0, "copy"), "lost");
+}
+
+TEST_F(LostDocumentInAGroup, ACommittedDeletionOfDocumentsSparesOnlyTheLostOne) {
+  operate(Lock{.id = id, .all = true});
+  finish({{"#1521", "sizes", "SCHEMA", "size", "NUMERIC"}});
+  EXPECT_EQ(fate_of(0, "lost"), "lost");
+  EXPECT_EQ(fate_of(0, "good"), "absent");
+  EXPECT_EQ(fate_of(0, "unfit"), "whole");
+}
+
+TEST_F(LostDocumentInAGroup, ACommittedChangeOfPrefixRulesLosesNothing) {
+  operate(Lock{.id = id, .all = true});
+  const auto rules = std::make_shared<const PrefixRules>(PrefixRules{1, 1, {"lo"}});
+  finish_part(
+      {group,
+       {RehashStep{encode_prefix_rules(rules), "lo", {{0, slots - 1}}, 0, PartialRule::places}}});
+  EXPECT_EQ(version_of(cold_.log.state.data().keyspace.prefix_rules()), 1u);
+  EXPECT_EQ(fate_of(0, "lost"), "whole");
+  EXPECT_EQ(reply(route({"del", "lost"})), ":1\r\n");
 }
 
 constexpr Mix mixes[] = {

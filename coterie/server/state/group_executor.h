@@ -114,6 +114,10 @@ class GroupExecutor {
   // `is_decided`: the transaction was committed before this request.
   void apply_part(const TransactionId& id, const Part& part, bool is_decided);
   bool lose_keys_of(const Step& step);
+  void lose_key(uint8_t db, std::string_view key, int64_t time_ms, Revision revision);
+  void lose_copy(const CommandStep& step, const CommandDefinition& command, uint8_t db,
+                 std::span<const std::string_view> args);
+  void lose_unreadable_documents(const CommandStep& step, std::span<const std::string_view> args);
   Reply run_step(const Step& step);
   Reply run_command_step(const CommandStep& step);
   // On a copy of the state. Returns an error, or nothing.

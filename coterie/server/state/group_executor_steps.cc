@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/commands/search/search_commands.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/feeds.h"
@@ -10,15 +11,19 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/requests/name_records.h"
+#include "coterie/server/state/search/index.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
 
@@ -103,7 +108,7 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part, bool i
       run();
     } else if (!run_inner_step(run)) {
       if (lose_keys_of(step)) continue;
-      run();  // so the leader stops the whole request
+      run();
     }
     const auto* command = std::get_if<CommandStep>(&step);
     if (command != nullptr && command->reply_hash != 0 &&
@@ -120,37 +125,86 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part, bool i
   executor_.journal()->clear();
 }
 
-// Other groups have applied their parts, so the old values must not be seen again. False: it is not known
-// which keys the step writes.
+// For a step that the entry stops. Other groups have applied their parts, so the old values must not be seen
+// again. False: the step names no keys, and can be executed now without a lost value.
 bool GroupExecutor::lose_keys_of(const Step& step) {
-  const auto lose = [&](uint8_t db, std::string_view key, int64_t time_ms, Revision revision) {
-    if (state_.stored_values == nullptr) state_.stored_values = std::make_shared<StoredValues>();
-    const StepConditions conditions(state_, time_ms, revision);
-    const CommandDefinition& set = *command_by_number(number::set);
-    const std::string_view args[] = {key, ""};
-    ReplyBuilder reply;
-    Execution x(executor_.context(set), set, db, args, reply);
-    x.context().journal = nullptr;  // it would read the value
-    x.put(key, Value(state_.stored_values->unknown()));
-    break_feeds(state_, db, key);
-  };
   if (const auto* result = std::get_if<ResultStep>(&step); result && result->db < databases)
-    return lose(result->db, result->key, result->time_ms, result->revision), true;
+    return lose_key(result->db, result->key, result->time_ms, result->revision), true;
+  if (std::holds_alternative<RehashStep>(step) || std::holds_alternative<AdoptStep>(step)) {
+    // They read the keys that they move only to index them.
+    for (size_t i = 0; i < state_.keyspace.indexes().size(); ++i) state_.keyspace.defer_index(i);
+  }
   const auto* one = std::get_if<CommandStep>(&step);
   if (one == nullptr) return false;
   const auto request = CommandView::check(one->command.view());
   const CommandDefinition* command = request ? executor_.known(request->command()) : nullptr;
-  if (command == nullptr || command->reach != Reach::keys || command->keys.empty() ||
-      command->quota == QuotaUse::moved_key || command->has(trait_names_database))
-    return false;
+  if (command == nullptr) return false;
   std::vector<std::string_view> args;
   request->args(args);
   if (!arity_fits(*command, args.size() + command->name_words)) return false;
+  if (command->number == search::delete_documents_number) lose_unreadable_documents(*one, args);
+  if (command->reach != Reach::keys || command->keys.empty()) return false;
+  if (command->quota == QuotaUse::moved_key || command->has(trait_names_database))
+    return lose_copy(*one, *command, request->db(), args), true;
   for (const ArgumentRun& keys : keys_of_request(*command, args).keys) {
     for (size_t i = 0; i < keys.count && keys.needed != acl::Access::read; ++i)
-      lose(request->db(), args[keys.first + i * keys.step], one->time_ms, one->revision);
+      lose_key(request->db(), args[keys.first + i * keys.step], one->time_ms, one->revision);
   }
   return true;
+}
+
+void GroupExecutor::lose_key(uint8_t db, std::string_view key, int64_t time_ms, Revision revision) {
+  if (state_.stored_values == nullptr) state_.stored_values = std::make_shared<StoredValues>();
+  const StepConditions conditions(state_, time_ms, revision);
+  const CommandDefinition& set = *command_by_number(number::set);
+  const std::string_view args[] = {key, ""};
+  ReplyBuilder reply;
+  Execution x(executor_.context(set), set, db, args, reply);
+  x.context().journal = nullptr;  // it would read the value
+  x.put(key, Value(state_.stored_values->unknown()));
+  break_feeds(state_, db, key);
+}
+
+// COPY and MOVE. A target that is in their way shows that they would have changed nothing.
+void GroupExecutor::lose_copy(const CommandStep& step, const CommandDefinition& command, uint8_t db,
+                              std::span<const std::string_view> args) {
+  const bool moves = command.quota == QuotaUse::moved_key;
+  const int64_t named =
+      moves ? parse_integer(args[1]).value_or(-1) : database_added_to(command, db, args);
+  if (named < 0 || named >= databases) return;
+  const auto target_db = static_cast<uint8_t>(named);
+  const std::string_view key = args[moves ? 0 : 1];
+  const bool replaces = std::ranges::any_of(
+      args.subspan(2), [](std::string_view word) { return same_word(word, "replace"); });
+  const Record* target = state_.keyspace.find(target_db, KeyPlace(key), step.time_ms);
+  if (target != nullptr && !replaces && !is_unknown(target->value)) return;
+  lose_key(target_db, key, step.time_ms, step.revision);
+  if (moves) lose_key(db, key, step.time_ms, step.revision);
+}
+
+// FT.DROPINDEX DD spares the keys that its index refuses, so it reads those that the index has not seen as they
+// are now. Each of them is a step here, so that the entry can name the unreadable ones.
+void GroupExecutor::lose_unreadable_documents(const CommandStep& step,
+                                              std::span<const std::string_view> args) {
+  const auto schema = search::Schema::parse(args);
+  if (!schema) return;
+  const Keyspace& keys = state_.keyspace;
+  const auto index = keys.index_with(*schema);
+  std::vector<std::string> unreadable;
+  for (uint16_t slot = 0; slot < slots; slot = keys.next_used_slot(0, slot)) {
+    keys.visit_slot(0, slot, 0, [&](const Record& record) {
+      const bool is_read = index->backlog.has(slot, RecordTraits::place({record.key()})) ||
+                           index->widening.added > 0 || record.has_expired_fields(step.time_ms);
+      const auto read = [&] {
+        search::Document::of(**schema, record.key(), record.value, step.time_ms);
+        if (state_.stored_values != nullptr) state_.stored_values->trim();
+      };
+      if (is_read && index->is_about(record) && !run_inner_step(read))
+        unreadable.emplace_back(record.key());
+      return true;
+    });
+  }
+  for (const std::string& key : unreadable) lose_key(0, key, step.time_ms, step.revision);
 }
 
 Reply GroupExecutor::run_step(const Step& step) {

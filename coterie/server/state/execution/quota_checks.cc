@@ -71,13 +71,6 @@ std::optional<uint8_t> database_named(std::string_view text) {
   return static_cast<uint8_t>(*db);
 }
 
-uint8_t database_added_to(const CommandDefinition& command, uint8_t db, QuotaArgs args) {
-  for (size_t i = 2; command.has(trait_names_database) && i + 1 < args.size(); ++i) {
-    if (same_word(args[i], "db")) db = database_named(args[++i]).value_or(db);
-  }
-  return db;
-}
-
 // The same for the keys that a command adds to.
 template <class Judge>
 std::string refusal_of_keys(const StateData& state, const CommandDefinition& command, uint8_t db,
@@ -134,6 +127,13 @@ std::string quota_refusal(const StateData& state, const CommandDefinition& comma
   if (record == nullptr) return {};
   return quota_refusal_of_move(state, command, db, args,
                                charged_bytes(state, Keyspace::footprint_of(*record)), margin);
+}
+
+uint8_t database_added_to(const CommandDefinition& command, uint8_t db, QuotaArgs args) {
+  for (size_t i = 2; command.has(trait_names_database) && i + 1 < args.size(); ++i) {
+    if (same_word(args[i], "db")) db = database_named(args[++i]).value_or(db);
+  }
+  return db;
 }
 
 // Redis does not count the commands that move data among those that need memory. They do for a

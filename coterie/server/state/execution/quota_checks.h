@@ -21,6 +21,10 @@ struct StateData;
 // `allowance`: a transaction or script has begun, and may finish beyond the quota.
 enum class QuotaMargin : uint8_t { none, allowance };
 
+// It is `db`, unless the command names another one, as COPY may.
+uint8_t database_added_to(const CommandDefinition& command, uint8_t db,
+                          std::span<const std::string_view> args);
+
 // Before a command is executed. REQUIRES: it holds no other command
 std::string quota_refusal(const StateData& state, const CommandDefinition& command, uint8_t db,
                           std::span<const std::string_view> args, QuotaMargin margin);
