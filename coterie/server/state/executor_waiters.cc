@@ -9,6 +9,7 @@
 #include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/observer.h"
@@ -22,6 +23,8 @@
 namespace coterie::state {
 
 namespace {
+
+constexpr uint64_t late_reply_bytes_least = 1'024;
 
 // The keys of a blocking command, each once: a waiter stands once in the line of a key.
 std::vector<Bytes> distinct_keys(const std::vector<std::string_view>& keys) {
@@ -52,12 +55,35 @@ Reply reply_of_timeout() {
 
 // One write can wake thousands of readers, and the state keeps a reply for each of them.
 uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
-  constexpr uint64_t bytes_least = 1'024;
   const uint64_t most = working_bytes(state);
   if (!state.has(Feature::memory_limits)) return most;
   const uint64_t kept = state.sessions.find(session)->kept_bytes;
   const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
-  return std::max(most - std::min(most, beyond_window), bytes_least);
+  return std::max(most - std::min(most, beyond_window), late_reply_bytes_least);
+}
+
+// That bound holds in each group, and the reader's node may be gone. A reader has changed nothing, so what
+// exceeds the group's part is left to the node to ask for again. None: the waiter cannot be sent back.
+std::optional<uint64_t> reader_reply_bytes_max(const StateData& state, SessionId session,
+                                               const CommandDefinition& command) {
+  if (state.shard == nullptr || !command.has(flag_readonly) ||
+      !state.has(Feature::bounded_outboxes))
+    return std::nullopt;
+  const uint64_t kept = state.sessions.find(session)->late_bytes;
+  return std::max(bytes_above(working_bytes_of_group(state), kept), late_reply_bytes_least);
+}
+
+bool is_refused_for_size(const ReplyBuilder& reply) {
+  return reply.too_large() || (has_failed(reply.view()) &&
+                               reply.view().contains(reply_refused_error(reply.bytes_max())));
+}
+
+// It makes the waiter's node send the request again.
+Reply reply_of_interruption(const Waiter& waiter) {
+  RoutedOutcome outcome{.refusal = Refusal::interrupted, .command = waiter.command};
+  // The deadline of a consumer that claims idle entries is that of its next look.
+  if (!waits_to_claim(waiter)) outcome.deadline_ms = waiter.deadline_ms;
+  return encode_answer(outcome);
 }
 
 }  // namespace
@@ -263,10 +289,7 @@ bool Executor::interrupt_if_obstructed(const Waiter& waiter) {
   request.args(args);
   add_named_keys(*command_by_number(request.command()), args, keys);
   if (!obstacle_to_keys(state_, keys)) return false;
-  RoutedOutcome outcome{.refusal = Refusal::interrupted, .command = waiter.command};
-  // The deadline of a consumer that claims idle entries is that of its next look.
-  if (!waits_to_claim(waiter)) outcome.deadline_ms = waiter.deadline_ms;
-  answer(waiter, encode_answer(outcome));
+  answer(waiter, reply_of_interruption(waiter));
   return true;
 }
 
@@ -321,7 +344,8 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
   const bool is_step = state_.shard != nullptr && state_.has(Feature::lone_lost_values);
   if (is_step && entry_steps_.stops_next())
     return answer(waiter, reply_error(unreadable_value_error));
-  ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
+  const auto reader_bytes_max = reader_reply_bytes_max(state_, waiter.session, *definition);
+  ReplyBuilder reply(64, reader_bytes_max.value_or(late_reply_bytes_max(state_, waiter.session)));
   if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
   Execution::Context serving = context(*definition);
   serving.serving_key = key;
@@ -338,6 +362,8 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
       state_.waiters.set_deadline(waiter.id, streams::next_claim_ms(execution));
     return;
   }
+  if (reader_bytes_max && is_refused_for_size(reply))
+    return answer(waiter, reply_of_interruption(waiter));
   const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
   if (own && has_failed(reply.view())) state_.observer->failed_late(*definition);
   answer(waiter, reply.take());

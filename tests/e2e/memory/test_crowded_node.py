@@ -129,16 +129,20 @@ class SmallNodes(ClusterTest):
                 client.set(number, noise)
         self.assertTrue(client.save())
 
-    def test_replies_for_a_frozen_node(self):
-        cluster = self.small_cluster(3, 24)
-        client, readers = cluster[1].client(), cluster[3].client().connection_pool
-        streams = [f"stream{number}" for number in range(60)]
-        for stream in streams:
-            reader = readers.make_connection()
+    def block_readers(self, node, streams):
+        readers = [node.client().connection_pool.make_connection() for _ in streams]
+        for reader, stream in zip(readers, streams):
             self.addCleanup(reader.disconnect)
             reader.send_command("XREAD", "BLOCK", 0, "STREAMS", stream, 0)
-        wait_until(lambda: cluster[3].client().info("clients")["blocked_clients"] == len(streams), "the readers to wait")
-        self.assertEqual(cluster[3].client().exists(*streams), 0)
+        wait_until(lambda: node.client().info("clients")["blocked_clients"] == len(streams), "the readers to wait")
+        self.assertEqual(node.client().exists(*streams), 0)
+        return readers
+
+    def test_replies_for_a_frozen_node(self):
+        cluster = self.small_cluster(3, 24)
+        client = cluster[1].client()
+        streams = [f"stream{number}" for number in range(60)]
+        self.block_readers(cluster[3], streams)
         cluster[3].pause()
         wait_until(lambda: all(group["unreachable"] for group in cluster[1].shard_list()["groups"]), "the node to be missed")
         for stream in streams:
@@ -147,6 +151,25 @@ class SmallNodes(ClusterTest):
         self.assertLess(client.info("memory")["used_memory"], 80 << 20)
         cluster[3].resume()
         wait_until(lambda: cluster[3].client().set("key", 1), "the node to serve again")
+
+    def test_replies_that_one_transaction_makes_in_all_groups(self):
+        """There is no time to miss the readers' node."""
+        cluster = self.small_cluster(1, 24)
+        frozen = cluster.join(read_replica=True)
+        streams = [f"stream{number}" for number in range(40)]
+        readers = self.block_readers(frozen, streams * 20)
+        entry = {"field": "v" * 110_000}
+        transaction = cluster[1].client().pipeline()
+        for stream in streams:
+            transaction.xadd(stream, entry)
+        frozen.pause()
+        transaction.execute()
+        self.assertEqual(cluster[1].client().exists(*streams), len(streams))
+        self.assertLess(cluster[1].client().info("memory")["used_memory"], 50 << 20)
+        frozen.resume()
+        for reader in readers:
+            [[_, [[_, fields]]]] = reader.read_response()
+            self.assertTrue(fields == ["field", entry["field"]])
 
 
 class ManyGroups(ClusterTest):

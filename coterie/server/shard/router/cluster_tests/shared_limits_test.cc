@@ -282,6 +282,28 @@ TEST_F(SharedLimits, LargeBlockedCommandsShareTheWorkingMemory) {
   }
 }
 
+TEST_F(SharedLimits, TheRepliesForBlockedReadersShareTheWorkingMemory) {
+  set_ceiling(16'000'000);
+  const uint64_t working = state::working_bytes(cluster_.state(GroupId(2)).data());
+  const std::string value(working / 10, 'v');
+  std::vector<node::Ticket> tickets;
+  for (int i = 0; i < 32; ++i) {
+    tickets.push_back(cluster_.submit({"xread", "block", "0", "streams", key(i % 4), "$"},
+                                      10 + tickets.size(), 2));
+  }
+  cluster_.settle();
+  cluster_.paused = NodeId(2);
+  for (int i = 0; i < 4; ++i) EXPECT_THAT(run({"xadd", key(i), "*", "f", value}), StartsWith("$"));
+  uint64_t kept = 0;
+  for (uint64_t group = 2; group <= 5; ++group) {
+    for (const auto& [id, session] : cluster_.state(GroupId(group)).data().sessions.all())
+      kept += session.late_bytes;
+  }
+  EXPECT_LE(kept, working);
+  cluster_.paused = {};
+  for (const node::Ticket ticket : tickets) EXPECT_TRUE(cluster_.await(ticket).contains(value));
+}
+
 TEST_F(SharedLimits, TheGroupsOfASearchShareTheRoomForTheirFindings) {
   set_ceiling(16'000'000);  // each begins with 2 MB
   run({"ft.create", "i", "schema", "n", "numeric"});
