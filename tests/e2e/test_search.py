@@ -192,12 +192,11 @@ class Search(ImportTest):
         cluster, client = self.small_node(["--feature-level-max", "18"])
         for number in range(8):
             client.execute_command("FT.CREATE", f"items{number or ''}", "SCHEMA", "text", "TEXT")
-        self.assertRaises(redis.ConnectionError, client.hset, "item:1", "text", ids(0, 200_000))
-        node = cluster[1]
-        node.wait_exit()
+        self.assertEqual(client.hset("item:1", "text", ids(0, 200_000)), 1)
+        cluster[1].kill()
+        (cluster[1].data / "applying").unlink()  # like a follower that has the entry, and has never tried it
         cluster.flags.clear()
         client = cluster.start()[1].client()
-        self.assertIn("the last process of this node ended while it applied entry", node.log_text())
         wait_until(lambda: client.info("memory")["mem_counted_for_evict"] < 100 << 20, "the indexes to give way")
         self.assertEqual(count(client, "0x7"), 1)
 

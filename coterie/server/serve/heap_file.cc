@@ -19,7 +19,7 @@ namespace {
 struct HeapFile {
   void* unused = nullptr;
   size_t unused_bytes = 0, bytes = 0;
-  unsigned usual_arena = 0;
+  unsigned usual_arena = 0, arena = 0;
   bool is_in_use = false;
 } heap_file;
 
@@ -47,28 +47,31 @@ extent_hooks_t heap_file_hooks() {
   return hooks;
 }
 
-}  // namespace
-
-bool begin_heap_file(const std::string& directory, uint64_t bytes) {
+void create_heap_file(const std::string& directory, uint64_t bytes) {
   static extent_hooks_t hooks = heap_file_hooks();
-  if (!has_jemalloc() || heap_file.unused != nullptr) return false;
   const int file = system_call([&] {
     return directory.empty() ? ::memfd_create("heap", MFD_CLOEXEC)
                              : ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   });
-  if (file < 0) return false;
+  if (file < 0) return;
   void* pages = system_call([&] { return ::ftruncate(file, static_cast<off_t>(bytes)); }) == 0
                     ? ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0)
                     : MAP_FAILED;
   ::close(file);
-  if (pages == MAP_FAILED) return false;
+  if (pages == MAP_FAILED) return;
   heap_file = {pages, bytes, bytes, ask_jemalloc<unsigned>("thread.arena")};
-  unsigned arena = 0;
-  size_t arena_bytes = sizeof arena;
+  size_t arena_bytes = sizeof heap_file.arena;
   extent_hooks_t* given = &hooks;
-  call_jemalloc("arenas.create", &arena, &arena_bytes, static_cast<void*>(&given), sizeof(void*));
-  if (arena != 0) tell_jemalloc("thread.arena", arena);
-  return heap_file.is_in_use = arena != 0;
+  call_jemalloc("arenas.create", &heap_file.arena, &arena_bytes, static_cast<void*>(&given),
+                sizeof(void*));
+}
+
+}  // namespace
+
+bool begin_heap_file(const std::string& directory, uint64_t bytes) {
+  if (has_jemalloc() && heap_file.unused == nullptr) create_heap_file(directory, bytes);
+  if (heap_file.arena != 0) tell_jemalloc("thread.arena", heap_file.arena);
+  return heap_file.is_in_use = heap_file.arena != 0;
 }
 
 uint64_t heap_file_bytes() { return heap_file.bytes - heap_file.unused_bytes; }

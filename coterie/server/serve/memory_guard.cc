@@ -67,7 +67,7 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
   options.memory_ceiling = plan_.announced.cautious;
   options.ceiling_percent = plan_.announced.percent;
   options.applying = crash_record_.applying();
-  options.on_applying = [this](uint64_t index) { on_applying(index); };
+  options.on_applying = [this](uint64_t index, uint64_t bytes) { on_applying(index, bytes); };
   options.reply_pace = &reply_pace_;
   lower(options.memory_log_bytes, plan_.log);
   lower(options.tiering.file_bytes, plan_.ceiling / 8);  // a start may read one as a whole
@@ -137,49 +137,59 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory, 
   heap_directory_ = is_encrypted ? "" : data_directory;
   deadly_entry_ = crash_record_.last_death_index();
   end_borrowing();
-  const MemoryLimit limit = system_memory_limit();
-  last_words_ = fmt::format(
-      "coterie serve: out of memory again: {} needs more than the {} MiB that this node may use "
-      "(set by {}). Nothing is lost. Start the node with a higher limit, delete what does not fit, "
-      "and "
-      "send SAVE. Then the limit can be lowered again (docs/operate/recovery.md)\n",
-      name_of_entry(deadly_entry_), limit.bytes >> 20, limit.source);
   if (!death || death->times < 2) return;
-  deadly_entry_ = 0;
-  borrow_memory();
+  borrow_memory(std::exchange(deadly_entry_, 0));
   world.log(world::LogLevel::warning,
             "this start tries to borrow memory. If it gets past the entry, delete what does not "
             "fit, send SAVE, and restart the node");
 }
 
-// A single death may have had any cause, such as a signal. So the node borrows only for that entry, unless it
-// is short of memory then. Otherwise two entries could take turns at killing it.
-void MemoryGuard::on_applying(uint64_t index) {
-  if (deadly_entry_ == 0) return;
-  if (index == deadly_entry_) {
-    is_in_deadly_entry_ = true;
-    return borrow_memory();
+// A single death may have had any cause, such as a signal, and a large entry is usually harmless. So the node
+// borrows only for that entry. If it is short of memory then, it goes on until its start is over. Otherwise two
+// entries could take turns at killing it.
+void MemoryGuard::on_applying(uint64_t index, uint64_t unbounded_bytes) {
+  if (index == 0) {
+    if (std::exchange(is_in_risky_entry_, false) &&
+        (looks_while_ready_ == looks_of_a_start || !is_short_after(0)))
+      end_borrowing();
+  } else if (!is_borrowing_ && (index == deadly_entry_ || should_borrow_for(unbounded_bytes))) {
+    is_in_risky_entry_ = true;
+    borrow_memory(index);
   }
-  if (!std::exchange(is_in_deadly_entry_, false)) return;
-  deadly_entry_ = 0;
-  if (allocator_.measure().taken + heap_file_bytes() < allocator_.limit_bytes() / 4 * 3)
-    end_borrowing();
+}
+
+bool MemoryGuard::is_short_after(uint64_t bytes) {
+  return allocator_.measure().taken + heap_file_bytes() + bytes >= allocator_.limit_bytes() / 4 * 3;
+}
+
+// A file in memory helps only if the cgroup and the machine have more room than the process.
+bool MemoryGuard::should_borrow_for(uint64_t unbounded_bytes) {
+  return unbounded_bytes > plan_.request && is_short_after(unbounded_bytes) &&
+         (!heap_directory_.empty() || shared_memory_bytes() / 2 > allocator_.limit_bytes());
 }
 
 // A file in memory counts against the cgroup and the machine. It ends before the kernel would kill the
 // process without a word.
-void MemoryGuard::borrow_memory() {
+void MemoryGuard::borrow_memory(uint64_t index) {
   constexpr uint64_t margin_bytes = 16u << 20;
+  const MemoryLimit limit = system_memory_limit();
+  last_words_ = fmt::format(
+      "coterie serve: out of memory: {} needs more than the {} MiB that this node may use (set by "
+      "{}). Nothing is lost. Start the node with a higher limit, delete what does not fit, and "
+      "send SAVE. Then the limit can be lowered again (docs/operate/recovery.md)\n",
+      name_of_entry(index), limit.bytes >> 20, limit.source);
   uint64_t bytes = limits_in_heap_file * allocator_.limit_bytes();
   if (heap_directory_.empty())
     lower(bytes, state::bytes_above(shared_memory_bytes(), process_size().resident + margin_bytes));
   begin_heap_file(heap_directory_, bytes);
   explain_out_of_memory(last_words_.c_str(), EX_CONFIG);
+  is_borrowing_ = true;
 }
 
 void MemoryGuard::end_borrowing() {
   end_heap_file();
   explain_out_of_memory(nullptr);
+  is_borrowing_ = false;
 }
 
 void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Instant now) {

@@ -48,8 +48,10 @@ class MemoryGuard {
 
  private:
   void look(world::World& world, const shard::NodeGroups& groups, Instant now);
-  void on_applying(uint64_t index);
-  void borrow_memory();
+  void on_applying(uint64_t index, uint64_t unbounded_bytes);
+  bool is_short_after(uint64_t bytes);
+  bool should_borrow_for(uint64_t unbounded_bytes);
+  void borrow_memory(uint64_t index);
   void end_borrowing();
   void follow_limit(world::World& world);
   void log_limit(world::World& world) const;
@@ -59,7 +61,7 @@ class MemoryGuard {
   CrashRecord crash_record_;
   node::ReplyPace reply_pace_;
   uint64_t deadly_entry_ = 0;  // as Applying::index, until it is applied; 0: there is none
-  bool is_in_deadly_entry_ = false;
+  bool is_borrowing_ = false, is_in_risky_entry_ = false;
   std::string heap_directory_;  // empty: the data must not reach the disk in the clear
   std::string last_words_;
   MemoryWarnings warnings_;

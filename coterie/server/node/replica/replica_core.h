@@ -80,8 +80,8 @@ struct ReplicaOptions {
   Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
   RemoteSessions* remote_sessions = nullptr;  // likewise
   ReplyPace* reply_pace = nullptr;            // likewise; all replicas of a node have the same
-  // Is told each new value of Applying::index.
-  std::function<void(uint64_t)> on_applying = {};
+  // Is told each new value of Applying::index, and how much memory that entry may take beyond all limits.
+  std::function<void(uint64_t index, uint64_t unbounded_bytes)> on_applying = {};
   // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
   bool may_have_promised_leases = false;
   bool resets_time = true;  // its node follows clocks that have gone back (state/time_reset.h)
