@@ -21,7 +21,6 @@ option(COTERIE_MUTANTS "build with the planted bugs, chosen at run time by name"
 include(cmake/flags.cmake)
 include(cmake/module.cmake)
 include(cmake/install.cmake)
-include(cmake/released_names.cmake)
 include(cmake/tiers.cmake)
 
 if(NOT PROJECT_IS_TOP_LEVEL)  # a part of another project, which gets the libraries that it links

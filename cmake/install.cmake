@@ -18,9 +18,6 @@ function(coterie_public_library target name dir)
   add_library(coterie::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
-  if(NOT PROJECT_IS_TOP_LEVEL)  # our own code must use today's paths
-    target_include_directories(${target} INTERFACE ${COTERIE_FORWARDING_HEADERS})
-  endif()
   target_compile_features(${target} INTERFACE cxx_std_23)
   if(NOT PROJECT_IS_TOP_LEVEL)
     return()
@@ -32,9 +29,7 @@ endfunction()
 # To be called once, when all libraries are known.
 function(coterie_install)
   set(package ${PROJECT_BINARY_DIR}/package)
-  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for 0.1 accept it
-  # Versions 0.1 to 0.3 all called themselves 0.1.0, and a program may ask for exactly that.
-  file(APPEND ${package}/coterieConfigVersion.cmake "if(PACKAGE_FIND_VERSION STREQUAL 0.1.0)\n  set(PACKAGE_VERSION_EXACT TRUE)\nendif()\n")
+  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for an earlier version accept it
   install(EXPORT coterie NAMESPACE coterie:: FILE coterieTargets.cmake DESTINATION lib/cmake/coterie COMPONENT development)
   install(FILES ${PROJECT_SOURCE_DIR}/cmake/coterieConfig.cmake ${package}/coterieConfigVersion.cmake DESTINATION lib/cmake/coterie
           COMPONENT development)

@@ -1,12 +1,11 @@
 # The course: algorithms that are studied but not used by the server, labs, and exercises.
-# These two libraries exist even without COTERIE_LABS, as they did in the released versions.
-coterie_tier(course)
-coterie_module(quorum DIR course/algorithms/quorum UNITY PUBLIC_AS quorum USES coterie_base TEST_USES rapidcheck)
-coterie_module(clock DIR course/algorithms/clock UNITY RARE_PATHS PUBLIC_AS clock USES coterie_log_time TEST_USES coterie_sim rapidcheck)
 if(NOT COTERIE_LABS)
   return()
 endif()
+coterie_tier(course)
 
+coterie_module(quorum DIR course/algorithms/quorum UNITY PUBLIC_AS quorum USES coterie_base TEST_USES rapidcheck)
+coterie_module(clock DIR course/algorithms/clock UNITY RARE_PATHS PUBLIC_AS clock USES coterie_log_time TEST_USES coterie_sim rapidcheck)
 coterie_module(detect DIR course/algorithms/detect UNITY RARE_PATHS PUBLIC_AS detect USES coterie_base TEST_USES coterie_sim rapidcheck)
 coterie_module(detect_group DIR course/algorithms/detect/group UNITY PUBLIC_AS detect_group USES coterie_detect coterie_sim)
 coterie_module(raft_member DIR course/algorithms/raft_member UNITY PUBLIC_AS raft_member USES coterie_raft)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # libraries_test.sh find|fetch BUILD SOURCE WORK: somebody else's project (stranger/) uses Coterie's libraries and runs its examples.
-# Then the project and the examples of the release 18bf11b do the same, unchanged, if the checkout has that commit.
+# Then it runs the examples of version 0.5, unchanged, if the checkout has that commit.
 # find: installed into a prefix, whose headers are complete. fetch: from a git repository, as a part of the project.
 set -euo pipefail
 way=$1 build=$2 source=$3 work=$4
@@ -37,11 +37,11 @@ build_and_run() {
 build_and_run
 if [[ $way == find ]]; then COTERIE_BINARY=$build/coterie /usr/bin/python3 -B "$here/run_with_node.py" "$work/build/orders"; fi
 
-if git -C "$source" cat-file -e 18bf11b 2>/dev/null; then
-  git -C "$source" archive 18bf11b:examples | tar -xm -C "$work/examples"
-  git -C "$source" archive 18bf11b:tests/package/stranger | tar -xm -C "$work/project"
+release=1101848f
+if git -C "$source" cat-file -e $release 2>/dev/null; then
+  git -C "$source" archive $release:examples | tar -xm -C "$work/examples"
   build_and_run
 else
-  echo "No history in this checkout: the examples of 18bf11b are not tried"
+  echo "No history in this checkout: the examples of $release are not tried"
 fi
 rm -rf "$work"

@@ -148,8 +148,7 @@ std::vector<Finding> check_includes(const Layers& layers, const std::vector<Sour
   std::vector<Finding> findings;
   const std::set<std::string> tests = test_code(tree);
   for (const SourceFile& file : tree) {
-    // The examples of a release use its include paths.
-    if (!file.is_cpp() || file.path.starts_with("tests/released/f364169/")) continue;
+    if (!file.is_cpp()) continue;
     const std::string module = layers.module_of(file.path);
     if (module.empty()) {
       findings.push_back(

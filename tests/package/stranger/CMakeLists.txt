@@ -10,8 +10,7 @@ if(COTERIE_REPOSITORY)
   FetchContent_Declare(coterie GIT_REPOSITORY ${COTERIE_REPOSITORY} GIT_TAG main)
   FetchContent_MakeAvailable(coterie)
 else()
-  find_package(coterie 0.1 REQUIRED)
-  find_package(coterie 0.1.0 EXACT REQUIRED)
+  find_package(coterie 0.4 REQUIRED)  # the lowest version that the manual of 0.5 asks for
 endif()
 
 foreach(program ${EXAMPLES})

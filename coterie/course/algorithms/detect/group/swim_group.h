@@ -13,7 +13,6 @@ namespace coterie::detect {
 
 struct SwimGroup {
   sim::MessageSimulator<Swim> simulator;
-  sim::MessageSimulator<Swim>& stage = simulator;  // its name in the first release
   std::vector<NodeId> everybody;
   std::function<void(NodeId, const MemberEvent&)> on_event;
 
