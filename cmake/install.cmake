@@ -41,22 +41,14 @@ function(coterie_install)
   install(FILES dist/coterie.toml README.md DESTINATION share/doc/coterie COMPONENT server)
   install(DIRECTORY docs examples DESTINATION share/doc/coterie COMPONENT server
           PATTERN CMakeLists.txt EXCLUDE PATTERN "*.cmake" EXCLUDE PATTERN __pycache__ EXCLUDE REGEX "/examples/coterie$" EXCLUDE)
-  install(CODE "set(moved_pages \"${package}/moved_pages\")
-file(REMOVE_RECURSE \"${package}/moved_pages\")
-include(\"${PROJECT_SOURCE_DIR}/dist/moved_pages.cmake\")" COMPONENT server)
-  install(DIRECTORY ${package}/moved_pages/ DESTINATION share/doc/coterie/docs COMPONENT server)
   # The examples import the Python package from their own folder. In a checkout, that is a symbolic link.
   install(DIRECTORY python/coterie DESTINATION share/doc/coterie/examples COMPONENT server PATTERN __pycache__ EXCLUDE PATTERN lua EXCLUDE)
   install(DIRECTORY coterie/client/functions/lua DESTINATION share/doc/coterie/examples/coterie COMPONENT server)
-  # The course lies where the pages' links expect it. Two symbolic links keep the paths of the released versions.
+  # The course lies where the pages' links expect it.
   set(course share/doc/coterie/coterie/course)
   install(DIRECTORY coterie/course/labs DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN grade.py PATTERN "*.tsv")
   install(DIRECTORY coterie/course/exercises DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "coterie_node.*"
           PATTERN __pycache__ EXCLUDE)
-  foreach(part labs exercises)
-    file(CREATE_LINK coterie/course/${part} ${package}/${part} SYMBOLIC)
-    install(FILES ${package}/${part} DESTINATION share/doc/coterie COMPONENT server)
-  endforeach()
   install(DIRECTORY dist/prometheus dist/grafana dist/helm DESTINATION share/doc/coterie/dist COMPONENT server)
   install(FILES dist/compose.yaml DESTINATION share/doc/coterie/dist COMPONENT server)
   install(FILES LICENSE DESTINATION share/doc/coterie RENAME copyright COMPONENT server)

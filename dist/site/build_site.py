@@ -20,9 +20,6 @@ HERE = pathlib.Path(__file__).resolve().parent
 SEARCH_INDEX = "assets/search-index.js"
 SEARCH_PAGE = Page("Search", '<h1>Search</h1><p id="summary" role="status"></p><noscript>Search needs JavaScript.</noscript><div id="results"></div>'
                    f'<script defer src="{SEARCH_INDEX}"></script><script defer src="assets/search.js"></script>')
-REDIRECT = """<!doctype html><html lang="en"><meta charset="utf-8"><title>Moved</title><p>This page has <a href="{}">moved</a>.</p>
-<script>const link = document.links[0]; location.replace(link.href + (link.hash ? "" : location.hash));</script></html>
-"""
 
 
 def markdown_name(address: str) -> str:
@@ -97,8 +94,6 @@ def write_site(manual: Manual, site: pathlib.Path) -> None:
     run_mkdocs({**manual.pages, "search.html": SEARCH_PAGE}, site)
     for address, picture in manual.pictures.items():
         write(site / address, picture.read_bytes())
-    for address, link in manual.redirects.items():
-        write(site / address, REDIRECT.format(html.escape(link)).encode())
     index = [{"address": address, "title": page.title, "sections": [[part.anchor, part.heading, " ".join(part.text.split())] for part in page.sections]}
              for address, page in sorted(manual.pages.items()) if page.sections]
     write(site / SEARCH_INDEX, f"const searchIndex = {json.dumps(index)};\n".encode())

@@ -75,15 +75,10 @@ class Manual:
         self.root = root
         self.pages: dict[str, Page] = {}
         self.pictures: dict[str, pathlib.Path] = {}
-        self.redirects: dict[str, str] = {}
         self.faults: list[str] = []
         self._markdown = MarkdownIt("commonmark", {"highlight": highlight}).enable(["table", "strikethrough"])
         self._anchors: list[tuple[str, pathlib.Path, str]] = []
-        rows = [line.split("\t") for line in (root / "docs/moved.tsv").read_text("utf-8").splitlines() if line and not line.startswith("#")]
-        self._moved = {root / "docs" / old: new for old, new in rows}
-        self._waiting = [path for folder in PLACES for path in sorted((root / folder).rglob("*.md")) if path not in self._moved]
-        for old, new in self._moved.items():
-            self._redirect(old, new)
+        self._waiting = [path for folder in PLACES for path in sorted((root / folder).rglob("*.md"))]
         while self._waiting:
             self._read(self._waiting.pop())
         for place, path, anchor in self._anchors:
@@ -106,9 +101,7 @@ class Manual:
         path = (origin.parent / name).resolve() if name else origin
         if (path / "README.md").exists():
             path /= "README.md"
-        if path in self._moved:
-            self.faults.append(f"{place}: {self._name(path)} has moved to docs/{self._moved[path]}")
-        elif not path.is_relative_to(self.root) or not path.exists():
+        if not path.is_relative_to(self.root) or not path.exists():
             self.faults.append(f"{place}: the repository has no {self._name(path)}")
         else:
             self._waiting.append(path)
@@ -116,13 +109,6 @@ class Manual:
                 self._anchors.append((place, path, anchor))
                 return self._address(path), "#" + anchor
         return self._address(path), ""
-
-    def _redirect(self, old: pathlib.Path, new: str) -> None:
-        address, anchor = self._follow(new, self.root / "docs/moved.tsv", "docs/moved.tsv")
-        if old.suffix == ".md":
-            self.redirects[self._address(old)] = relative(address, self._address(old)) + anchor
-        elif old.suffix in PICTURES:
-            self.pictures[self._address(old)] = self.root / "docs" / new
 
     def _read(self, path: pathlib.Path) -> None:
         address = self._address(path)
@@ -141,7 +127,7 @@ class Manual:
 
     def _entries(self, folder: pathlib.Path) -> Iterator[str]:
         for path in sorted(folder.iterdir()):
-            if not (path.name.startswith((".", "__pycache__", "node_modules")) or path.is_symlink() or path in self._moved):
+            if not (path.name.startswith((".", "__pycache__", "node_modules")) or path.is_symlink()):
                 self._waiting.append(path)
                 yield f'<li><a href="{relative(self._address(path), self._address(folder))}">{html.escape(path.name)}{"/" * path.is_dir()}</a></li>'
 

@@ -8,7 +8,6 @@ import sys
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-MOVED = dict(line.split("\t") for line in (ROOT / "docs/moved.tsv").read_text().splitlines() if not line.startswith("#"))
 
 
 def build(source, site):

@@ -14,7 +14,7 @@ class Generator(unittest.TestCase):
         self.site = self.source / "site"
 
     def build(self, files, code=0):
-        for name, text in {"moved.tsv": "", "README.md": "# Manual", **files}.items():
+        for name, text in {"README.md": "# Manual", **files}.items():
             path = self.source / "docs" / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text)
@@ -22,12 +22,10 @@ class Generator(unittest.TestCase):
         self.assertEqual(result.returncode, code, result.stderr)
         return result.stderr if code else (self.site / "index.html").read_text()
 
-    def test_navigation_follows_the_lists_and_omits_only_moved_pages(self):
+    def test_navigation_follows_the_lists(self):
         home = self.build({"README.md": "# Manual\n\nSee [a](a.md).\n\n- [z](z/), before [a](a.md)\n- [m](m.md)\n- [a](a.md)", "a.md": "# A", "m.md": "# M",
-                           "z/README.md": "# Z\n\n| page |\n|---|\n| [3](3.md) |\n| [2](2.md) |", "z/1.md": "# 1", "z/2.md": "# 2", "z/3.md": "# 3",
-                           "moved.tsv": "old.md\ta.md\n", "old.md": "# Moved"})
+                           "z/README.md": "# Z\n\n| page |\n|---|\n| [3](3.md) |\n| [2](2.md) |", "z/1.md": "# 1", "z/2.md": "# 2", "z/3.md": "# 3"})
         self.assertEqual(re.findall(r'href="([^"]+)\.html" class="md-nav__link', home), ["index", "z/index", "z/3", "z/2", "z/1", "m", "a"])
-        self.assertNotIn("Moved", (self.site / "assets/search-index.js").read_text())
 
     def test_pages_are_rendered_as_on_github(self):
         home = self.build({"README.md": "# Manual\n## `--fsync` & co.\n## Again\n## Again\n## GET <key>\nSET <key>\n\n<key>\n\n- a\n  - b\n\n"
@@ -39,10 +37,8 @@ class Generator(unittest.TestCase):
         self.assertIn("#include &lt;map&gt;", (self.site / "source/x.h.html").read_text())
 
     def test_each_broken_link_is_named(self):
-        said = self.build({"README.md": "# Manual\n\n[a](a.md) [b](#b) [c](../c.h) [d](old.md) ![e](https://example.invalid/e.png) [f](../..)",
-                           "moved.tsv": "old.md\tnew.md\n", "empty.md": ""}, code=1)
-        for wanted in (r"README\.md:3: .* no docs/a\.md", "no heading #b", r"no c\.h", "has moved", "needs a network", r"no \.\.", "no title",
-                       r"moved\.tsv: .* no docs/new\.md"):
+        said = self.build({"README.md": "# Manual\n\n[a](a.md) [b](#b) [c](../c.h) ![e](https://example.invalid/e.png) [f](../..)", "empty.md": ""}, code=1)
+        for wanted in (r"README\.md:3: .* no docs/a\.md", "no heading #b", r"no c\.h", "needs a network", r"no \.\.", "no title"):
             self.assertRegex(said, wanted)
         self.assertFalse(self.site.exists())
 

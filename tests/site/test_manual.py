@@ -9,7 +9,7 @@ import tempfile
 import unittest
 import urllib.parse
 
-from sites import MOVED, ROOT, build, destination, main
+from sites import ROOT, build, destination, main
 
 sys.path.insert(0, str(ROOT / "tests/picture"))
 sys.path.insert(0, str(ROOT / "tests/e2e"))
@@ -68,7 +68,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(broken, set())
 
     def test_the_navigation_has_every_page_of_the_manual_and_the_course(self):
-        pages = {str(path.relative_to(ROOT / "docs")) for path in ROOT.glob("docs/**/*.md")} - MOVED.keys()
+        pages = {str(path.relative_to(ROOT / "docs")) for path in ROOT.glob("docs/**/*.md")}
         pages |= {str(path.relative_to(ROOT / "coterie")) for part in ("labs", "exercises") for path in ROOT.glob(f"coterie/course/{part}/**/*.md")}
         listed = self.page.run("[...document.querySelectorAll('.md-nav--primary a')].map(link => link.getAttribute('href'))")
         self.assertEqual({name.replace("README", "index").replace(".md", ".html") for name in pages} - set(listed), set())
@@ -94,11 +94,6 @@ class Manual(unittest.TestCase):
         for term, guide in GUIDES.items():
             with self.subTest(term):
                 self.assertIn(guide.replace(".md", ".html"), self.search(term)[:3])
-
-    def test_old_addresses_redirect(self):
-        self.assertEqual([old for old in MOVED if old.endswith(".md") and not (self.site / old.replace("README", "index")).with_suffix(".html").exists()], [])
-        self.page.visit(self.site / "recovery.html", *WIDE, "#full-disk")
-        self.arrive("operate/recovery.html#full-disk")
 
     def test_pages_fit_a_desktop_and_a_phone(self):
         for size in WIDE, NARROW:

@@ -30,7 +30,7 @@ constexpr OldWord old_words[] = {
 // What is written once and read for ever, and this list.
 bool is_kept(std::string_view path) {
   return path.starts_with("tests/released/") || path.starts_with("tests/tidy/") ||
-         path.ends_with(".jsonl") || path == "docs/moved.tsv";
+         path.ends_with(".jsonl");
 }
 
 }  // namespace

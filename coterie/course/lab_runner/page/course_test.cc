@@ -83,7 +83,8 @@ TEST(Documents, HaveTheirAddressesInOneFolder) {
             "incident-case-study.html");
   EXPECT_EQ(page_address("coterie/course/exercises/README.md"), "exercises.html");
   EXPECT_EQ(page_address("coterie/course/exercises/01-echo/README.md"), "exercises-echo.html");
-  EXPECT_EQ(page_address("docs/course/consistency-models.md"), "docs-consistency-models.html");
+  EXPECT_EQ(page_address("docs/course/consistency-models.md"),
+            "docs-course-consistency-models.html");
 }
 
 std::string html(std::string_view markdown) {

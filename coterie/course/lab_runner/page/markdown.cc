@@ -208,8 +208,6 @@ std::string page_address(std::string_view path) {
   names.back().remove_suffix(3);
   if (names.back() == "README" || is_in_lab_page(path)) names.pop_back();
   if (path.starts_with("coterie/course/labs/")) names.erase(names.begin());
-  // Released versions wrote docs-consistency-models.html, and others may link to that name.
-  if (path.starts_with("docs/course/")) names.erase(names.begin() + 1);
   for (std::string_view& name : names) {
     const size_t digits = name.find_first_not_of("0123456789");
     if (digits != nowhere && name[digits] == '-') name.remove_prefix(digits + 1);
