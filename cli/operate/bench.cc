@@ -140,7 +140,7 @@ Result<void> add_login(load::Target& target, const LoginFlags& login, bool url_g
   return {};
 }
 
-// Empty: the server does not say, as Redis, an older node, or one that denies INFO to this user.
+// Empty: the server does not say, as Redis, or a node that denies INFO to this user.
 std::string build_of_server(const load::Plan& plan) {
   if (plan.target.protocol == load::Target::Protocol::etcd) return "";
   const Duration patience = std::min(plan.patience, seconds(5));

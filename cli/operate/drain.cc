@@ -89,9 +89,6 @@ class DrainLink {
     const resp::Value& reply = answer->value;
     if (!reply.is_error()) return reply;
     const std::string& text = reply.text;
-    if (text.starts_with("ERR unknown"))
-      return fail(Fault::refused,
-                  answer->node.address() + " runs a version that cannot drain nodes");
     if (text.starts_with("UNKNOWN") || text.starts_with("CLUSTERDOWN") ||
         text.starts_with("LOADING"))
       return fail(Fault::timed_out, text + ". It is safe to run the command again");

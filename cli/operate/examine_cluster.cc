@@ -56,7 +56,7 @@ class ReportedFields {
     return WallTime{value * 1'000 / per_second};
   }
 
-  server::Protection protection;  // empty: the node runs an older version
+  server::Protection protection;
 
  private:
   void add_protection(const boost::json::object& object) {
@@ -158,30 +158,6 @@ bool mentions(const Error& error, std::string_view text) {
   return error.message.find(text) != std::string::npos;
 }
 
-client::RedisUrl without_login(const client::RedisUrl& url) {
-  return {.host = url.host,
-          .port = url.port,
-          .password = "",
-          .use_tls = url.use_tls,
-          .ca_file = url.ca_file,
-          .cert_file = url.cert_file,
-          .key_file = url.key_file};
-}
-
-// What can be found out about a node whose version does not tell its protection.
-server::Protection probe_protection(const NodeAnswer& answer, const ClusterExamination& how) {
-  using enum server::Safeguard;
-  const ReportedFields& info = answer.fields;
-  server::Protection found{{client_tls, info.text("tls_mode") == "required"},
-                           {peer_tls, info.text("tls_peer_mode") == "required"},
-                           {encryption, info.number("encryption_enabled") == 1}};
-  if (!answer.url.cert_file.empty()) return found;  // the certificate may be a login
-  const auto anybody = question_node({without_login(answer.url)}, {.patience = how.patience});
-  if (anybody || mentions(anybody.error(), "DENIED")) found[login] = false;
-  if (!anybody && mentions(anybody.error(), "NOAUTH")) found[login] = true;
-  return found;
-}
-
 void read_certificates(const ReportedFields& fields, NodeReport& node) {
   for (const auto& [port, whom] : {std::pair{"tls", "clients"}, std::pair{"tls_peer", "peers"}}) {
     if (const auto end = fields.time(fmt::format("{}_cert_expires_at", port)))
@@ -208,6 +184,7 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.damaged_files = fields.number("damaged_files");
   node.replaced_files = fields.number("replaced_files");
   node.divergence = fields.text("divergence");
+  node.protection = fields.protection;
   for (const ReportedFields& member : answer.members) {
     if (member.number("id") != node.id && !member.flag("connected"))
       node.unreachable.push_back(member.number("id"));
@@ -333,9 +310,6 @@ Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
                                                                 : question_member(url, member, how);
     if (answer) {
       read_answer(*answer, node);
-      node.protection = answer->fields.protection;
-      if (node.protection.empty() && members.size() > 1)
-        node.protection = probe_protection(*answer, how);
       seen.insert(seen.end(), answer->members.begin(), answer->members.end());
     } else {
       failures.emplace(cluster.nodes.size(), answer.error());

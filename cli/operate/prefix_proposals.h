@@ -21,7 +21,7 @@ struct PrefixProposal {
   std::string command() const;  // that adds the rule, for a shell
 };
 
-// The most used first. None: the cluster is too old, or does not tell this user.
+// The most used first. None: the cluster does not answer, or does not tell this user.
 std::optional<std::vector<PrefixProposal>> ask_for_proposals(const client::Client& cluster,
                                                              Duration patience);
 

@@ -32,12 +32,6 @@ auto shard_array(const boost::json::value& array, Read read) {
   return items;
 }
 
-// An older server lacks some arrays.
-template <class Read>
-auto newer_shard_array(const boost::json::value& json, const char* name, Read read) {
-  return shard_array(json.as_object().contains(name) ? json.at(name) : boost::json::array(), read);
-}
-
 auto shard_counts(const char* first, const char* second) {
   return [=](const boost::json::value& json) {
     return std::pair(shard_count(json.at(first)), shard_count(json.at(second)));
@@ -61,8 +55,8 @@ ListedGroup listed_group(const boost::json::value& json) {
           shard_array(json.at("zones"), shard_text),
           json.at("pinned_only").as_bool(),
           json.at("leaving").as_bool(),
-          json.as_object().contains("load") ? shard_count(json.at("load")) : 0,
-          newer_shard_array(json, "busy_slots", shard_counts("slot", "load")),
+          shard_count(json.at("load")),
+          shard_array(json.at("busy_slots"), shard_counts("slot", "load")),
           json.as_object().contains("witness") ? shard_count(json.at("witness")) : 0};
 }
 
@@ -108,7 +102,7 @@ Result<ShardList> parse_shard_list(const std::string& text) {
                      shard_text(json.at("cause")),
                      shard_array(json.at("pending"), shard_text),
                      shard_array(json.at("problems"), shard_text),
-                     newer_shard_array(json, "prefixes", listed_prefix)};
+                     shard_array(json.at("prefixes"), listed_prefix)};
   } catch (const std::exception&) {
     return malformed_shard_reply();
   }
@@ -181,8 +175,8 @@ Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const
                    json.at("changed").as_bool(),
                    shard_count(json.at("version")),
                    shard_array(json.at("groups"), planned_group_step),
-                   newer_shard_array(json, "reasons", shard_text),
-                   newer_shard_array(json, "planned", shard_counts("id", "slot_count"))};
+                   shard_array(json.at("reasons"), shard_text),
+                   shard_array(json.at("planned"), shard_counts("id", "slot_count"))};
     const std::vector<std::string> moves = shard_array(json.at("moves"), planned_move_step);
     plan.steps.insert(plan.steps.end(), moves.begin(), moves.end());
     return plan;

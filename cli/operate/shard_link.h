@@ -53,8 +53,7 @@ struct ShardPlan {
   uint64_t version = 0;
   std::vector<std::string> steps;  // each in a few words, beginning with a verb
   std::vector<std::string> reasons;
-  std::vector<std::pair<uint64_t, uint64_t>>
-      planned;  // group and number of slots; older servers give none
+  std::vector<std::pair<uint64_t, uint64_t>> planned;  // group and number of slots
 };
 
 class ShardLink {

@@ -37,7 +37,7 @@ struct WorkFacts {
 };
 
 // Waits up to `patience` for a census that begins now, and otherwise takes the last one. If there is none, it
-// waits at least 30 seconds. None: no node has answered, or it runs an older version.
+// waits at least 30 seconds. None: no node has given a report.
 std::optional<WorkFacts> ask_about_work(const client::Client& cluster, Duration patience);
 
 }  // namespace coterie::cli

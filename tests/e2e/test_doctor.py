@@ -12,7 +12,6 @@ from certificates import Authority
 from harness import BINARY, PATIENCE_S, ClusterTest, free_ports, long_test, wait_until
 
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
-RELEASED_BINARY = os.environ.get("COTERIE_RELEASED_BINARY", "")
 
 
 def doctor(*flags, started_by=()):
@@ -107,7 +106,7 @@ class Cluster(ClusterTest):
         majority = next(one for one in findings(url(cluster[1])).values() if one["check"] == "majority")
         self.assertTrue(majority["severity"] == "ok" or "just started" in majority["advice"], majority)
 
-    def start_with_one_node_unprotected(self, its_program="", shards=0):
+    def start_with_one_node_unprotected(self, shards=0):
         """Returns the cluster, and the flag for its password."""
         cluster = self.cluster(flags=["--fsync", "never"], start=False)
         for name, text in (("password", "secret"), ("key", os.urandom(32).hex())):
@@ -117,9 +116,7 @@ class Cluster(ClusterTest):
             node.flags = [f"--requirepass-file={cluster.directory}/password", f"--encryption-key-file={cluster.directory}/key", "--http-auth=yes",
                           f"--audit-log={cluster.directory}/audit{node.number}", *(f"--allow-{who}=127.0.0.0/8" for who in ("clients", "peers", "http"))]
             node.start()
-        cluster.binary = its_program
-        cluster[3].start(*([] if its_program else ["--drop-safeguards", "all"]))
-        cluster.binary = ""
+        cluster[3].start("--drop-safeguards", "all")
         cluster.wait_ready()
         if shards:
             wait_until(lambda: cluster[3].client().execute_command("COTERIE", "SHARD", "ADD", shards), "the cluster to be sharded")
@@ -145,13 +142,6 @@ class Cluster(ClusterTest):
         cluster[3].kill()
         cluster[3].start(*(flag.replace("audit1", "audit3") for flag in cluster[1].flags))
         wait_until(lambda: ("ok", "protection", None) in findings(url(cluster[1]), login), "all nodes to be alike")
-
-    @unittest.skipUnless(RELEASED_BINARY, "COTERIE_RELEASED_BINARY names no older program")
-    def test_an_unprotected_node_of_an_older_version(self):
-        cluster, login = self.start_with_one_node_unprotected(RELEASED_BINARY)
-        found = findings(url(cluster[1]), login)
-        self.assertIn("lacks a password and encryption at rest", found["problem", "protection", 3]["text"])
-        self.assertNotIn(("problem", "nodes", 3), found)
 
     def test_a_node_without_tls_is_named_by_the_others(self):
         cluster = self.cluster(start=False)

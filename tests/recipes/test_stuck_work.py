@@ -1,7 +1,6 @@
 """The work of all recipes, and which of it is stuck: in the console's data, the lists of the subcommands, the metrics and the doctor's findings."""
 
 import json
-import os
 import subprocess
 import unittest
 
@@ -11,7 +10,6 @@ from metrics_page import metrics
 from test_monitoring import request
 from work_scene import HOUR_MS, KINDS, STUCK, Scene, names, work, work_when
 
-RELEASED_BINARY = os.environ.get("COTERIE_RELEASED_BINARY", "")
 FAST = ["--fsync", "never"]
 GAUGES = "schedules_overdue", "queues_unattended", "queues_with_dead_letters", "services_down"
 CHECKS = "schedules", "queues", "dead-letters", "services", "work"
@@ -240,20 +238,6 @@ class WholeCluster(RecipeTest):
         Scene(cluster.start()[1].client()).healthy()
         view = work_when(cluster[3], lambda view: view["totals"]["open_breakers"] == 1, "the witness to have the totals")
         self.assertEqual((view["totals"]["locks"], names(view)), (2, dict.fromkeys(KINDS, [])))
-
-    @unittest.skipUnless(RELEASED_BINARY, "COTERIE_RELEASED_BINARY names no older program")
-    def test_under_a_leader_of_an_older_version(self):
-        cluster = self.cluster(3, FAST, start=False)
-        cluster.binary = RELEASED_BINARY
-        cluster.start()
-        cluster.binary = None
-        cluster[3].terminate()
-        cluster[3].start()
-        cluster.wait_ready()
-        cluster.make_leader(cluster[1])
-        Scene(cluster[1].client()).dead_letter("webhooks")
-        self.assertEqual(work_when(cluster[3], lambda view: view["totals"]["dead"] == 1, "the node to use its own copy")["unreachable"], [])
-        self.assertEqual((list(findings(cluster[1].url())), list(findings(cluster[3].url()))), ([], ["dead-letters"]))
 
 
 if __name__ == "__main__":

@@ -21,8 +21,6 @@ Result<resp::Value> answer_of(Result<resp::Value> reply) {
   Error error{Fault::refused, readable(reply->text, 1'000)};
   if (is_overtaken(error) || is_no_feed(error) || is_view_gone(error))
     error.fault = Fault::not_found;
-  if (error.message.starts_with("ERR unknown command"))
-    error.message += " (feeds and views need feature level 8: upgrade every node)";
   return std::unexpected(std::move(error));
 }
 

@@ -60,9 +60,9 @@ class NodeReader {
   static Result<NodeReader> connect(Source& source, const client::RedisUrl& node);
 
   Result<client::NodeView> status();
-  // Tells the node that sharding would end this backup. An older node does not understand it.
+  // Tells the node that sharding would end this backup. A refusal shows in the next request.
   Result<void> announce_continuous();
-  Result<NodeProtection> protection();  // none if it is too old to tell
+  Result<NodeProtection> protection();  // none from a node of 0.5, which cannot tell
   Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();
