@@ -27,10 +27,8 @@ ReportRequest ClusterView::request(bool wants_tasks) const {
 void ClusterView::take_answers(const std::vector<Payload>& answers, Instant asked_at,
                                const node::NodeStatus& own) {
   asked_at_ = asked_at;
-  refusals_ = 0;
   lacks_samples_ = false;
   for (const Payload& answer : answers) {
-    refusals_ += answer.view().starts_with("-ERR this can be asked when all nodes") ? 1 : 0;
     std::optional<NodeReport> report = decode_report(answer);
     if (!report || report->node == own.node || find_member(own, report->node) == nullptr) continue;
     lacks_samples_ = lacks_samples_ || report->has_more;
@@ -81,13 +79,6 @@ const NodeReport* ClusterView::report_of(const node::MemberStatus& member, Insta
   const Duration missed_for = asked_at_ - source.asked_at;
   const bool answers = missed_for <= (member.connected ? missed_for_max : Duration{});
   return answers && now - source.asked_at <= state_age_max ? &source.report : nullptr;
-}
-
-bool ClusterView::others_are_older(const node::NodeStatus& own, Instant now) const {
-  const auto without = std::ranges::count_if(own.members, [&](const node::MemberStatus& member) {
-    return member.node != own.node && is_reachable(member) && report_of(member, now) == nullptr;
-  });
-  return refusals_ > 0 && static_cast<size_t>(without) <= refusals_;
 }
 
 int64_t ClusterView::last_complete_second(const node::NodeStatus& own, Instant now) const {

@@ -31,8 +31,6 @@ class ClusterView {
 
   // nullptr: it does not answer. The report of the node itself has no state.
   const NodeReport* report_of(const node::MemberStatus& member, Instant now) const;
-  // Whether those that can be reached but send no report have all refused, as older versions do.
-  bool others_are_older(const node::NodeStatus& own, Instant now) const;
   // Later seconds still lack the samples of nodes that answer, so their sums would be too low.
   int64_t last_complete_second(const node::NodeStatus& own, Instant now) const;
   const ClusterHistory& history() const { return history_; }
@@ -51,7 +49,6 @@ class ClusterView {
   std::map<NodeId, Source> sources_;
   ClusterHistory history_;
   Instant asked_at_;  // the last question that has ended
-  size_t refusals_ = 0;
   bool lacks_samples_ = false;
 };
 

@@ -158,15 +158,14 @@ TEST_F(Gathering, WhatSeveralNodesNoticeIsOneEvent) {
   EXPECT_EQ(now() - events[1].at, seconds(4));
 }
 
-TEST_F(Gathering, OlderNodesAndStrangersGiveNoState) {
+TEST_F(Gathering, RefusalsAndStrangersGiveNoState) {
   const Reporter stranger(9, seconds(5));
-  const Payload refusal = reply_error("ERR this can be asked when all nodes run this version");
+  const Payload refusal = reply_error("ERR unknown");
   pass(1);
   ask({&stranger}, {refusal});
   EXPECT_EQ(view.request(false).cursors.size(), 1u);
-  EXPECT_FALSE(view.others_are_older(own, now())) << "one of the two has not answered at all";
   ask({&two}, {refusal});
-  EXPECT_TRUE(view.others_are_older(own, now()));
+  EXPECT_TRUE(has_state(2));
   EXPECT_FALSE(has_state(3));
 }
 

@@ -32,7 +32,7 @@ class ClusterWork {
   // None: the last question is open, or was asked a moment ago. Otherwise take_answers() is due.
   std::optional<std::vector<std::string>> question(const std::vector<uint64_t>& groups,
                                                    bool with_names, Instant now);
-  // Whatever is no answer of answer() is passed over, such as the error of an older version.
+  // Whatever is no answer of answer() is passed over, such as an error.
   void take_answers(const std::vector<Payload>& answers);
   WorkView view(const std::vector<uint64_t>& groups, const std::vector<GroupWork>& own,
                 Instant now) const;

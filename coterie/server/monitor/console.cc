@@ -265,14 +265,13 @@ http::HttpReply console_data(const ConsoleSources& sources) {
       200,
       fmt::format(
           R"({{"id":{},"cluster":{},"now":{},"leader":{},"term":{},"featureLevel":{},"state":{},)"
-          R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},"othersAreOlder":{},)"
+          R"("user":{},"withArguments":{},"slowFrom":{},"slow":{},"members":{},)"
           R"("shards":{},"tasks":{},"events":{},"standby":{},"work":{{{}}},{}}})",
           status.node.value, json_text(status.cluster), reading.now.wall.ms, status.leader.value,
           status.term.value, status.feature_level.in_force, console_state(own),
           json_text(sources.user), sources.with_arguments, sources.slow_microseconds,
           json_list(sources.slow_log, slow, console_slow_commands_max),
           json_list(status.members, member),
-          sources.cluster.others_are_older(status, reading.now.monotonic),
           reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
           console_tasks(sources), json_list(sources.cluster.history().events(), event),
           console_standby(reading), sources.work, console_past(sources)),

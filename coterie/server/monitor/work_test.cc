@@ -201,7 +201,7 @@ class JoinedWork : public ::testing::Test {
     work.slots = state::ranges_of(slots);
     return work;
   }
-  // Asks nodes that have these reports, and one of an older version.
+  // Asks nodes that have these reports, and two whose answers are no reports.
   WorkView ask(const std::vector<std::vector<GroupWork>>& nodes, bool with_names = true) {
     now = now + seconds(1);
     words = cluster.question(groups, with_names, now).value();

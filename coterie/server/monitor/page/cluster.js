@@ -30,14 +30,14 @@ function link(one, other) {
 }
 
 // [tone, words]
-function condition(node, ends, answer) {
+function condition(node, ends) {
   if (!node.reachable) return ["error", ends.some(end => end.sends) ? "silent" : "unreachable"];
   if (node.diverged) return ["error", "diverged"];
   if (node.state?.notReady) return ["error", "not ready"];
   if (node.state?.diskFull) return ["error", "disk full"];
   if (node.draining) return ["warning", "drained"];
   if (isBehind(node)) return ["warning", "behind"];
-  if (!node.state) return ["info", answer.othersAreOlder ? "older version" : "no readings"];
+  if (!node.state) return ["info", "no readings"];
   return ["good", "up"];
 }
 
@@ -53,7 +53,7 @@ function describeNode(member, answer, dataGroups) {
     load: load.reverse(),  // the oldest first
   };
   node.loadNow = member.state !== null && node.load.at(-1)?.age === 0 ? node.load.at(-1) : null;
-  [node.tone, node.condition] = condition(node, ends, answer);
+  [node.tone, node.condition] = condition(node, ends);
   return node;
 }
 

@@ -9,7 +9,7 @@ const ROOMY = 150;  // px of a card that has room for whole lines
 const LEGEND = {up: "works", slow: "slow", "one-way": "works only along the arrow", cut: "cut", down: "to a node out of reach", unknown: "not known"};
 const CHIPS = [["leads", "leads the group"], ["follows", "has a replica"], ["count", "leads so many groups"], ["lost", "group without a leader"]];
 const LINK_ORDER = ["unknown", "up", "down", "slow", "one-way", "cut"];  // the last lies on top
-const SHORT = {follower: "follows", "read replica": "replica", candidate: "cand.", unreachable: "lost", "not ready": "waits", "older version": "older",
+const SHORT = {follower: "follows", "read replica": "replica", candidate: "cand.", unreachable: "lost", "not ready": "waits",
   "no readings": "mute", "disk full": "full", diverged: "differs"};
 
 const fitted = (text, width) => (text.length * LETTER <= width ? text : text.slice(0, Math.max(1, Math.floor(width / LETTER) - 1)) + "…");
@@ -68,12 +68,12 @@ function linkArc(link, layout, showsTimes) {
 }
 
 // What the picture cannot show, and why.
-function blindSpots({id, nodes, isCutOff, othersAreOlder}) {
+function blindSpots({id, nodes, isCutOff}) {
   const gone = nodes.filter(node => !node.reachable).map(node => node.id), mute = nodes.filter(node => node.reachable && !node.state).map(node => node.id);
   return [
     isCutOff && gone.length > 0 && `Node ${id} has no contact with ${named("node", gone)}, so it cannot tell whether the cluster has stopped or goes on without it. ` +
       "Open the console of another node to find out.",
-    mute.length > 0 && `The figures lack ${named("node", mute)}: ${othersAreOlder ? "older versions send no readings" : "no readings have arrived"}.`,
+    mute.length > 0 && `The figures lack ${named("node", mute)}: no readings have arrived.`,
   ].filter(Boolean).join(" ");
 }
 
