@@ -64,8 +64,8 @@ struct ClientInfo {
   bool caching_given = false;  // CLIENT CACHING, for the next command
   bool monitor = false;        // Recorder::set_monitor
   bool upper_case = false;     // it wrote the name of its last command so
-  // What its COTERIE BACKUP commands show. A single backup ends with recording its time.
-  enum class BackupUse : uint8_t { unknown, recorded, continuous } backup_use = BackupUse::unknown;
+  // Continuous once it has sent COTERIE BACKUP CONTINUOUS.
+  enum class BackupUse : uint8_t { unknown, continuous } backup_use = BackupUse::unknown;
   enum class Replies : uint8_t { on, off, skip_next, skip_this } replies = Replies::on;
   // A connection that uses only the commands of a Sentinel, SENTINEL among them, is told by INFO that
   // it has reached one.

@@ -57,9 +57,6 @@ uint32_t own_safeguards(Services& services) {
 Outcome record_backup_time(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  if (ClientInfo::BackupUse& use = call.client.info().backup_use;
-      use == ClientInfo::BackupUse::unknown)
-    use = ClientInfo::BackupUse::recorded;
   pipeline.ask_log(
       *state::command_by_number(state::record_backup_number), 0, call.words.subspan(3),
       if_level_too_low("ERR the times of backups are recorded from feature level 7 on"));
@@ -82,9 +79,8 @@ Outcome run_coterie_backup(LocalCall& call) {
   }
   const Words args = call.words.subspan(2);
   if (args.size() == 3 && same_word(args[0], "record")) return record_backup_time(call);
-  ClientInfo::BackupUse& use = client.info().backup_use;
   if (args.size() == 1 && same_word(args[0], "continuous")) {
-    use = ClientInfo::BackupUse::continuous;
+    client.info().backup_use = ClientInfo::BackupUse::continuous;
     return call.ok();
   }
   if (args.size() == 1 && same_word(args[0], "protection")) {
@@ -101,8 +97,6 @@ Outcome run_coterie_backup(LocalCall& call) {
   const node::Ticket ticket = call.services.durability().read_backup(client.info().id, *request);
   if (ticket == 0) return call.refuse("CLUSTERDOWN not executed: this node is in no cluster yet");
   client.info().reads_backup = true;
-  // Older programs do not say that they are continuous.
-  if (use == ClientInfo::BackupUse::recorded) use = ClientInfo::BackupUse::continuous;
   client.pipeline().answer_later(ticket);
   return Outcome::done;
 }
