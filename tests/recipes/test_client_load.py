@@ -288,10 +288,10 @@ class Crowds(RecipeTest):
 
 class WithTheRelease(RecipeTest):
     def released_package(self):
-        if subprocess.run(["git", "cat-file", "-e", "1be5b37b"], cwd=ROOT, capture_output=True).returncode:
+        if subprocess.run(["git", "cat-file", "-e", "1101848f"], cwd=ROOT, capture_output=True).returncode:
             self.skipTest("this checkout has no history")
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        archive = subprocess.check_output(["git", "archive", "1be5b37b", "python", "*/functions/lua/*"], cwd=ROOT)
+        archive = subprocess.check_output(["git", "archive", "1101848f", "python", "*/functions/lua/*"], cwd=ROOT)
         subprocess.run(["tar", "-xm", "-C", folder], input=archive, check=True)
         os.rename(f"{folder}/python/coterie", f"{folder}/python/released_coterie")
         with mock.patch.object(sys, "path", [f"{folder}/python", *sys.path]):

@@ -55,6 +55,18 @@ class Parents(QueueTest):
         self.assertEqual((self.queue.retry_all(), self.queue.job("b").error), (0, "it waited for the job a, which was removed"))
         self.assertEqual((self.queue.purge_all(), self.keys()), (1, []))
 
+    def test_a_parent_that_has_gone_without_a_word_is_noticed_later(self):
+        self.queue.put_many([NewJob("x", id=name) for name in "ab"] + [NewJob("x", id="after " + name, after=name) for name in "ab"])
+        awaited = self.key + b":awaited"
+        due = dict.fromkeys(self.cluster_client.zrange(awaited, 0, -1), 0)
+        self.cluster_client.delete(awaited)  # as if it was evicted, so that the end of a parent reaches no child
+        self.take().ack()
+        self.cluster_client.hdel(self.key + b":jobs", "b")
+        self.assertEqual(self.states("after a", "after b"), ["blocked", "blocked"])
+        self.cluster_client.zadd(awaited, due)
+        self.assertEqual(self.take(0).id, "after a")
+        self.assertEqual(self.queue.job("after b").error, "it waited for the job b, which was removed")
+
     def test_unknown_parents_cycles_and_too_many_are_refused(self):
         for jobs in ["x", NewJob("x", after="nobody")], [NewJob("x", id="a", after="a")], [NewJob("x", id="a", after="b"), NewJob("x", id="b", after="a")]:
             self.assertEqual(self.refusal(self.queue.put_many, jobs), "NOTFOUND")
