@@ -18,9 +18,6 @@ function(coterie_public_library target name dir)
   add_library(coterie::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
-  if(NOT PROJECT_IS_TOP_LEVEL)  # our own code must use today's paths
-    target_include_directories(${target} INTERFACE ${COTERIE_FORWARDING_HEADERS})
-  endif()
   target_compile_features(${target} INTERFACE cxx_std_23)
   if(NOT PROJECT_IS_TOP_LEVEL)
     return()
@@ -32,9 +29,7 @@ endfunction()
 # To be called once, when all libraries are known.
 function(coterie_install)
   set(package ${PROJECT_BINARY_DIR}/package)
-  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for 0.1 accept it
-  # Versions 0.1 to 0.3 all called themselves 0.1.0, and a program may ask for exactly that.
-  file(APPEND ${package}/coterieConfigVersion.cmake "if(PACKAGE_FIND_VERSION STREQUAL 0.1.0)\n  set(PACKAGE_VERSION_EXACT TRUE)\nendif()\n")
+  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for an earlier version accept it
   install(EXPORT coterie NAMESPACE coterie:: FILE coterieTargets.cmake DESTINATION lib/cmake/coterie COMPONENT development)
   install(FILES ${PROJECT_SOURCE_DIR}/cmake/coterieConfig.cmake ${package}/coterieConfigVersion.cmake DESTINATION lib/cmake/coterie
           COMPONENT development)
@@ -46,22 +41,14 @@ function(coterie_install)
   install(FILES dist/coterie.toml README.md DESTINATION share/doc/coterie COMPONENT server)
   install(DIRECTORY docs examples DESTINATION share/doc/coterie COMPONENT server
           PATTERN CMakeLists.txt EXCLUDE PATTERN "*.cmake" EXCLUDE PATTERN __pycache__ EXCLUDE REGEX "/examples/coterie$" EXCLUDE)
-  install(CODE "set(moved_pages \"${package}/moved_pages\")
-file(REMOVE_RECURSE \"${package}/moved_pages\")
-include(\"${PROJECT_SOURCE_DIR}/dist/moved_pages.cmake\")" COMPONENT server)
-  install(DIRECTORY ${package}/moved_pages/ DESTINATION share/doc/coterie/docs COMPONENT server)
   # The examples import the Python package from their own folder. In a checkout, that is a symbolic link.
   install(DIRECTORY python/coterie DESTINATION share/doc/coterie/examples COMPONENT server PATTERN __pycache__ EXCLUDE PATTERN lua EXCLUDE)
   install(DIRECTORY coterie/client/functions/lua DESTINATION share/doc/coterie/examples/coterie COMPONENT server)
-  # The course lies where the pages' links expect it. Two symbolic links keep the paths of the released versions.
+  # The course lies where the pages' links expect it.
   set(course share/doc/coterie/coterie/course)
   install(DIRECTORY coterie/course/labs DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN grade.py PATTERN "*.tsv")
   install(DIRECTORY coterie/course/exercises DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "coterie_node.*"
           PATTERN __pycache__ EXCLUDE)
-  foreach(part labs exercises)
-    file(CREATE_LINK coterie/course/${part} ${package}/${part} SYMBOLIC)
-    install(FILES ${package}/${part} DESTINATION share/doc/coterie COMPONENT server)
-  endforeach()
   install(DIRECTORY dist/prometheus dist/grafana dist/helm DESTINATION share/doc/coterie/dist COMPONENT server)
   install(FILES dist/compose.yaml DESTINATION share/doc/coterie/dist COMPONENT server)
   install(FILES LICENSE DESTINATION share/doc/coterie RENAME copyright COMPONENT server)
