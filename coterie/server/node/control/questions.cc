@@ -11,6 +11,7 @@ namespace {
 
 // A peer whose round trip was longer may be left out of a question, and so has to be probed.
 constexpr Duration slow_round_trip = question_timeout_min;
+constexpr size_t remembered_answer_bytes_max = 256;
 
 Payload too_large() {
   return reply_error("ERR at most " + std::to_string(question_bytes_max) +
@@ -70,12 +71,32 @@ void Questions::on_hello(const Hello& hello) {
 }
 
 void Questions::on_question(NodeId from, const Question& question) {
-  send_answer_ = [this, from, number = question.number, ns = question.asked_ns](Payload reply) {
-    if (!has_room(from, reply.size())) reply = too_large();
-    world_.network().send(from, encode_frame(NodeMessage{Answer{number, ns, std::move(reply)}}));
+  const Asked asked{from, question.number, question.asked_ns};
+  if (question.words.empty()) return send_answer(asked, {});
+  if (const auto [given, is_new] = given_.try_emplace(asked); !is_new) {
+    if (const std::optional<Payload>& reply = given->second) send_answer(asked, *reply);
+    return;
+  }
+  asked_.push_back(asked);
+  if (asked_.size() > remembered_max) {
+    given_.erase(asked_.front());
+    asked_.pop_front();
+  }
+  send_answer_ = [this, asked](Payload reply) {
+    // Only reports have long answers, and a report may be made again.
+    if (reply.size() > remembered_answer_bytes_max) given_.erase(asked);
+    if (const auto given = given_.find(asked); given != given_.end()) given->second = reply;
+    send_answer(asked, std::move(reply));
   };
-  Payload reply = question.words.empty() ? Payload() : sink_.on_question(question.words);
+  Payload reply = sink_.on_question(question.words);
   if (const auto send_now = defer_answer()) send_now(std::move(reply));
+}
+
+void Questions::send_answer(const Asked& asked, Payload reply) {
+  const auto& [from, number, asked_ns] = asked;
+  if (!has_room(from, reply.size())) reply = too_large();
+  world_.network().send(from,
+                        encode_frame(NodeMessage{Answer{number, asked_ns, std::move(reply)}}));
 }
 
 void Questions::on_answer(NodeId from, Answer&& answer) {

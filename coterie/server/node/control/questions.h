@@ -4,15 +4,18 @@
 //
 // A node is asked only if its last round trip was shorter than the time that the question has. So
 // one that hangs delays the questions that were under way and no later ones; empty questions find
-// out when it is back. See docs/decisions/0020-questions-to-all-nodes.md.
+// out when it is back. A question is sent again when its link returns, and is still executed only once,
+// since it may be an order. See docs/decisions/0020-questions-to-all-nodes.md.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -24,6 +27,8 @@ namespace coterie::node {
 
 class Questions {
  public:
+  static constexpr size_t remembered_max = 1'024;  // of the questions that this node was asked
+
   // `world` and `sink` outlive it.
   Questions(world::World& world, ClientSink& sink) : world_(world), sink_(sink) {}
 
@@ -51,6 +56,9 @@ class Questions {
     std::map<NodeId, Payload> answers;
   };
 
+  using Asked = std::tuple<NodeId, uint64_t, int64_t>;  // by whom, its number, and when
+
+  void send_answer(const Asked& asked, Payload reply);
   bool has_room(NodeId peer, size_t bytes) const;
   void send(NodeId peer, Open& open);
   void probe(NodeId peer);
@@ -58,8 +66,10 @@ class Questions {
 
   world::World& world_;
   ClientSink& sink_;
-  std::map<NodeId, Duration> round_trips_;    // of the peers that run and know questions
-  std::function<void(Payload)> send_answer_;  // while the sink has a question
+  std::map<NodeId, Duration> round_trips_;         // of the peers that run and know questions
+  std::function<void(Payload)> send_answer_;       // while the sink has a question
+  std::map<Asked, std::optional<Payload>> given_;  // none: the answer is deferred
+  std::deque<Asked> asked_;                        // the oldest first
   std::map<Ticket, Open> open_;
   std::set<std::pair<Instant, Ticket>> due_;
 };
