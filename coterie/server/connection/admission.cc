@@ -112,15 +112,20 @@ bool is_paused(Services& services, const Client& client, const CommandDefinition
   return false;
 }
 
+// At an older feature level the other commands would be executed without it.
+bool is_unknown_onerror(Services& services, const CommandDefinition& command) {
+  if (command.number != state::number::onerror) return false;
+  const node::Catalog* state = services.view().catalog();
+  return state == nullptr || !state::is_known_at(command, state->feature_level());
+}
+
 // The error for a command that would break the promise of ONERROR ROLLBACK; empty: none.
 std::string rollback_error(Services& services, const Transaction& transaction,
                            const CommandDefinition& command, Words args) {
   if (command.number == state::number::onerror) {
     if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
     if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
-    // At an older feature level the others would be executed without it.
-    const node::Catalog* state = services.view().catalog();
-    if (state == nullptr || !state::is_known_at(command, state->feature_level()))
+    if (is_unknown_onerror(services, command))
       return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
              "caught up";
   }
@@ -132,6 +137,9 @@ std::string rollback_error(Services& services, const Transaction& transaction,
 Admission admit_to_transaction(Services& services, Client& client, const CommandDefinition& command,
                                Words args) {
   const CommandDefinition& exec = *state::command_by_number(state::number::exec);
+  // A node of a new cluster may just not have heard of the level yet.
+  if (is_unknown_onerror(services, command) && services.logins().awaits_refresh(client))
+    return Admission{Verdict::held};
   std::string error = state::nesting_error(exec, command);
   if (error.empty()) error = rollback_error(services, client.transaction(), command, args);
   if (!error.empty()) return refused(client, error);
