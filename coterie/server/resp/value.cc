@@ -10,8 +10,6 @@ namespace coterie::resp {
 
 namespace {
 
-constexpr size_t line_bytes_max = 64u << 10;
-
 bool parse_integer(std::string_view text, int64_t& value) {
   if (text.starts_with('+')) text.remove_prefix(1);
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -89,11 +87,11 @@ ReplyParser::Step ReplyParser::broken(std::string message) {
 }
 
 ReplyParser::Step ReplyParser::read_line(std::string_view& line) {
-  const std::string_view rest = std::string_view(buffer_).substr(at_, line_bytes_max);
+  const std::string_view rest = std::string_view(buffer_).substr(at_, limits_.line_bytes_max);
   const size_t line_end = rest.find('\r');
   if (line_end == std::string_view::npos) {
-    return rest.size() == line_bytes_max ? broken("a line of a reply is too long")
-                                         : Step::incomplete;
+    return rest.size() == limits_.line_bytes_max ? broken("a line of a reply is too long")
+                                                 : Step::incomplete;
   }
   if (at_ + line_end + 1 == buffer_.size()) return Step::incomplete;
   if (buffer_[at_ + line_end + 1] != '\n') return broken("a line of a reply does not end");

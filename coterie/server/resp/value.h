@@ -49,7 +49,8 @@ std::string describe(const Value& value);
 struct ReplyLimits {
   size_t depth_max = 64;
   size_t reply_bytes_max = 512u << 20;
-  size_t elements_max = 4u << 20;  // of one reply, all levels together
+  size_t elements_max = 4u << 20;     // of one reply, all levels together
+  size_t line_bytes_max = 64u << 10;  // MONITOR can send longer ones
 };
 
 class ReplyParser {

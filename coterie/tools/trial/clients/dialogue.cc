@@ -70,9 +70,11 @@ bool matches_pattern(std::string_view pattern, std::string_view text) {
 
 std::span<const Dialogue> all_dialogues() {
   static const std::vector<Dialogue> all = [] {
-    std::vector<Dialogue> both = read_dialogues(connection_dialogues);
-    for (Dialogue& one : read_dialogues(data_dialogues)) both.push_back(std::move(one));
-    return both;
+    std::vector<Dialogue> read;
+    for (const std::string_view text :
+         {connection_dialogues, data_dialogues, document_dialogues, operator_dialogues})
+      read.append_range(read_dialogues(text));
+    return read;
   }();
   return all;
 }

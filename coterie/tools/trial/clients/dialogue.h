@@ -50,6 +50,7 @@ std::vector<Dialogue> read_dialogues(std::string_view text);
 bool matches_pattern(std::string_view pattern, std::string_view text);
 
 std::span<const Dialogue> all_dialogues();
-extern const std::string_view connection_dialogues, data_dialogues;
+extern const std::string_view connection_dialogues, data_dialogues, document_dialogues,
+    operator_dialogues;
 
 }  // namespace coterie::trial

@@ -73,7 +73,7 @@ void SimClient::command(const workload::Step& step, Done done) {
 
 void SimClient::connect() {
   const uint64_t connection = ++connection_;
-  parser_ = resp::ReplyParser();
+  parser_ = resp::ReplyParser({.line_bytes_max = SIZE_MAX});
   pushed_.clear();
   connected_ = false;
   const bool there = simulation_.poke(at_, [this, connection] {
