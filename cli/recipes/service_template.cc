@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
 #include "coterie/base/text/written_text.h"
@@ -21,15 +22,9 @@ constexpr std::string_view metadata_prefix = "meta.";
 // Letters, digits and `plain` stay. Every other byte becomes `mark` and two hexadecimal digits, and so
 // does a dash at the front, which would make the word an option.
 std::string escaped_word(std::string_view value, std::string_view plain, char mark) {
-  std::string word;
-  for (const char c : value) {
-    const bool stays = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                       (plain.find(c) != std::string_view::npos && (c != '-' || !word.empty()));
-    if (stays)
-      word += c;
-    else
-      word += fmt::format("{}{:02X}", mark, static_cast<uint8_t>(c));
-  }
+  std::string word = percent_encoded(value, plain);
+  if (word.starts_with('-')) word.replace(0, 1, "%2D");
+  std::ranges::replace(word, '%', mark);
   // An empty value would leave its place to the next word.
   return word.empty() ? "_" : word;
 }

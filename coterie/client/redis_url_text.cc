@@ -1,13 +1,13 @@
 // Reads and writes the text of the URLs of redis_url.h. python/coterie/_url.py follows the same rules,
 // and tests/recipes/scenarios holds both to them.
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <tuple>
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/host.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/written_text.h"
@@ -42,16 +42,6 @@ std::string percent_decoded(std::string_view text) {
     }
   }
   return decoded;
-}
-
-std::string percent_encoded(std::string_view text, std::string_view plain = "-._") {
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool stays = (byte < 128 && std::isalnum(byte) != 0) || plain.find(c) != nowhere;
-    encoded += stays ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
 }
 
 // What stands before and behind the first `mark`.
@@ -306,7 +296,7 @@ std::string without_password(std::string_view text) {
 std::string RedisUrl::text_with_password() const {
   std::string text = is_unix() ? "unix://" : use_tls ? "rediss://" : "redis://";
   if (!user.empty() || !password.empty())
-    text += fmt::format("{}:{}@", percent_encoded(user), percent_encoded(password));
+    text += fmt::format("{}:{}@", percent_encoded(user, "-._"), percent_encoded(password, "-._"));
   text += is_unix() ? percent_encoded(host, "-._/") : address();
   std::vector<std::string> options;
   if (database != 0 && is_unix()) options.push_back(fmt::format("db={}", database));

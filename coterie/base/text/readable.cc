@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/utf8.h"
 
 namespace coterie {
@@ -91,19 +92,9 @@ std::string html_escaped(std::string_view text) {
 }
 
 std::string json_quoted(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (c == '<' || c == '>' || c == '&' || static_cast<unsigned char>(c) < 0x20) {
-      out += fmt::format("\\u{:04x}", static_cast<unsigned char>(c));
-    } else {
-      out += c;
-    }
-  }
-  out += '"';
-  return out;
+  std::string json;
+  append_json_string(json, text, NotUtf8::escape, "<>&");
+  return json;
 }
 
 }  // namespace coterie

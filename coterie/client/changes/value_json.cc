@@ -1,26 +1,13 @@
 // See value_json.h.
 #include "coterie/client/changes/value_json.h"
 
-#include <iterator>
-
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
-#include "coterie/base/text/utf8.h"
 
 namespace coterie::changes {
 
 namespace {
-
-void append_json_escape(std::string& json, unsigned char byte) {
-  constexpr std::string_view special = "\"\\\n\r\t", letters = "\"\\nrt";
-  if (const size_t at = special.find(static_cast<char>(byte)); at != special.npos) {
-    json += '\\';
-    json += letters[at];
-  } else {
-    fmt::format_to(std::back_inserter(json), "\\u{:04x}", byte < 0x80 ? byte : 0xdc00 + byte);
-  }
-}
 
 // Writes elements until one is refused.
 class ValueWriter {
@@ -91,34 +78,6 @@ class ValueWriter {
 };
 
 }  // namespace
-
-bool append_json_string(std::string& json, std::string_view bytes, NotUtf8 not_utf8) {
-  const size_t before = json.size();
-  json += '"';
-  size_t copied = 0;
-  for (size_t at = 0; at < bytes.size();) {
-    const auto byte = static_cast<unsigned char>(bytes[at]);
-    if (byte >= 0x20 && byte < 0x80 && byte != '"' && byte != '\\') {
-      ++at;
-      continue;
-    }
-    if (byte >= 0x80) {
-      const size_t length = first_character(bytes.substr(at)).bytes;
-      at += length;
-      if (length > 0) continue;
-      if (not_utf8 == NotUtf8::refuse) {
-        json.resize(before);
-        return false;
-      }
-    }
-    json += bytes.substr(copied, at - copied);
-    append_json_escape(json, byte);
-    copied = ++at;
-  }
-  json += bytes.substr(copied);
-  json += '"';
-  return true;
-}
 
 Result<void> append_value_json(std::string& json, const Change& change, NotUtf8 not_utf8) {
   const auto refusal = [&](std::string_view cause) {

@@ -8,20 +8,13 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/client/changes/change.h"
 
 namespace coterie::changes {
 
-// JSON has no form for bytes that are not UTF-8.
-enum class NotUtf8 : uint8_t {
-  refuse,
-  // Each such byte becomes one of \udc80 to \udcff, which no valid text contains. Python gets the bytes
-  // back with encode("utf-8", "surrogateescape"). Strict parsers, such as PostgreSQL's jsonb, reject them.
-  escape,
-};
-
-// Appends `bytes` as a JSON string. False: they were refused, and `json` is as it was.
-bool append_json_string(std::string& json, std::string_view bytes, NotUtf8 not_utf8);
+using coterie::append_json_string;
+using coterie::NotUtf8;
 
 // Appends the value of a put. Fault::invalid, with a message that names the key and the cause: bytes were
 // refused, the type is unknown, or the change has no whole value. Then `json` is as it was.

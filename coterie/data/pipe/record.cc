@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
 #include "coterie/data/pipe/json_parts.h"
@@ -16,16 +17,6 @@ std::string storable_text(std::string_view bytes) {
   if (bytes.size() <= rejected_bytes_max && bytes.find('\0') == bytes.npos && is_utf8(bytes))
     return std::string(bytes);
   return readable(bytes, rejected_bytes_max);
-}
-
-void append_control_escape(std::string& json, char byte) {
-  constexpr std::string_view short_ones = "\"\\\n\r\t", letters = "\"\\nrt";
-  if (const size_t at = short_ones.find(byte); at != short_ones.npos) {
-    json += '\\';
-    json += letters[at];
-  } else {
-    json += fmt::format("\\u{:04x}", static_cast<int>(byte));
-  }
 }
 
 template <class Number>
@@ -53,18 +44,7 @@ void append_as_base64(std::string& json, std::string_view bytes) {
 }
 
 void append_json_bytes(std::string& json, std::string_view bytes) {
-  if (!is_utf8(bytes)) return append_as_base64(json, bytes);
-  json += '"';
-  size_t plain = 0;
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    const char byte = bytes[at];
-    if (static_cast<unsigned char>(byte) >= 0x20 && byte != '"' && byte != '\\') continue;
-    json.append(bytes, plain, at - plain);
-    append_control_escape(json, byte);
-    plain = at + 1;
-  }
-  json.append(bytes, plain);
-  json += '"';
+  if (!append_json_string(json, bytes, NotUtf8::refuse)) append_as_base64(json, bytes);
 }
 
 void append_json(std::string& json, const Record& record) {

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/operate/object_store/s3_xml.h"
 
 namespace coterie::object_store {
@@ -93,7 +94,7 @@ S3Client::Attempt S3Client::attempt(const S3Request& request) {
 S3Client::Attempt S3Client::attempt_as(const AwsCredentials& credentials,
                                        const S3Request& request) {
   HttpRequest http{.method = request.method,
-                   .url = settings_.bucket_url + "/" + uri_encoded(request.key, "/"),
+                   .url = settings_.bucket_url + "/" + percent_encoded(request.key, "-._~/"),
                    .query = request.query,
                    .headers = request.headers,
                    .body = request.body,

@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/host.h"
 #include "coterie/operate/object_store/s3_credential_process.h"
 #include "coterie/operate/object_store/s3_xml.h"
@@ -140,7 +141,7 @@ class CredentialFinder {
     request.url = endpoint + "/latest/meta-data/iam/security-credentials/";
     request.headers = {"X-aws-ec2-metadata-token: " + token};
     COTERIE_TRY(roles, body_of(request, origin));
-    request.url += uri_encoded(roles.substr(0, roles.find_first_of("\r\n")), "+=,@");
+    request.url += percent_encoded(roles.substr(0, roles.find_first_of("\r\n")), "-._~+=,@");
     COTERIE_TRY(body, body_of(request, origin));
     return credentials_in_json(body, origin);
   }

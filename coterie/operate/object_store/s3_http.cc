@@ -7,6 +7,8 @@
 #include <curl/curl.h>
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
+
 namespace coterie::object_store {
 
 namespace {
@@ -43,21 +45,11 @@ void limit_time(CURL* curl, Duration limit) {
 
 }  // namespace
 
-std::string uri_encoded(std::string_view text, std::string_view also_plain) {
-  std::string encoded;
-  for (const char c : text) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       c == '-' || c == '_' || c == '.' || c == '~' ||
-                       also_plain.find(c) != std::string_view::npos;
-    encoded += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return encoded;
-}
-
 std::string query_text(const std::map<std::string, std::string>& query) {
   std::string text;
   for (const auto& [name, value] : query)
-    text += fmt::format("{}{}={}", text.empty() ? "" : "&", uri_encoded(name), uri_encoded(value));
+    text += fmt::format("{}{}={}", text.empty() ? "" : "&", percent_encoded(name),
+                        percent_encoded(value));
   return text;
 }
 

@@ -29,8 +29,6 @@ struct HttpResponse {
   std::string body{};
 };
 
-// Percent-encodes all but the unreserved characters of RFC 3986 and those of `also_plain`.
-std::string uri_encoded(std::string_view text, std::string_view also_plain = "");
 // "a=1&b=2", encoded.
 std::string query_text(const std::map<std::string, std::string>& query);
 // The host of an http:// or https:// URL, with its port unless that is the scheme's own.

@@ -12,6 +12,7 @@
 #include <openssl/hmac.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/os/utc_text.h"
 #include "coterie/server/hashing/sha256.h"
 
@@ -64,11 +65,9 @@ void sign_request(HttpRequest& request, const AwsCredentials& credentials, std::
   for (const std::string_view part :
        std::array<std::string_view, 5>{day, region, service, "aws4_request", text})
     key = hmac_sha256(key, part);
-  std::string signature;
-  for (const char byte : key) signature += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   request.headers.push_back(fmt::format(
       "Authorization: AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-      credentials.access_key, scope, names, signature));
+      credentials.access_key, scope, names, in_hex(key)));
 }
 
 // It is a checksum and protects no secret, so it may come from outside a FIPS module.

@@ -5,20 +5,17 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 
 namespace coterie::audit {
 
 namespace {
 
-// readable() leaves valid UTF-8 without control characters.
 std::string quoted_text(std::string_view bytes, size_t bytes_max) {
-  std::string json = "\"";
-  for (const char c : readable(bytes, bytes_max)) {
-    if (c == '"' || c == '\\') json += '\\';
-    json += c;
-  }
-  return json + '"';
+  std::string json;
+  append_json_string(json, readable(bytes, bytes_max), NotUtf8::escape);
+  return json;
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/text/escaping.h"
 
 namespace coterie::hashing {
 
@@ -12,11 +13,7 @@ std::string sha256(std::string_view bytes) {
   const unsigned char* done =
       SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest);
   COTERIE_ASSERT(done != nullptr);
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * sizeof digest);
-  for (const unsigned char byte : digest) hex += {digits[byte >> 4], digits[byte & 15]};
-  return hex;
+  return in_hex({reinterpret_cast<const char*>(digest), sizeof digest});
 }
 
 }  // namespace coterie::hashing

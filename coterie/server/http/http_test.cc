@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/http/query.h"
@@ -36,9 +37,9 @@ TEST(HealthPages, SayWhatTheSourcesSay) {
 TEST(Query, AnyBytesComeBack) {
   std::string bytes;
   for (int byte = 0; byte < 256; ++byte) bytes += static_cast<char>(byte);
-  EXPECT_EQ(*parse_query("a=" + percent_encoded(bytes) + "&&b&c=x+y=%3d"),
+  EXPECT_EQ(*parse_query("a=" + percent_encoded(bytes, plain_in_query) + "&&b&c=x+y=%3d"),
             (QueryValues{{"a", bytes}, {"b", ""}, {"c", "x y=="}}));
-  EXPECT_EQ(percent_encoded("user:1 <&>"), "user:1%20%3C%26%3E");
+  EXPECT_EQ(percent_encoded("user:1 <&>", plain_in_query), "user:1%20%3C%26%3E");
   for (const char* malformed : {"a=%", "a=%4", "a=%4g", "a=%-1", "%zz=1", "a=1&a=2"})
     EXPECT_FALSE(parse_query(malformed)) << malformed;
 }

@@ -47,19 +47,4 @@ Result<QueryValues> parse_query(std::string_view query) {
   return values;
 }
 
-std::string percent_encoded(std::string_view bytes) {
-  constexpr std::string_view marks = "-._~:", digits = "0123456789ABCDEF";
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-        marks.find(c) != marks.npos) {
-      text += c;
-    } else {
-      text += {'%', digits[byte >> 4], digits[byte & 15]};
-    }
-  }
-  return text;
-}
-
 }  // namespace coterie::http

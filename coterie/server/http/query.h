@@ -15,7 +15,7 @@ using QueryValues = std::map<std::string, std::string, std::less<>>;
 // there twice.
 Result<QueryValues> parse_query(std::string_view query);
 
-// The result has only letters, digits, percent signs and "-._~:".
-std::string percent_encoded(std::string_view bytes);
+// The punctuation that percent_encoded() may leave in a value. Keys are easier to read with their colons.
+inline constexpr std::string_view plain_in_query = "-._~:";
 
 }  // namespace coterie::http

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -298,8 +299,9 @@ class Contents final : public Query {
       } else if (member.bytes <= member_bytes_shown) {
         add_row({member.cell, cell_of(*reply++)});
       } else {
-        add_row({member.cell, fmt::format(R"({{"path":"{}","bytes":{}}})",
-                                          http::percent_encoded(member.path), member.bytes)});
+        add_row({member.cell,
+                 fmt::format(R"({{"path":"{}","bytes":{}}})",
+                             percent_encoded(member.path, http::plain_in_query), member.bytes)});
       }
     }
     return finish_at_offset();
@@ -309,12 +311,12 @@ class Contents final : public Query {
     const auto or_null = [](const auto& number) {
       return number ? std::to_string(*number) : "null";
     };
-    return {
-        .reply = json_reply(fmt::format(
-            R"({{"name":{},"path":{},"type":{},"ttlMs":{},"bytes":{},"length":{},"shown":{},)"
-            R"("next":"{}","text":{},"columns":[{}],"rows":[{}]}})",
-            cell_of(key_), cell_of(path_), json_quoted(type_), or_null(ttl_ms_), or_null(bytes_),
-            or_null(length_), shown_, http::percent_encoded(next_), text_, columns_, rows_))};
+    return {.reply = json_reply(fmt::format(
+                R"({{"name":{},"path":{},"type":{},"ttlMs":{},"bytes":{},"length":{},"shown":{},)"
+                R"("next":"{}","text":{},"columns":[{}],"rows":[{}]}})",
+                cell_of(key_), cell_of(path_), json_quoted(type_), or_null(ttl_ms_),
+                or_null(bytes_), or_null(length_), shown_,
+                percent_encoded(next_, http::plain_in_query), text_, columns_, rows_))};
   }
 
   const std::string key_, at_;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
@@ -180,7 +181,7 @@ class Listing final : public Query {
       const std::string_view name =
           std::string_view(entry.name).substr(std::min(options_.prefix.size(), entry.name.size()));
       text += fmt::format(R"({}{{"id":"{}",{},"keys":{},"bytes":{},"type":{}}})",
-                          text.empty() ? "" : ",", http::percent_encoded(name),
+                          text.empty() ? "" : ",", percent_encoded(name, http::plain_in_query),
                           text_members(name.substr(0, listed_name_bytes_max), name.size()),
                           entry.keys, entry.bytes, json_quoted(entry.type));
     }

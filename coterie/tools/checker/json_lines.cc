@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "coterie/base/text/closest_name.h"
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
 #include "coterie/base/text/written_text.h"
@@ -263,9 +264,7 @@ Result<void> read_outcome(const json::object& object, Operation& out) {
 
 json::value json_of(const std::string& text) {
   if (is_utf8(text)) return json::string(text);
-  std::string hex;
-  for (const char c : text) hex += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return json::object{{"hex", hex}};
+  return json::object{{"hex", in_hex(text)}};
 }
 
 json::value json_of(const Value& value) {

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/postgres/cell_fit.h"
@@ -263,9 +264,7 @@ Result<void> RowEncoder::append_json_cell(std::string& line, const TableColumn& 
 Result<void> RowEncoder::append_text_cell(std::string& line, const TableColumn& column,
                                           std::string_view text) {
   if (column.family == ColumnFamily::bytes) {
-    constexpr std::string_view hex = "0123456789abcdef";
-    line += "\\\\x";
-    for (const char byte : text) (line += hex[(byte >> 4) & 15]) += hex[byte & 15];
+    line.append("\\\\x").append(in_hex(text));
     return {};
   }
   if (!is_sql_text(text))

@@ -14,6 +14,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
+#include "coterie/base/text/escaping.h"
 
 namespace coterie::world {
 
@@ -94,22 +95,6 @@ Result<LogFormat> parse_log_format(std::string_view text) {
   return fail(Fault::invalid, fmt::format("log format '{}' is unknown: use text or json", text));
 }
 
-std::string json_escaped(std::string_view text) {
-  std::string out;
-  out.reserve(text.size() + 8);
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      out += fmt::format("\\u{:04x}", static_cast<unsigned>(static_cast<unsigned char>(c)));
-    } else {
-      out += c;
-    }
-  }
-  return out;
-}
-
 struct LogSink::Impl {
   Impl(spdlog::sink_ptr sink, LogFormat form) : logger("coterie", std::move(sink)), format(form) {}
   spdlog::logger logger;
@@ -139,9 +124,8 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, Node
   const std::string pattern =
       settings.format == LogFormat::text
           ? fmt::format("%Y-%m-%dT%H:%M:%S.%eZ node {} %l: %v", node)
-          : fmt::format(
-                R"({{"time":"%Y-%m-%dT%H:%M:%S.%eZ","node":{},"level":"%l","message":"%v"}})",
-                node);
+          : fmt::format(R"({{"time":"%Y-%m-%dT%H:%M:%S.%eZ","node":{},"level":"%l","message":%v}})",
+                        node);
   logger.set_formatter(
       std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));
   logger.set_level(spdlog_level(settings.level));
@@ -157,11 +141,12 @@ void LogSink::write(LogLevel level, std::string_view line) {
   // object.
   line = cut(line, line_bytes_max);
   if (impl_->format == LogFormat::json) {
-    std::string escaped = json_escaped(line);
-    while (escaped.size() > line_bytes_max) {
+    std::string escaped;
+    do {
+      escaped.clear();
+      append_json_string(escaped, line, NotUtf8::escape);
       line = cut(line, line.size() / 2);
-      escaped = json_escaped(line);
-    }
+    } while (escaped.size() > line_bytes_max + 2);  // with its quotes
     impl_->logger.log(spdlog_level(level), spdlog::string_view_t(escaped));
     return;
   }

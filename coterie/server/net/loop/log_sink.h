@@ -41,7 +41,4 @@ class LogSink {
   std::unique_ptr<Impl> impl_;
 };
 
-// `text` as the inside of a JSON string: quotes, backslashes and control characters escaped.
-std::string json_escaped(std::string_view text);
-
 }  // namespace coterie::world

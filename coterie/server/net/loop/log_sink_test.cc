@@ -37,7 +37,7 @@ TEST(LogSink, TextCannotBeMadeToForgeALine) {
 TEST(LogSink, JsonIsOneObjectALine) {
   const std::string text =
       logged(LogFormat::json, LogLevel::info, LogLevel::error, "say \"no\"\n\\ %v {}");
-  EXPECT_NE(text.find(R"("node":3,"level":"error","message":"say \"no\"\u000a\\ %v {}"})"),
+  EXPECT_NE(text.find(R"("node":3,"level":"error","message":"say \"no\"\n\\ %v {}"})"),
             std::string::npos)
       << text;
   EXPECT_EQ(text.back(), '\n');
@@ -53,7 +53,7 @@ TEST(LogSink, LongLinesAreCutBetweenCharacters) {
   EXPECT_TRUE(text.ends_with("\u00e4 \n")) << text.substr(text.size() - 5);
   const std::string json = logged(LogFormat::json, LogLevel::info, LogLevel::info, line);
   EXPECT_LE(json.size(), 4'096u);
-  EXPECT_TRUE(json.ends_with("\\u000a\"}\n")) << json.substr(json.size() - 9);
+  EXPECT_TRUE(json.ends_with("\\n\"}\n")) << json.substr(json.size() - 9);
 }
 
 // Standard error as a pipe that nobody reads: the writer must not wait.
