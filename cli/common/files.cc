@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/os/files.h"
 #include "coterie/server/net/files/file_system.h"
@@ -39,13 +40,11 @@ Result<std::string> read_bytes(const std::string& path, size_t bytes_max) {
   return bytes;
 }
 
-Result<std::string> read_text_file(std::string_view who, const std::string& path,
-                                   size_t bytes_max) {
+Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
   COTERIE_TRY(bytes, read_bytes(path, bytes_max));
-  auto written = read_written_text(bytes);
-  if (!written) return fail(Fault::invalid, fmt::format("{}: {}", path, written.error().message));
-  if (!written->remark.empty()) fmt::print(stderr, "{}: {}: {}\n", who, path, written->remark);
-  return std::move(written->text);
+  auto text = decode_text(bytes);
+  if (!text) return fail(Fault::invalid, fmt::format("{}: {}", path, text.error().message));
+  return text;
 }
 
 Result<void> replace_file(const std::string& path, std::string_view text) {
@@ -89,10 +88,7 @@ Result<Password> password_in(std::string_view bytes) {
     return refuse_file("it is UTF-16, or not text: save it as UTF-8 without a byte order mark");
   if (without_blanks(line).empty()) return refuse_file("the first line is empty");
   Password password{std::string(line), {}};
-  TextDecoder decoder(TextDecoder::Guesses::refused);
-  std::string text;
-  const bool plain = decoder.feed(line, text) && decoder.finish(text) && text == line;
-  if (!plain) {
+  if (const auto text = decode_text(line); !text || *text != line) {
     password.remark =
         "the password begins with a byte order mark or is not UTF-8: clients must send the same "
         "bytes";

@@ -5,15 +5,15 @@
 
 #include "cli/recipes/service_template.h"
 #include "coterie/base/assert.h"
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   const size_t split = std::min(bytes.find('\0'), size);
-  const auto written = read_written_text(bytes.substr(0, split));
+  const auto written = decode_text(bytes.substr(0, split));
   if (!written) return 0;
-  const auto parsed = cli::ServiceTemplate::parse(written->text, "t.in");
+  const auto parsed = cli::ServiceTemplate::parse(*written, "t.in");
   if (!parsed) {
     COTERIE_ASSERT(parsed.error().message.starts_with("t.in:"));
     COTERIE_ASSERT(parsed.error().message.find('\n') == std::string::npos);
@@ -29,8 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return text;
   };
   const std::string hostile = punctuation_with(std::string(bytes.substr(split)) + "x");
-  if (written->text.find("raw") == std::string::npos &&
-      written->text.find("json") == std::string::npos)
+  if (written->find("raw") == std::string::npos && written->find("json") == std::string::npos)
     COTERIE_ASSERT(hostile == punctuation_with("x"));
   const std::string without_instances = parsed->render({"web", "", {}});
   COTERIE_ASSERT(without_instances.empty() || without_instances.ends_with('\n'));

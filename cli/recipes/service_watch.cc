@@ -248,8 +248,7 @@ int watch_service(Arguments arguments) {
   if (const Result<void> valid = check_watch_output(order, template_file); !valid)
     return report_usage(service_watch_name, valid.error().message);
   if (flags.given("--template")) {
-    const Result<std::string> text =
-        read_text_file(service_watch_name, template_file, service_template_bytes_max);
+    const Result<std::string> text = read_text_file(template_file, service_template_bytes_max);
     if (!text)
       return failure(text.error(),
                      text.error().fault == Fault::not_found ? exit_no_input : exit_data);

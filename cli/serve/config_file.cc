@@ -203,7 +203,7 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
 }
 
 Result<Settings> read_config_file(const std::string& path) {
-  COTERIE_TRY(content, read_text_file("coterie serve", path, file_bytes_max));
+  COTERIE_TRY(content, read_text_file(path, file_bytes_max));
   return parse_config(content, path);
 }
 
@@ -236,7 +236,7 @@ Result<std::string> with_values(std::string content, const std::string& path,
 
 Result<void> rewrite_config_file(const std::string& path,
                                  const std::vector<server::ParameterValue>& values) {
-  COTERIE_TRY(content, read_text_file("coterie serve", path, file_bytes_max));
+  COTERIE_TRY(content, read_text_file(path, file_bytes_max));
   COTERIE_TRY(rewritten, with_values(content, path, values));
   return rewritten == content ? Result<void>{} : replace_file(path, rewritten);
 }

@@ -3,14 +3,13 @@
 
 #include "cli/serve/serve_options.h"
 #include "coterie/base/assert.h"
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
-  const auto written =
-      read_written_text(std::string_view(reinterpret_cast<const char*>(data), size));
+  const auto written = decode_text(std::string_view(reinterpret_cast<const char*>(data), size));
   if (!written) return 0;
-  const auto config = cli::parse_config(written->text, "c.toml");
+  const auto config = cli::parse_config(*written, "c.toml");
   if (!config) {
     COTERIE_ASSERT(config.error().message.starts_with("c.toml:"));
     return 0;

@@ -7,6 +7,7 @@
 
 #include "cli/common/files.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/log/recovery.h"
@@ -45,10 +46,13 @@ Result<void> parse_user_options(const ServeSettings& settings, server::ServeOpti
   file.path = settings.aclfile;
   file.replaces_users = from == "file";
   file.may_be_edited = from == "auto" && is_newer_than_node(file.path, options.data);
-  file.read = [path = file.path] {
-    return read_text_file("coterie serve", path, acl_file_bytes_max);
+  file.read = [path = file.path] { return read_text_file(path, acl_file_bytes_max); };
+  file.write = [path = file.path](std::string_view text) -> Result<void> {
+    // Names and patterns may hold any bytes, and the node would not start with such a file.
+    if (const auto read = decode_text(text, {.advice = "change that user of ACL LIST"}); !read)
+      return std::unexpected(read.error());
+    return replace_file(path, text);
   };
-  file.write = [path = file.path](std::string_view text) { return replace_file(path, text); };
   Result<std::string> text = file.read();
   if (!text) return fail(text.error().fault, "--aclfile: " + text.error().message);
   if (const auto users = state::users_in_file(*text, file.path, server::command_table()); !users)

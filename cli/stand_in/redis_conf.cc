@@ -11,6 +11,7 @@
 #include "cli/common/files.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/resp/request_parser.h"
 
@@ -51,7 +52,7 @@ std::vector<std::string> included_paths(const std::filesystem::path& dir, const 
 }
 
 Result<Directives> directives_in_file(const std::string& path) {
-  COTERIE_TRY(text, read_text_file(stand_in_name, path, conf_bytes_max));
+  COTERIE_TRY(text, read_text_file(path, conf_bytes_max));
   return directives_in_text(text, path);
 }
 
@@ -61,8 +62,9 @@ Result<Directives> directives_in_input() {
   for (char c = 0; bytes.size() <= conf_bytes_max && std::cin.get(c);) bytes += c;
   if (bytes.size() > conf_bytes_max)
     return fail(Fault::invalid, "standard input has more than 16 MiB");
-  COTERIE_TRY(written, read_written_text(bytes));
-  return directives_in_text(written.text, "standard input");
+  const Result<std::string> text = decode_text(bytes);
+  if (!text) return fail(Fault::invalid, "standard input: " + text.error().message);
+  return directives_in_text(*text, "standard input");
 }
 
 Result<void> add_directives(const Result<Directives>& read, size_t depth, RedisConf& conf) {

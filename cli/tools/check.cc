@@ -43,7 +43,7 @@ int refuse(int code, const std::string& why) {
 }
 
 struct Given {
-  std::string file;
+  std::string file, encoding;
   std::string model = "auto";
   bool as_json = false;
   std::string html;
@@ -74,9 +74,9 @@ int refuse_empty(const Given& given) {
 }
 
 // Reads the file, or standard input; says how far it is, where a person looks.
-Result<checker::History> read(const std::string& path, checker::LineNumbers& places) {
+Result<checker::History> read(const Given& given, checker::LineNumbers& places) {
   std::ifstream file;
-  COTERIE_CHECK(open(path, file));
+  COTERIE_CHECK(open(given.file, file));
   const bool tell = is_terminal(stderr);
   auto said = Clock::now();
   bool told = false;
@@ -86,7 +86,8 @@ Result<checker::History> read(const std::string& path, checker::LineNumbers& pla
     told = true;
     fmt::print(stderr, "\r{} MiB read", bytes >> 20);
   };
-  auto history = checker::read_history(path == "-" ? std::cin : file, {}, progress, &places);
+  auto history = checker::read_history(given.file == "-" ? std::cin : file, {}, progress, &places,
+                                       given.encoding);
   if (told) fmt::print(stderr, "\r{:40}\r", "");
   // The message quotes the line that is no JSON.
   if (!history && history.error().message.find(" W(") != std::string::npos)
@@ -170,7 +171,7 @@ int conclude(const checker::History& history, const checker::CheckResult& checke
 int check_history(const Given& given) {
   const checker::Model model = *checker::model_of(given.model);
   checker::LineNumbers places;
-  const auto history = read(given.file, places);
+  const auto history = read(given, places);
   if (!history) return refuse_input(given, history.error());
   if (history->empty()) return refuse_empty(given);
   if (const auto known = checker::check_vocabulary(*history, model, places); !known)
@@ -217,7 +218,9 @@ int check_lists(const Flags& flags, const Given& given) {
   checker::ListHistory lists;
   const auto add = [&](const checker::Operation& operation) { return lists.add(operation); };
   Result<void> whole = open(given.file, file);
-  if (whole) whole = checker::read_operations(given.file == "-" ? std::cin : file, add);
+  if (whole)
+    whole =
+        checker::read_operations(given.file == "-" ? std::cin : file, add, {}, {}, given.encoding);
   if (!whole) return refuse_input(given, whole.error());
   if (lists.size() == 0) return refuse_empty(given);
   const auto start = Clock::now();
@@ -245,7 +248,7 @@ int compare_models(const Given& given) {
   std::ifstream file;
   if (const auto opened = open(given.file, file); !opened)
     return refuse_input(given, opened.error());
-  auto named = read_small_history(given.file == "-" ? std::cin : file);
+  auto named = read_small_history(given.file == "-" ? std::cin : file, given.encoding);
   if (!named) return refuse_input(given, named.error());
   if (named->history.empty()) return refuse_empty(given);
   if (given.models.settled_ns) named->settled_ns = given.models.settled_ns;
@@ -315,6 +318,8 @@ int check(Arguments arguments) {
               "between its call and its return.");
   flags.argument("FILE", given.file,
                  "one JSON object per line, or a list of them; - reads standard input", true);
+  flags.text("--encoding", "NAME", given.encoding,
+             "of a file that is not UTF-8 and has no byte order mark, such as utf-16le");
   flags.choice("--model", names, given.model,
                "the data type of the keys; auto infers each key's type from its operations; "
                "list-append searches transactions on lists for dependency cycles");

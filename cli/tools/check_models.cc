@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/tools/checker/json_lines.h"
 
 namespace coterie::cli {
@@ -47,19 +47,19 @@ json::array numbers(const std::vector<size_t>& operations) {
 
 }  // namespace
 
-Result<checker::NamedHistory> read_small_history(std::istream& in) {
+Result<checker::NamedHistory> read_small_history(std::istream& in, const std::string& encoding) {
   std::string bytes(bytes_max + 1, '\0');
   in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   if (in.bad()) return fail(Fault::io, "the history cannot be read");
   bytes.resize(static_cast<size_t>(in.gcount()));
   if (bytes.size() > bytes_max)
     return fail(Fault::invalid, "more than 1 MiB: check a large history without --consistency");
-  COTERIE_TRY(written, read_written_text(bytes));
-  if (written.text.find_first_not_of(" \t\n") != written.text.find_first_of("{["))
-    return checker::read_notation(written.text);
+  COTERIE_TRY(written, decode_text(bytes, {encoding, encoding_advice}));
+  if (written.find_first_not_of(" \t\n") != written.find_first_of("{["))
+    return checker::read_notation(written);
   checker::NamedHistory named;
   std::istringstream lines(bytes);
-  COTERIE_TRY(history, checker::read_history(lines, {}, {}, &named.places));
+  COTERIE_TRY(history, checker::read_history(lines, {}, {}, &named.places, encoding));
   COTERIE_CHECK(checker::check_small_history(history, named.places));
   named.history = std::move(history);
   return named;

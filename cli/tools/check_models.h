@@ -12,9 +12,9 @@
 
 namespace coterie::cli {
 
-// JSON lines or the textbooks' notation, however it was saved; at most 1 MiB. The result passes
-// check_small_history(). Fault::invalid with the line and the reason.
-Result<checker::NamedHistory> read_small_history(std::istream& in);
+// JSON lines or the textbooks' notation, with `encoding` as for read_history(); at most 1 MiB.
+// The result passes check_small_history(). Fault::invalid with the line and the reason.
+Result<checker::NamedHistory> read_small_history(std::istream& in, const std::string& encoding);
 
 struct ModelVerdict {
   checker::ConsistencyInfo info;

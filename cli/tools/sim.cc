@@ -259,7 +259,7 @@ int merge_shards(Arguments arguments) {
 constexpr size_t scenario_bytes_max = 4u << 20;  // of a scenario in UTF-16 too
 
 int sim_scenario(const SimFlags& flags) {
-  const auto text = read_text_file("coterie sim", flags.scenario, scenario_bytes_max);
+  const auto text = read_text_file(flags.scenario, scenario_bytes_max);
   if (!text) {
     fmt::print(stderr, "coterie sim: {}\n", text.error().message);
     return text.error().fault == Fault::invalid ? exit_data : exit_no_input;

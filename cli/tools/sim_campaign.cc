@@ -142,7 +142,7 @@ int run_many(const trial::CampaignOptions& options, const ManyRuns& what) {
 int merge_results(const std::vector<std::string>& paths, const ManyRuns& what) {
   std::vector<trial::CampaignResults> parts;
   for (const std::string& path : paths) {
-    const auto text = read_text_file("coterie sim merge", path, results_bytes_max);
+    const auto text = read_text_file(path, results_bytes_max);
     if (!text) {
       fmt::print(stderr, "coterie sim merge: {}\n", text.error().message);
       return text.error().fault == Fault::invalid ? exit_data : exit_no_input;

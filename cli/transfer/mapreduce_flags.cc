@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_number.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/data/mapreduce/environment.h"
@@ -81,6 +82,8 @@ void MapReduceFlags::add_job_flags(Flags& flags) {
   flags.text("--memory", "SIZE", memory_, "for sorting, in each task");
   flags.text("--split-size", "SIZE", split_size_, "how much of a file each map task reads");
   flags.text("--max-line", "SIZE", max_line_, "refuse lines that are longer");
+  flags.text("--encoding", "NAME", given_.encoding,
+             "convert files without a byte order mark from this encoding to UTF-8");
   flags.on("--raw", given_.raw, "pass the input's bytes unchanged: do not unpack or convert them");
   flags.number("--view-parts", "N", view_parts_, "into how many parts the view is divided");
 }
@@ -104,6 +107,9 @@ std::string MapReduceFlags::mistake_in_job() const {
   const map_reduce::Job& job = given_.job;
   if (given_.inputs.empty() == given_.view_prefixes.empty())
     return "give either --input with files, or --view with a prefix of keys";
+  if (!given_.encoding.empty() && (given_.raw || given_.inputs.empty()))
+    return "--encoding would convert nothing: leave it out with --raw or --view";
+  if (const auto known = decode_text("", {given_.encoding}); !known) return known.error().message;
   if (job.output.empty()) return "--output is needed: the folder to create";
   if (without_blanks(job.mapper).empty()) return "--mapper is needed: a command, such as cat";
   // An unset variable in a script must not turn the job into another.

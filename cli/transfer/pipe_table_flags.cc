@@ -73,9 +73,10 @@ Result<void> check_key_is_column(const std::string& key, const pipe::RowShape& s
 void PipeTableFlags::add_file_flags(Flags& flags) {
   flags.choice(
       "--from-format", {"csv", "part", "jsonl"}, format,
-      "of the files; a part is a pipe's own CSV. This and the following are detected by default");
-  flags.text("--encoding", "NAME", encoding,
-             "of the files, such as utf-8, windows-1250 or shift_jis");
+      "of the files; a part is a pipe's own CSV. This and the form of CSV are detected by default");
+  flags.text(
+      "--encoding", "NAME", encoding,
+      "of files that are not UTF-8 and have no byte order mark, such as windows-1252 or shift_jis");
   flags.text("--separator", "CHARACTER", separator, "between the cells of CSV files, or tab");
   flags.text("--quote", "CHARACTER", quote, "around the cells of CSV files, or none");
   flags.choice(

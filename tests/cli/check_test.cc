@@ -183,7 +183,9 @@ TEST_F(Check, BadInputIsRefusedWithItsLine) {
   const std::pair<std::string, std::string> bad[] = {
       {write_1 + "{\"client\":\n", "line 2: invalid JSON: it ends too early"},
       {write_1 + "\n" + R"({"client":1,"op":"set"})", "line 3: \"key\" is missing"},
-      {std::string(100, '\0'), "line 1, column 1: a zero byte: this is no text"},
+      {std::string(100, '\0'),
+       "line 1, column 1: the byte 0x00 is not text in UTF-8: name the file's encoding with "
+       "--encoding"},
       {R"({"client":1,"op":"fly","key":"x","start_ns":0,"end_ns":1,"outcome":"ok","result":null})",
        "line 1: there is no operation 'fly'"},
       {"\n\n" + write_1 + "\n" +

@@ -15,7 +15,7 @@ class Files(JobTest):
         clean = text(300) + "Größe 東京\n".encode()
         windows = clean.replace(b"\n", b"\r\n")
         forms = [windows, b"\xef\xbb\xbf" + windows, clean[:-1], clean.replace(b"\n", b"\r"), windows.decode().encode("utf-16"),
-                 b"\xfe\xff" + clean.decode().encode("utf-16-be"), clean.decode().encode("utf-16-le"), gzip.compress(windows),
+                 b"\xfe\xff" + clean.decode().encode("utf-16-be"), clean.decode().encode("utf-32"), gzip.compress(windows),
                  gzip.compress(clean[:999]) + gzip.compress(clean[999:]) + bytes(7), gzip.compress(clean.decode().encode("utf-16"))]
         for number, form in enumerate(forms):
             with self.subTest(number):
@@ -23,12 +23,21 @@ class Files(JobTest):
                 self.run_job("--input", "in", "--mapper", "cat", "--split-size", "4K")
                 self.assertEqual(b"".join(self.parts()), clean)
 
+    def test_a_named_encoding_is_converted(self):
+        clean = text(300) + "東京\n".encode()
+        for encoding in ("utf-16le", "shift_jis"):
+            self.write("in", clean.decode().encode(encoding))
+            self.run_job("--input", "in", "--mapper", "cat", "--split-size", "4K", "--encoding", encoding)
+            self.assertEqual(b"".join(self.parts()), clean)
+        self.assertIn("'klingon' is unknown", self.fails(64, "--input", "in", "--mapper", "cat", "--encoding", "klingon"))
+        self.assertIn("--raw", self.fails(64, "--input", "in", "--mapper", "cat", "--encoding", "latin1", "--raw"))
+
     def test_bytes_pass_unchanged(self):
         data = self.write("in", b"a\0b\0c\n" + b"caf\xe9\t\xff\xfe\0\nlone\rreturn\n")
         self.run_job("--input", "in", "--mapper", "cat", "--reducer", "cat")
         self.assertEqual(self.parts(), [data])
         data = self.write("in", b"\xff\xfeodd\r\n")
-        self.assertIn("begins like UTF-16", self.fails(65, "--input", "in", "--mapper", "cat"))
+        self.assertIn("not text in UTF-16LE", self.fails(65, "--input", "in", "--mapper", "cat"))
         self.run_job("--input", "in", "--mapper", "cat", "--raw")
         self.assertEqual(self.parts(), [data])
 
@@ -36,7 +45,7 @@ class Files(JobTest):
         packed = gzip.compress(text(30_000))
         for data, message in [(packed[:-3], "cut short"), (packed[:20], "cut short"), (packed[:-6] + b"wrong!", "damaged"),
                               (packed + b"trailing text", "damaged"), (bz2.compress(b"a\n"), "bzip2"), (lzma.compress(b"a\n"), "xz"),
-                              ("a\n".encode("utf-32"), "UTF-32")]:
+                              ("a\n".encode("utf-16-le"), "--encoding")]:
             with self.subTest(message):
                 self.write("the file", data)
                 self.assertRegex(self.fails(65, "--input", "the file", "--mapper", "cat"), f"the file.*{message}")

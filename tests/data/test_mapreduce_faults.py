@@ -148,6 +148,11 @@ class Drivers(FaultTest):
             self.assertIn(message, summary["said"])
             (self.folder / "out").rename(self.folder / message)
 
+    def test_another_encoding_is_noticed(self):
+        job = ["--input", "in", "--mapper", "cat", "--reducer", "exit 1", "--attempts", "1", "--url", self.node.url(), "--encoding"]
+        self.finish(self.start(*job, "windows-1252"), 1)
+        self.assertIn("the input has changed", self.finish(self.start(*job, "windows-1250"), 1)["said"])
+
     def test_restart(self):
         self.interrupt(self.start_until_held())
         self.assertEqual(self.finish_job("--restart")["resumed"], 0)

@@ -181,7 +181,7 @@ class FileTest(PipeTest):
     def test_a_new_table_has_the_columns_of_the_file(self):
         self.pipe("clean", *self.file("clean.csv", "id,name,zip,price,born,paid\n1,Zoë,00742,1234.50,2024-01-31,true\n2,,10115,0.5,,false\n"))
         saved = "Orders;;;;;\r\n;;;;;\r\nid;name;zip;price;born;paid\r\n1;Zoë;00742;1.234,50;31.01.2024;TRUE\r\n;;;;;\r\n2;;10115;0,5;;FALSE\r\n"
-        self.assertIn("Windows-1252", self.pipe("saved", *self.file("as 'saved' [1].CSV", saved.encode("cp1252"))))
+        self.pipe("saved", *self.file("as 'saved' [1].CSV", saved.encode("cp1252")), "--encoding", "windows-1252")
         for table in ("clean", "saved"):
             self.assertEqual([kind for _, kind in self.columns(table)], ["bigint", "text", "text", "numeric", "date", "boolean"])
             self.assertEqual(self.sql(f"SELECT * FROM {table} ORDER BY id"), [

@@ -180,8 +180,7 @@ def saved(text):
     """The text as editors of several systems save it."""
     windows = text.replace("\n", "\r\n")
     return {"as it is": text.encode(), "CR LF and a mark": b"\xef\xbb\xbf" + windows.encode(), "UTF-16": windows.encode("utf-16"),
-            "CR": text.replace("\n", "\r").encode(), "empty lines": text.replace("\n", "\n\n").encode(),
-            "Windows-1252": ("# f\u00fcr J\u00f6rg\n" + text).encode("cp1252")}
+            "CR": text.replace("\n", "\r").encode(), "empty lines": text.replace("\n", "\n\n").encode()}
 
 
 class Files(unittest.TestCase):
@@ -193,9 +192,11 @@ class Files(unittest.TestCase):
     def outcomes(self, text, *words):
         for how, data in saved(text).items():
             self.path.write_bytes(data)
-            outcome = run(*words, str(self.path), timeout=PATIENCE_S)
-            self.assertEqual("Windows-1252" in outcome.stderr, how == "Windows-1252", outcome.stderr)
-            yield how, outcome
+            yield how, run(*words, str(self.path), timeout=PATIENCE_S)
+        self.path.write_bytes(("# f\u00fcr J\u00f6rg\n" + text).encode("cp1252"))
+        outcome = run(*words, str(self.path), timeout=PATIENCE_S)
+        self.assertNotEqual(outcome.returncode, 0)
+        self.assertIn(f"{self.path}: line 1, column 4: the byte 0xfc is not text in UTF-8: save the file as UTF-8", outcome.stderr)
 
     def test_scenarios(self):
         said = {outcome.stdout: how for how, outcome in self.outcomes(SCENARIO, "sim", "--quiet", "--scenario")}
@@ -214,8 +215,7 @@ class Files(unittest.TestCase):
         self.assertEqual(run("sim", "--seeds", "1-2", "--nodes", "1", "--clients", "1", "--duration", "1", "--faults", "none",
                              "--results", str(self.path), timeout=PATIENCE_S).stderr, "")
         results = self.path.read_text()
-        # There the sample begins with a comment, which results have not.
-        said = {outcome.stdout for how, outcome in self.outcomes(results, "sim", "merge") if how != "Windows-1252"}
+        said = {outcome.stdout for _, outcome in self.outcomes(results, "sim", "merge")}
         self.assertEqual(len(said), 1, said)
         self.assertIn("2 runs", said.pop())
 

@@ -20,13 +20,13 @@ def run(*words):
     return subprocess.run(words, capture_output=True, text=True, timeout=120, stdin=subprocess.DEVNULL)
 
 
-def marked(data, more=()):
+def marked(data, more=(), flags=()):
     """What is said of a file with these bytes, line by line, and the exit code."""
     with tempfile.TemporaryDirectory() as folder:
         paths = [Path(folder, f"{number}.csv") for number in range(1 + len(more))]
         for path, content in zip(paths, [data, *more]):
             path.write_bytes(content)
-        done = run(sys.executable, grade, program, *map(str, paths))
+        done = run(sys.executable, grade, program, *flags, *map(str, paths))
     assert "Traceback" not in done.stderr, done.stderr
     return [line.split("  ")[-1].strip() for line in done.stdout.splitlines()], done.returncode, done.stderr
 
@@ -64,7 +64,6 @@ comma = number.replace(".", ",")
 excel = "Homework 3;;;;;\n;;;;;\n" + table(answer("J\u00f6rg", comma), delimiter=";", names=["Name", " Seed", "LAB", "Settings", "Row", "Answer"]) + ";;;;;\n"
 for how, data in {
     "mark": b"\xef\xbb\xbf" + excel.encode(),
-    "cp1252": excel.encode("cp1252"),
     "UTF-16": excel.encode("utf-16"),
     "CR alone": excel.replace("\r\n", "\n").replace("\n", "\r").encode(),
     "tabs": table(answer("J\u00f6rg", "~" + number), delimiter="\t").encode(),
@@ -73,7 +72,7 @@ for how, data in {
 }.items():
     verdicts, code, said = marked(data)
     assert verdicts == ["right"] and code == 0, (how, verdicts, said)
-    assert ("Windows-1252" in said) == (how == "cp1252"), (how, said)
+assert marked(excel.encode("cp1252"), flags=["--encoding", "windows-1252"])[:2] == (["right"], 0)
 
 # One bad row does not keep the others from being marked; it is said with its line.
 verdicts, code, _ = marked(table(answer("Ann", number), ["Ben", "8", lab, "", row + "x", "1"], ["Cem", "9", "no-lab", "", row, "1"],
@@ -87,7 +86,8 @@ verdicts, _, _ = marked(table(answer("Ann", number)).encode(), [table(answer("Be
 assert verdicts[3:] == ["Ann (0.csv) and Ben (1.csv) have one seed, 7"], verdicts
 
 for data, why in ((b"", "no column is called"), (b"name,seed,lab,row,answer\n", "no column is called settings"), (b"PK\x03\x04", "save it as CSV"),
-                  (b"name\0", "a zero byte"), ("J\u00f6rg\n".encode() + b"J\xf6rg", "line 2 is no UTF-8"), (table().encode(), "no answer stands below")):
+                  (b"name\0", "--encoding"), ("J\u00f6rg\n".encode() + b"J\xf6rg", "line 2 is not text in utf-8"),
+                  (table().encode(), "no answer stands below")):
     verdicts, code, said = marked(data)
     assert not verdicts and code == 1 and why in said, (data, said)
 

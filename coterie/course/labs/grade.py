@@ -7,8 +7,10 @@ A file has a line for each answer, below the names of the columns:
     name,seed,lab,settings,row,answer
     Ann,4711,replication,copies=4,"4 copies, writable",82.30
 
-It may be saved by any spreadsheet as CSV: with semicolons or tabs, a title above the names, empty rows, in UTF-8, UTF-16 or
-Windows-1252. An answer is right when it is what the run measured, rounded as it was given: 82.3, "82,30 %" or ~82; a zero
+It may be saved by any spreadsheet as CSV: with semicolons or tabs, a title above the names, empty rows. Unless it is UTF-8 or
+has a byte order mark, name its encoding with --encoding.
+
+An answer is right when it is what the run measured, rounded as it was given: 82.3, "82,30 %" or ~82; a zero
 must hold to two decimals. What cannot be marked is said with its line, and ends the program with 1. Students who share a
 seed are named.
 
@@ -34,6 +36,7 @@ COLUMNS = ("name", "seed", "lab", "settings", "row", "answer")
 HEADING_ROWS = 50  # so far down the names of the columns are looked for
 FILE_BYTES = 64 << 20
 PACKED = {b"PK\x03\x04": "a packed file, as .xlsx and .ods are: save it as CSV", b"\x1f\x8b": "compressed: unpack it with gunzip first"}
+MARKS = {b"\xef\xbb\xbf": "utf-8-sig", b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16"}
 SECONDS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "sec": 1, "seconds": 1, "min": 60, "minutes": 60,
            "h": 3600, "hours": 3600, "d": 86400, "days": 86400}
 BYTES = {"b": 1, "bytes": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
@@ -58,31 +61,23 @@ class Unmarked(Exception):
     """Why an answer, or a whole file, cannot be marked."""
 
 
-def read_written_text(data):
-    """What the bytes of a file say, however it was saved, as coterie/base/text/written_text.h has it; and what was guessed."""
+def decode_text(data, encoding):
+    """The text of a file, by the rule of coterie/base/text/text_decoder.h: a byte order mark goes before `encoding`."""
     for begin, told in PACKED.items():
         if data.startswith(begin):
             raise Unmarked(f"this is {told}")
-    encoding, remark = "utf-8-sig", ""
-    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-        encoding = "utf-16"
-    elif b"\0" in data[:2]:
-        encoding = "utf-16-be" if data[:1] == b"\0" else "utf-16-le"
+    encoding = next((marked for mark, marked in MARKS.items() if data.startswith(mark)), encoding)
     try:
         text = data.decode(encoding)
     except UnicodeDecodeError as error:
-        if encoding != "utf-8-sig":
-            raise Unmarked(f"this is no text: {error.reason}") from error
-        line = data.count(b"\n", 0, error.start) + 1
-        if not data[: error.start].removeprefix(b"\xef\xbb\xbf").isascii():
-            raise Unmarked(f"line {line} is no UTF-8, though what is above it is: save the whole file as UTF-8") from error
-        try:
-            text, remark = data.decode("cp1252"), "it is no UTF-8 and was read as Windows-1252"
-        except UnicodeDecodeError:
-            raise Unmarked(f"line {line} is neither UTF-8 nor Windows-1252: save the file as UTF-8") from error
+        text = error.object[:error.start].decode(encoding, "replace") + "\0"  # refused below, with its line
+    except LookupError:
+        raise Unmarked(f"the encoding '{encoding}' is unknown") from None
+    text = text.replace("\r\n", "\n").replace("\r", "\n")
     if "\0" in text:
-        raise Unmarked(f"line {text.count(chr(10), 0, text.index(chr(0))) + 1}: a zero byte: this is no text")
-    return text.replace("\r\n", "\n").replace("\r", "\n"), remark
+        line = text.count("\n", 0, text.index("\0")) + 1
+        raise Unmarked(f"line {line} is not text in {encoding}: name the file's encoding with --encoding, such as windows-1252")
+    return text
 
 
 def folded(text):
@@ -274,6 +269,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program")
     parser.add_argument("answers", nargs="+")
+    parser.add_argument("--encoding", metavar="NAME", default="utf-8")
     parser.add_argument("--csv", metavar="FILE")
     parser.add_argument("--html", metavar="FILE")
     given = parser.parse_intermixed_args()
@@ -286,10 +282,7 @@ def main():
                 data = file.read(FILE_BYTES + 1)
             if len(data) > FILE_BYTES:
                 raise Unmarked(f"more than {FILE_BYTES} bytes")
-            text, remark = read_written_text(data)
-            if remark:
-                print(f"{path}: {remark}", file=sys.stderr)
-            found = read_answers(text)
+            found = read_answers(decode_text(data, given.encoding))
         except (Unmarked, OSError, csv.Error) as error:
             sys.exit(f"{path}: {getattr(error, 'strerror', None) or error}")
         for answer in found:

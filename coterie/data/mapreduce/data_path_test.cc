@@ -159,7 +159,7 @@ TEST_F(MapReduceData, TheFormatsAreThoseOfTheirPage) {
 }
 
 TEST(MapReduceText, ALineEndMayBeDividedBetweenPieces) {
-  TextFilter filter(TextForm::plain, true);
+  TextFilter filter(Split{});
   std::string text;
   for (const char* piece : {"a\r", "\nb\r", "\r", "c", ""}) text += filter.convert(piece).value();
   EXPECT_EQ(text, "a\nb\r\rc\n");
@@ -167,8 +167,9 @@ TEST(MapReduceText, ALineEndMayBeDividedBetweenPieces) {
 
 TEST(MapReduceText, FieldsSeparatedByZerosAreNotUtf16) {
   using namespace std::string_view_literals;
-  EXPECT_EQ(form_of_text("a\0b\0c\n"sv).value(), TextForm::plain);
-  EXPECT_EQ(form_of_text("a\0b\0\n\0"sv).value(), TextForm::utf16);
+  EXPECT_EQ(form_of_text("a\0b\0c\n"sv, "").value(), TextForm::plain);
+  EXPECT_FALSE(form_of_text("a\0b\0\n\0"sv, ""));
+  EXPECT_EQ(form_of_text("a\0b\0\n\0"sv, "utf-8").value(), TextForm::plain);
 }
 
 TEST(MapReduceReporter, ReadsLinesInAnyPiecesAndKeepsLittle) {

@@ -33,7 +33,7 @@ Result<std::vector<Split>> splits_of_files(const Request& request) {
   std::vector<Split> splits;
   for (const std::string& path : files) {
     if (request.stop.stop_requested()) return fail(Fault::refused, "interrupted");
-    COTERIE_CHECK(split_file(path, request.split_bytes, request.raw, splits));
+    COTERIE_CHECK(split_file(path, request.split_bytes, request.raw, splits, request.encoding));
   }
   return splits;
 }

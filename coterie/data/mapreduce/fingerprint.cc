@@ -75,6 +75,7 @@ std::string fingerprint_of_input(std::span<const Split> splits,
     for (const uint64_t number : {split.end, static_cast<uint64_t>(split.form), split.file_bytes,
                                   static_cast<uint64_t>(split.modified_ns), split.sample})
       digest.add(number);
+    if (!split.encoding.empty()) digest.add(split.encoding);
   }
   return fmt::format("{:016x}", digest.value());
 }

@@ -1,5 +1,5 @@
-// Turns the bytes of input files into lines: unpacks gzip, and evens out byte order marks, line ends and
-// UTF-16. All other bytes pass unchanged, whether they are UTF-8 or not.
+// Turns the bytes of input files into lines: unpacks gzip, evens out line ends, and decodes a file that
+// has a byte order mark or a named encoding. All other bytes pass unchanged, whether they are UTF-8 or not.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/data/gzip/gzip_reader.h"
 #include "coterie/data/mapreduce/file.h"
 #include "coterie/data/mapreduce/job.h"
@@ -35,24 +35,26 @@ class InputBytes {
 };
 
 // The form of a text that begins with `head`, which is its first piece. Fault::invalid: it is an archive
-// or in another format that cannot be read.
-Result<TextForm> form_of_text(std::string_view head);
+// or in another format that cannot be read. `encoding` is the user's, and may be empty.
+Result<TextForm> form_of_text(std::string_view head, std::string_view encoding);
 
-// Converts text of one form. Its output ends with a newline, unless it is empty.
+// Converts the text of one split. Its output ends with a newline, unless it is empty.
 class TextFilter {
  public:
-  // `at_beginning`: of the file, where a byte order mark may be.
-  TextFilter(TextForm form, bool at_beginning) : form_(form), at_beginning_(at_beginning) {}
+  explicit TextFilter(const Split& split)
+      : form_(split.form),
+        at_beginning_(split.begin == 0),
+        decoder_({split.encoding, encoding_advice}) {}
 
   // The result is valid until the next call, and as long as `piece`. An empty piece ends the text.
-  // Fault::invalid: it is not valid UTF-16. REQUIRES: a mark is not divided between pieces
+  // Fault::invalid: it is not text in its encoding. REQUIRES: a mark is not divided between pieces
   Result<std::string_view> convert(std::string_view piece);
 
  private:
   std::string_view without_returns(std::string_view piece);
 
   TextForm form_;
-  bool at_beginning_;
+  bool at_beginning_;          // of the file, where a byte order mark may be
   bool holds_return_ = false;  // the last byte was a CR, whose meaning depends on the next
   bool inside_line_ = false;
   TextDecoder decoder_;

@@ -22,7 +22,7 @@ enum class TextForm : uint8_t {
   raw,      // unchanged
   plain,    // without a byte order mark, and with LF for CR LF
   returns,  // lines end with CR alone
-  utf16,
+  decoded,  // converted to UTF-8, by its byte order mark or the split's encoding
 };
 
 // The lines of a file that begin at an offset in [begin, end).
@@ -34,7 +34,8 @@ struct Split {
   // The file as it was when the job was planned.
   uint64_t file_bytes = 0;
   int64_t modified_ns = 0;
-  uint64_t sample = 0;  // a hash of its first and last bytes
+  uint64_t sample = 0;        // a hash of its first and last bytes
+  std::string encoding = {};  // as the user has named it, if the form is `decoded`
 };
 
 struct Job {

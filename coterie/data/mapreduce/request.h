@@ -20,6 +20,7 @@ struct Request {
   std::vector<std::string> inputs;
   uint64_t split_bytes = 32u << 20;
   bool raw = false;
+  std::string encoding;  // of the inputs without a byte order mark; empty: they are not converted
   std::vector<std::string> view_prefixes;  // in place of `inputs`
   uint32_t view_parts = 8;
   std::optional<client::Client> client;  // for the view

@@ -77,18 +77,21 @@ Result<uint64_t> sample_of(const File& file, uint64_t file_bytes) {
   return digest.value();
 }
 
-Result<void> detect_form(const File& file, Split& whole) {
+std::unexpected<Error> not_text(const File& file, const Error& cause) {
+  return fail(Fault::invalid, fmt::format("cannot read {}: {}. --raw passes its bytes unchanged",
+                                          readable(file.path(), 1'000), cause.message));
+}
+
+Result<void> detect_form(const File& file, std::string_view encoding, Split& whole) {
   char magic[3] = {};
   COTERIE_CHECK(file.read_at(0, magic, sizeof magic));
   whole.is_gzip = std::string_view(magic, sizeof magic) == gzip_signature;
   InputBytes bytes(file, 0, whole.file_bytes, whole.is_gzip);
   COTERIE_TRY(head, bytes.next());
-  const Result<TextForm> form = form_of_text(head);
-  if (!form) {
-    return fail(Fault::invalid, fmt::format("cannot read {}: {}", readable(file.path(), 1'000),
-                                            form.error().message));
-  }
+  const Result<TextForm> form = form_of_text(head, encoding);
+  if (!form) return not_text(file, form.error());
   whole.form = *form;
+  if (*form == TextForm::decoded) whole.encoding = encoding;
   return {};
 }
 
@@ -109,7 +112,7 @@ Result<std::vector<std::string>> find_input_files(const std::vector<std::string>
 }
 
 Result<void> split_file(const std::string& path, uint64_t split_bytes, bool raw,
-                        std::vector<Split>& splits) {
+                        std::vector<Split>& splits, std::string_view encoding) {
   COTERIE_TRY(file, File::open(path));
   COTERIE_TRY(status, file.status());
   const auto size = static_cast<uint64_t>(status.st_size);
@@ -119,7 +122,7 @@ Result<void> split_file(const std::string& path, uint64_t split_bytes, bool raw,
               .file_bytes = size,
               .modified_ns = modified_ns_of(status),
               .sample = sample};
-  if (!raw) COTERIE_CHECK(detect_form(file, split));
+  if (!raw) COTERIE_CHECK(detect_form(file, encoding, split));
   const bool divisible = raw || (!split.is_gzip && split.form == TextForm::plain);
   for (; split.begin < size; split.begin = split.end) {
     if (splits.size() == maps_max) {
@@ -136,10 +139,7 @@ Result<void> split_file(const std::string& path, uint64_t split_bytes, bool raw,
 }
 
 SplitReader::SplitReader(File file, const Split& split, uint64_t line_bytes_max)
-    : file_(std::move(file)),
-      split_(split),
-      line_bytes_max_(line_bytes_max),
-      filter_(split.form, split.begin == 0) {}
+    : file_(std::move(file)), split_(split), line_bytes_max_(line_bytes_max), filter_(split) {}
 
 Result<std::unique_ptr<SplitReader>> SplitReader::open(const std::string& path, const Split& split,
                                                        uint64_t line_bytes_max) {
@@ -195,11 +195,7 @@ Result<std::string_view> SplitReader::next() {
     has_ended_ = piece.empty();
     if (has_ended_) COTERIE_CHECK(check_unchanged());
     const Result<std::string_view> text = filter_.convert(piece);
-    if (!text) {
-      return fail(Fault::invalid,
-                  fmt::format("{} begins like UTF-16, but in {}. --raw passes its bytes unchanged",
-                              readable(file_.path(), 1'000), text.error().message));
-    }
+    if (!text) return not_text(file_, text.error());
     COTERIE_CHECK(count_lines(*text));
     if (!text->empty()) return *text;
   }

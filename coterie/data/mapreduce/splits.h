@@ -20,9 +20,10 @@ Result<std::vector<std::string>> find_input_files(const std::vector<std::string>
 
 // Appends the splits of a file. An empty file has none, and one that must be read from its beginning, such
 // as a gzip file, has one. `raw`: its bytes are neither unpacked nor converted.
+// `encoding`: that of the file, unless it has a byte order mark.
 // Fault::invalid: it cannot be read as text, or there would be more than maps_max splits.
 Result<void> split_file(const std::string& path, uint64_t split_bytes, bool raw,
-                        std::vector<Split>& splits);
+                        std::vector<Split>& splits, std::string_view encoding = {});
 
 // Fault::invalid: a line is too long, the file is damaged, or it has changed since it was split. It may
 // have grown, as logs do: what was appended is not read.

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/resp/request_parser.h"
 #include "coterie/server/state/text/numbers.h"
@@ -66,10 +67,10 @@ class ManifestFiles {
 }  // namespace
 
 Result<std::vector<std::string>> files_in_manifest(std::string_view bytes) {
-  const Result<WrittenText> written = read_written_text(bytes);
+  const Result<std::string> written = decode_text(bytes);
   if (!written) return fail(Fault::corrupt, "is damaged in " + written.error().message);
   ManifestFiles files;
-  std::string_view rest = written->text;
+  std::string_view rest = *written;
   for (uint64_t number = 1; !rest.empty(); ++number) {
     const size_t end = rest.find('\n');
     const std::string_view line = without_blanks(rest.substr(0, end));

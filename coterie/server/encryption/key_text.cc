@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 
 namespace coterie::encryption {
@@ -87,10 +88,9 @@ std::optional<store::KeyBytes> raw_key(std::string_view bytes) {
 }  // namespace
 
 Result<MasterKeys> parse_keys(std::string_view bytes) {
-  const auto text = read_written_text(bytes);
-  const bool is_text = text && text->remark.empty();
+  const auto text = decode_text(bytes);
   Result<MasterKeys> keys = no_key(fmt::format("it has {} bytes", bytes.size()));
-  if (is_text) keys = parse_lines(text->text);
+  if (text) keys = parse_lines(*text);
   if (keys) return keys;
   if (const auto key = raw_key(bytes)) return MasterKeys{key, {}};
   return keys;

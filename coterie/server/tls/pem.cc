@@ -7,6 +7,7 @@
 #include <openssl/pem.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/written_text.h"
 #include "coterie/server/tls/credentials.h"
 
@@ -39,8 +40,8 @@ std::string tidy_lines(std::string_view body) {
 // At least one. `converter` is the subcommand of openssl that converts such a file from DER.
 Result<std::vector<PemBlock>> pem_blocks(std::string_view bytes, std::string_view converter) {
   constexpr std::string_view begin = "-----BEGIN ", dashes = "-----";
-  const Result<WrittenText> written = read_written_text(bytes);
-  std::string_view rest = written ? std::string_view(written->text) : bytes;
+  const Result<std::string> written = decode_text(bytes);
+  std::string_view rest = written ? std::string_view(*written) : bytes;
   if (rest.find_first_not_of(" \t\n") == std::string_view::npos)
     return fail(Fault::invalid, "is empty");
   std::vector<PemBlock> blocks;

@@ -10,7 +10,7 @@
 #include <openssl/err.h>
 
 #include "coterie/base/text/readable.h"
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/server/token/base64.h"
 #include "coterie/server/token/json.h"
 
@@ -156,10 +156,10 @@ bool Key::has_signed(std::string_view token) const {
 
 Result<KeySet> KeySet::parse(std::string_view bytes) {
   constexpr std::string_view expected = R"(expected a JSON Web Key Set: {"keys": [...]})";
-  COTERIE_TRY(written, read_written_text(bytes));
-  if (written.text.starts_with("-----BEGIN"))
+  COTERIE_TRY(written, decode_text(bytes));
+  if (written.starts_with("-----BEGIN"))
     return fail(Fault::invalid, fmt::format("it is a PEM file; {}", expected));
-  const Result<Json> json = parse_object(written.text);
+  const Result<Json> json = parse_object(written);
   if (!json) return fail(Fault::invalid, fmt::format("{}; {}", json.error().message, expected));
   const json_t* list = json_object_get(json->get(), "keys");
   if (!json_is_array(list))

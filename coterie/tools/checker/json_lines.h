@@ -27,18 +27,19 @@ Result<Operation> operation_of_line(std::string_view line, const ReadLimits& lim
 // are written as {"hex":"..."}.
 std::string line_of(const Operation& operation);
 
-// All operations to the end of the input, however it was saved (base/text/written_text.h): one object a
+// All operations to the end of the input, with `encoding` as in base/text/text_decoder.h: one object a
 // line, or a list of objects. Empty lines are passed over. Fault::invalid: "line 7: ..."; Fault::io
 // when the stream breaks. `progress`, if given, is called now and then with the bytes that were
 // read; `places`, if given, is told where each operation stood.
 Result<History> read_history(std::istream& in, const ReadLimits& limits = {},
                              const std::function<void(uint64_t)>& progress = {},
-                             LineNumbers* places = nullptr);
+                             LineNumbers* places = nullptr, const std::string& encoding = {});
 // The same without keeping them: each is given to `take`, whose error ends the reading and is
 // returned with the number of the line.
 Result<void> read_operations(std::istream& in, const std::function<Result<void>(Operation)>& take,
                              const ReadLimits& limits = {},
-                             const std::function<void(uint64_t)>& progress = {});
+                             const std::function<void(uint64_t)>& progress = {},
+                             const std::string& encoding = {});
 void write_history(const History& history, std::ostream& out);
 
 }  // namespace coterie::checker

@@ -164,7 +164,7 @@ TEST(JsonLines, AListThatIsWrongIsRefusedWithItsLine) {
       {"[\n" + one + "]\n" + one, "line 3: found '{', expected the end of the file"},
       {"[\n" + one + ",\n\n{\"client\":1}]", "line 4: \"op\" is missing"},
       {"{\n\"client\":1\n}", "line 1: \"op\" is missing"},
-      {one + "\n\"J\xf6rg\"", "line 2, column 3: the byte 0xf6 is no UTF-8"},
+      {one + "\n\"J\xf6rg\"", "line 2, column 3: the byte 0xf6 is not text in UTF-8"},
       {R"({"client":1,"client":2,"op":"get"})", "line 1: \"client\" is given twice"},
       {R"({"clent":1,"client":2,"op":"get"})", "did you mean 'client'?"},
   };

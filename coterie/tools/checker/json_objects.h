@@ -21,7 +21,7 @@ class JsonObjects {
       : object_bytes_max_(object_bytes_max), take_(std::move(take)) {}
 
   // Takes what is whole from the front of `text`, and says how many bytes; the next call begins
-  // with the rest, and more behind it. `text` is plain (base/text/written_text.h); `ended`: nothing
+  // with the rest, and more behind it. `text` is plain (base/text/text_decoder.h); `ended`: nothing
   // follows. Fault::invalid: "line 7: ..."; after an error nothing more may be fed.
   Result<size_t> feed(std::string_view text, bool ended);
 

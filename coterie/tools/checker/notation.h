@@ -30,7 +30,7 @@ struct NamedHistory {
 };
 
 // A column is a millisecond. The result passes check_small_history(). Fault::invalid: "line 2,
-// column 7: ...". REQUIRES: `text` is UTF-8 with '\n' as line end (base/text/written_text.h)
+// column 7: ...". REQUIRES: `text` is UTF-8 with '\n' as line end (base/text/text_decoder.h)
 Result<NamedHistory> read_notation(std::string_view text);
 
 }  // namespace coterie::checker

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/checker/json_objects.h"
 
@@ -17,9 +17,8 @@ using Progress = std::function<void(uint64_t)>;
 
 // Gives each object of the input to `take`.
 Result<void> read_objects(std::istream& in, const ReadLimits& limits, JsonObjects::Take take,
-                          const Progress& progress) {
-  // Bytes in a text mean themselves here, and their number may be a result: nothing is guessed.
-  TextDecoder decoder(TextDecoder::Guesses::refused);
+                          const Progress& progress, const std::string& encoding) {
+  TextDecoder decoder({encoding, encoding_advice});
   JsonObjects objects(limits.line_bytes_max, std::move(take));
   std::string chunk(size_t{1} << 16, '\0'), text;
   uint64_t bytes = 0;
@@ -63,12 +62,13 @@ Result<void> check_count(size_t count, const ReadLimits& limits) {
 
 // A file that may have too many is counted first: that takes seconds, and reading up to the limit
 // minutes and all memory.
-Result<void> count_first(std::istream& in, const ReadLimits& limits) {
+Result<void> count_first(std::istream& in, const ReadLimits& limits, const std::string& encoding) {
   if (bytes_left(in) / operation_bytes_least <= limits.operations_max) return {};
   const std::istream::pos_type here = in.tellg();
   size_t count = 0;
   COTERIE_CHECK(read_objects(
-      in, limits, [&](std::string_view, uint64_t) { return check_count(++count, limits); }, {}));
+      in, limits, [&](std::string_view, uint64_t) { return check_count(++count, limits); }, {},
+      encoding));
   in.clear();
   in.seekg(here);
   return {};
@@ -77,8 +77,8 @@ Result<void> count_first(std::istream& in, const ReadLimits& limits) {
 }  // namespace
 
 Result<History> read_history(std::istream& in, const ReadLimits& limits, const Progress& progress,
-                             LineNumbers* places) {
-  COTERIE_CHECK(count_first(in, limits));
+                             LineNumbers* places, const std::string& encoding) {
+  COTERIE_CHECK(count_first(in, limits, encoding));
   History history;
   const auto take = [&](std::string_view object, uint64_t line) -> Result<void> {
     COTERIE_CHECK(check_count(history.size() + 1, limits));
@@ -87,19 +87,20 @@ Result<History> read_history(std::istream& in, const ReadLimits& limits, const P
     history.push_back(std::move(operation));
     return {};
   };
-  COTERIE_CHECK(read_objects(in, limits, take, progress));
+  COTERIE_CHECK(read_objects(in, limits, take, progress, encoding));
   return history;
 }
 
 Result<void> read_operations(std::istream& in, const std::function<Result<void>(Operation)>& take,
-                             const ReadLimits& limits, const Progress& progress) {
+                             const ReadLimits& limits, const Progress& progress,
+                             const std::string& encoding) {
   size_t count = 0;
   const auto take_object = [&](std::string_view object, uint64_t) -> Result<void> {
     COTERIE_CHECK(check_count(++count, limits));
     COTERIE_TRY(operation, operation_of_line(object, limits));
     return take(std::move(operation));
   };
-  return read_objects(in, limits, take_object, progress);
+  return read_objects(in, limits, take_object, progress, encoding);
 }
 
 }  // namespace coterie::checker

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/scenario.h"
 
@@ -153,9 +153,9 @@ TEST(Scenario, IsReadWhateverItQuotes) {
     Decisions decisions;
     decisions.conversations = {{0, 7, milliseconds(5), NodeId(2), quoted}};
     const std::string text = write_scenario(scenario, remarks_of(scenario.plan, decisions));
-    const auto decoded = read_written_text(text);
+    const auto decoded = decode_text(text);
     ASSERT_TRUE(decoded) << byte;
-    const auto read = read_scenario(decoded->text);
+    const auto read = read_scenario(*decoded);
     ASSERT_TRUE(read) << byte;
     EXPECT_EQ(read->plan, scenario.plan) << byte;
   }

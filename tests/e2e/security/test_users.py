@@ -218,6 +218,10 @@ class Users(ClusterTest):
             acl(node, "SAVE")
         file.write_bytes(first)
         acl(node, "LOAD")
+        node.client().execute_command("ACL", "SETUSER", "ann", b"~\xfc*")
+        with self.assertRaisesRegex(redis.ResponseError, "line 2.* not text in UTF-8"):
+            acl(node, "SAVE")
+        acl(node, "LOAD")
         acl(node, "SAVE")
         self.assertEqual(file.read_text().splitlines(), acl(node, "LIST"))
         self.assertEqual(acl(node, "USERS"), ["admin", "ann", "default"])

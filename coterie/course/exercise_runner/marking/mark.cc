@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/base/text/written_text.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/course/exercise_runner/marking/submissions.h"
 #include "coterie/course/exercise_runner/texts.h"
 
@@ -87,15 +87,14 @@ Result<Source> copy_to(const fs::path& folder, const Submission& submission,
     const std::string bytes = (std::ostringstream() << in.rdbuf()).str();
     const fs::path copy =
         folder / (alone ? file.filename() : file.lexically_relative(submission.root));
-    const auto text =
-        language_of(file) != nullptr ? read_written_text(bytes) : WrittenText{bytes, ""};
+    const auto text = language_of(file) != nullptr ? decode_text(bytes) : bytes;
     if (file != submission.file) {
-      COTERIE_CHECK(write(copy, text ? text->text : bytes));
+      COTERIE_CHECK(write(copy, text ? *text : bytes));
     } else if (text) {
       const Language& language = *submission.language;
       const std::string name =
           is_main(file) ? fmt::format("main.{}", language.ending) : file_name(exercise, language);
-      source = {copy.parent_path() / name, text->text};
+      source = {copy.parent_path() / name, *text};
     } else {
       return std::unexpected(text.error());
     }

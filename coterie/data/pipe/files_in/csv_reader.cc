@@ -7,6 +7,7 @@
 
 #include "coterie/base/text/readable.h"
 #include "coterie/base/text/utf8.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/csv_out.h"
 #include "coterie/data/pipe/files_in/cell_notation.h"
 #include "coterie/data/pipe/files_in/csv_header.h"

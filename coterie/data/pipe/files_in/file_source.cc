@@ -12,6 +12,7 @@
 #include "coterie/base/crc32c.h"
 #include "coterie/base/text/closest_name.h"
 #include "coterie/base/text/readable.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/files_in/earlier_rules.h"
 #include "coterie/data/pipe/files_in/input_file.h"
 #include "coterie/data/pipe/files_in/row_reader.h"
@@ -136,8 +137,6 @@ Result<void> survey_file(SurveyedFile& file, const FileOptions& options, CsvColu
           : make_json_lines_reader();
   std::vector<std::string> found;
   COTERIE_CHECK(file.reader->survey(*text, found));
-  if (text->was_guessed_windows_1252())
-    found.emplace_back("the file is not UTF-8 and is read as Windows-1252 (see --encoding)");
   if (file.input.may_be_cut_off)
     found.emplace_back("the last line has no line end, so check that it is complete");
   for (const std::string& note : found) notes.add(file.input, note);

@@ -50,7 +50,7 @@ struct FileOptions {
   // "-" is standard input.
   std::vector<std::string> paths;
   FileFormat format = FileFormat::unknown;
-  std::string encoding = {};  // a name that iconv knows; empty: it is detected
+  std::string encoding = {};  // of files without a byte order mark; empty: UTF-8
   CsvOptions csv = {};
   std::stop_token stop = {};  // a request ends a long pass, with Fault::timed_out
   // Gets a note from seek() if earlier runs have read a column in another way.

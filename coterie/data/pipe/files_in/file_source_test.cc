@@ -60,7 +60,6 @@ TEST(CsvFile, EveryWayToSaveItGivesTheSameRows) {
   const std::string latin1 = "name,zip,price\nZo\xeb,007,1234.5\n" + rest;
   for (const std::string& content : {
            "name,zip,price\nZoë,007,1234.5\n" + rest,
-           latin1,
            latin1_as_utf16(latin1, false),
            latin1_as_utf16(latin1, true),
            "\xef\xbb\xbfname,zip,price\r\nZoë,007,1234.5\r\n\"a\r\n\"\"b\"\"\",,2"s,
@@ -74,6 +73,7 @@ TEST(CsvFile, EveryWayToSaveItGivesTheSameRows) {
     EXPECT_EQ(csv_rows(content), clean) << content;
   }
   EXPECT_EQ(csv_rows(latin1, {}, "ISO-8859-15"), clean);
+  EXPECT_EQ(csv_rows(latin1_as_utf16(latin1, false).substr(2), {}, "utf-16le"), clean);
 }
 
 TEST(CsvFile, AColumnIsDecidedByAllItsCells) {
@@ -126,9 +126,11 @@ TEST(CsvFile, WhatIsAmbiguousOrBrokenIsRefusedWithItsCause) {
       {"a,b\nx,y\nx,\"open\nx,y\n", "line 3: a quote is never closed"},
       {"a,b\nx,\"open\nx,\"y\"\n", "line 2: a quote is never closed"},
       {"a,b\nü,1\n\xfc,2\n", "line 3, column 1"},
+      {"a,b\n\xfc,2\n", "--encoding"},
+      {"a\0,\0b\0\n\0"s, "--encoding"},
   };
   for (const auto& [content, cause] : cases) EXPECT_THAT(csv_rows(content), HasSubstr(cause));
-  EXPECT_THAT(csv_rows("a\nx\n\xff\n", {}, "ascii"), HasSubstr("line 3: the byte 0xff"));
+  EXPECT_THAT(csv_rows("a\nx\n\xff\n", {}, "ascii"), HasSubstr("line 3, column 1: the byte 0xff"));
   EXPECT_THAT(csv_rows("a\n", {}, "klingon"), HasSubstr("'klingon' is unknown"));
   EXPECT_THAT(csv_rows("name\n", {.text_columns = {"nmae"}}), HasSubstr("did you mean 'name'"));
   EXPECT_THAT(rows_from({.paths = {::testing::TempDir()}}), HasSubstr("folder"));
@@ -184,6 +186,7 @@ TEST(JsonLinesFile, OnlyObjectsPass) {
 5: the line is not UTF-8 (see --encoding)
 )");
   EXPECT_EQ(json_rows(latin1_as_utf16("{\"a\":\"\xeb\"}", false)), "{\"a\":\"ë\"}\n");
+  EXPECT_THAT(json_rows("{\0}\0\n\0"s), HasSubstr("--encoding"));
   EXPECT_THAT(json_rows("[\n{\"a\":1},\n{\"a\":2}\n]\n"), HasSubstr("JSON array"));
   EXPECT_THAT(json_rows("{\n  \"a\": 1\n}\n"), HasSubstr("spans several lines"));
 }

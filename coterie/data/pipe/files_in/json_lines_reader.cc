@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/text/utf8.h"
+#include "coterie/base/text/written_text.h"
 #include "coterie/data/pipe/files_in/row_reader.h"
 #include "coterie/data/pipe/json_parts.h"
 
@@ -48,7 +49,7 @@ class MemberSurvey {
 };
 
 std::string problem_of_json_line(std::string_view line) {
-  if (!is_utf8(line)) return "the line is not UTF-8 (see --encoding)";
+  if (!is_utf8(line) || line.contains('\0')) return "the line is not UTF-8 (see --encoding)";
   if (!line.starts_with('{')) return "the line is not a JSON object";
   if (line.ends_with(',')) return "the line ends with a comma";
   for (const std::string_view word : {": NaN", ":NaN", "Infinity,", "Infinity}"}) {

@@ -3,13 +3,13 @@
 #include <string>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/base/text/utf8.h"
-#include "coterie/base/text/written_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  const auto whole = read_written_text(bytes);
+  const auto whole = decode_text(bytes);
   TextDecoder decoder;
   std::string text;
   Result<void> fed;
@@ -20,8 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     COTERIE_ASSERT(!whole.error().message.empty());
     return 0;
   }
-  COTERIE_ASSERT(text == whole->text && is_utf8(text));
+  COTERIE_ASSERT(text == *whole && is_utf8(text));
   COTERIE_ASSERT(text.find('\r') == std::string::npos && text.find('\0') == std::string::npos);
-  COTERIE_ASSERT(read_written_text(text)->text == text);
+  COTERIE_ASSERT(!refuse_other_formats(text) || *decode_text(text) == text);
   return 0;
 }
