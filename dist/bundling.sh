@@ -37,6 +37,9 @@ packages_of() {
   done | grep -v '^diversion' | cut -d: -f1 | sort -u
 }
 
+# The C library loads these modules for every encoding but UTF-8.
+converters=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH)/gconv
+
 # Libraries that are compiled into the programs, by one of their headers.
 compiled_in=(/usr/include/{lua5.1/lua.h,CLI/CLI.hpp,boost/version.hpp})
 

@@ -5,6 +5,7 @@
 //   lib/coterie/programs/NAME           the program
 //   lib/coterie/loaders/NAME            a link to the loader, whose name the process gets
 //   lib/coterie/*.so*                   the libraries
+//   lib/coterie/gconv/                  the modules of iconv
 //
 // The program gets the launcher's path as argv[0]: see coterie/os/own_files.h.
 #define _GNU_SOURCE
@@ -81,6 +82,7 @@ int main(int count, char** given) {
     *next++ = "stand-in";
   for (int i = 1; i < count; ++i) *next++ = given[i];
   name_authorities();
+  setenv("GCONV_PATH", joined(libraries, "/gconv", ""), 1);
   execv(words[0], words);
   give_up("cannot start", words[0]);
 }

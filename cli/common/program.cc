@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
 #include <fcntl.h>
@@ -12,6 +13,7 @@
 
 #include "cli/common/exit_codes.h"
 #include "cli/common/secret_arguments.h"
+#include "coterie/base/text/text_decoder.h"
 #include "coterie/os/own_files.h"
 
 namespace coterie::cli {
@@ -36,6 +38,13 @@ int with_output_written(int code) {
   return exit_input_output;
 }
 
+// The launcher names the bundled modules of iconv in GCONV_PATH, which the C library reads only once.
+// Programs that this one starts use the system's C library, and must not load those modules.
+void keep_converters_private() {
+  static_cast<void>(decode_text("", {"UTF-16"}));
+  ::unsetenv("GCONV_PATH");
+}
+
 }  // namespace
 
 void end_at_once_on_signals() {
@@ -55,6 +64,7 @@ int run_program(int count, char** words, int (*run)(Arguments)) {
   fill_standard_streams();
   // The system's other name services are modules for its own C library, not for the bundled one.
   if (os::runs_from_tarball()) ::__nss_configure_lookup("hosts", "files dns");
+  if (os::runs_from_tarball()) keep_converters_private();
   return with_output_written(run(arguments));
 }
 

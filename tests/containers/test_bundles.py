@@ -42,6 +42,9 @@ class TheImage(ImageTest):
         wait_until(lambda: self.site.start(host, ["status", "--ready"]).wait() == 0, "the node to be ready", step_s=0.1)
         self.assertIn("T09:00:00+05:30", self.assert_succeeds(self.site.start(host, ["cron", "preview", "0 9 * * *", "--time-zone", "Asia/Kolkata"])))
 
+    def test_it_has_the_modules_of_iconv(self):
+        self.assertTrue(list(self.image.root.glob("usr/lib/*/gconv/UTF-16.so")))
+
     def test_both_archive_formats_describe_the_same_image(self):
         seen = [json.loads(run("skopeo", "inspect", "--config", f"{kind}:{self.image.archive}")) for kind in ("oci-archive", "docker-archive")]
         self.assertEqual(seen[0], seen[1])
@@ -128,6 +131,10 @@ class TheTarball(unittest.TestCase):
     def test_a_link_named_redis_server_starts_the_stand_in(self):
         (self.root / "commands/redis-server").symlink_to("/unpacked/bin/coterie")
         self.assertIn("0.0.0.0:7000", self.coterie("--port", "7000", "--check-config", program="redis-server"))
+
+    def test_it_converts_text_with_its_own_modules(self):
+        (self.root / "srv/wide.toml").write_text('node = 1\ndata = "wide"\n', encoding="utf-16")
+        self.assertIn("data in wide", self.coterie("serve", "--check-config", "--config", "wide.toml"))
 
     def test_a_copy_of_the_launcher_alone_says_what_is_missing(self):
         shutil.copy(self.root / "unpacked/bin/coterie", self.root / "srv")
