@@ -120,6 +120,9 @@ bool can_be_routed(const CommandDefinition& command) {
 
 Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
                             const CommandDefinition& command, uint8_t db, const Scope& scope) {
+  // Only keys have a line to wait in, so a transaction must wait for the view.
+  if (scope.describes_views && state.has(Feature::detailed_feeds) && obstacle_to_views(state, {}))
+    return {Refusal::spans};
   return header.pop ? obstacle_to_pop(state, command, db, scope, *header.pop)
                     : obstacle_to(state, scope, header.scripts_complete);
 }

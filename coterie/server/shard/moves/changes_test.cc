@@ -264,6 +264,17 @@ TEST_F(ViewsOfALateGroup, AreNotDescribedOnceTheyAreClosed) {
   EXPECT_EQ(ask_elsewhere({"view", "list"}), "*0\r\n");
 }
 
+TEST_F(ViewsOfALateGroup, AreNotListedInATransactionOnceTheyAreClosed) {
+  for (const Words& other : {Words{"view", "list"}, Words{"exists", "c"}}) {
+    ASSERT_EQ(commit_without(state::control_group, {"view", "close", open_view()}), ":1\r\n");
+    const node::Ticket ticket =
+        cluster_.submit_encoded(encoded_transaction({{"view", "list"}, other}), 2, 2);
+    cluster_.pass(milliseconds(100));
+    cluster_.full = {};
+    EXPECT_THAT(cluster_.await(ticket), StartsWith("*2\r\n*0\r\n")) << other[0];
+  }
+}
+
 TEST_F(ViewsOfALateGroup, AreNotDeniedOnceTheyAreOpen) {
   ask({"set", "c", "old"});
   for (const GroupId late : {GroupId(3), state::control_group}) {

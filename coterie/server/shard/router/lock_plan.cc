@@ -45,6 +45,7 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
     records_.add(scope, request.caller().user);
     seals_ |= !scope.seal.empty();
     with_control_ |= scope.control;
+    describes_views_ |= scope.describes_views;
     with_all_groups_ |= scope.all_groups;
     if (scope.feed) feed_ = {db_, std::string(*scope.feed)};
     with_all_ |= scope.everything || scope.cursor_slot.has_value();
@@ -84,6 +85,7 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
     for (const GroupId group : plan_.shown.empty() ? routing_.groups_with_slots() : plan_.shown)
       locks[group].all = true;
   }
+  if (first && describes_views_) locks[state::control_group].all = true;  // their names too
   if (first && with_all_groups_) lock_all_groups(locks);
   if (locks.empty()) locks[routing_.owner_of(0)];
   // FEED DROP is the way out if a block of the feed is damaged, so it must not read any.

@@ -65,6 +65,7 @@ class LockPlan {
   std::optional<state::FeedName> feed_;
   uint8_t db_ = 0;
   bool seals_ = false, watches_ = false, queues_ = false, with_control_ = false, with_all_ = false;
+  bool describes_views_ = false;
   bool with_all_groups_ = false;  // also those without slots, unless they have retired
   bool has_too_many_keys_ = false;
   std::set<GroupId> retired_;

@@ -24,7 +24,8 @@ Obstacle obstacle_to_view(const StateData& state, std::string_view id) {
   return {Refusal::locked, writer};
 }
 
-// Without arguments, the command lists all views.
+}  // namespace
+
 Obstacle obstacle_to_views(const StateData& state, std::span<const std::string_view> args) {
   if (!state.shard->locks.holds_any()) return {};
   if (!args.empty()) return obstacle_to_view(state, args[0]);
@@ -33,8 +34,6 @@ Obstacle obstacle_to_views(const StateData& state, std::span<const std::string_v
   }
   return obstacle_to_view(state, "");
 }
-
-}  // namespace
 
 Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys) {
   const ShardState& shard = *state.shard;

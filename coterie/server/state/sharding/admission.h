@@ -21,6 +21,8 @@ struct Obstacle {
 Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys);
 // Only the locks of writers.
 Obstacle obstacle_to_reading(const StateData& state, std::span<const std::string_view> keys);
+// For a command that reads a view, with its arguments. Without any, it is for all views.
+Obstacle obstacle_to_views(const StateData& state, std::span<const std::string_view> args);
 // `scripts_complete`: as in RoutedHeader.
 Obstacle obstacle_to(const StateData& state, const Scope& scope, bool scripts_complete);
 

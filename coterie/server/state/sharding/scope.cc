@@ -96,7 +96,7 @@ void Scope::assign(const CommandTable& table, const CommandDefinition& command,
   feed.reset();
   all_groups = false;
   unsupported = nullptr;
-  control = everything = needs_transaction = publishes = nests_scripts = false;
+  control = everything = needs_transaction = publishes = nests_scripts = describes_views = false;
   add(table, command, args, 0);
   if (publishes && keys.empty()) keys.push_back(first_channel_);
   needs_transaction |= everything || all_groups || !seal.empty() ||
@@ -118,6 +118,7 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
       needs_transaction |= looks_keys_up(command, args);
       return add_named_keys(command, args, keys);
     case Reach::control:
+      describes_views |= command.has(trait_of_views);
       if (!names_in_slots_ || !is_publication(command)) {
         control = true;
       } else if (!std::exchange(publishes, true)) {

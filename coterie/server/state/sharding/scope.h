@@ -59,6 +59,7 @@ struct Scope {
   bool control = false;
   bool everything = false;
   bool needs_transaction = false;  // even if all its keys are in one group
+  bool describes_views = false;    // from the leases of the control group
   bool publishes = false;          // outside of scripts
   bool nests_scripts = false;      // within EXEC, ONCE or FENCE
   std::string_view seal;           // if it is a seal (requests/name_records.h), its reply
