@@ -28,8 +28,7 @@ constexpr Duration limit_look_interval = seconds(1), socket_look_interval = mill
 // A node that has been ready for so many looks has applied all that it found at its start.
 constexpr int looks_of_a_start = 250;
 constexpr uint64_t limits_in_heap_file = 16;
-constexpr uint64_t limit_bytes_least = 36u
-                                       << 20;  // the buffers of a node cannot shrink any further
+constexpr uint64_t limit_bytes_least = 28u << 20;  // its buffers cannot shrink any further
 
 template <class Number>
 void lower(Number& limit, uint64_t bytes) {
@@ -81,6 +80,12 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
   lower(options.memory_log_bytes, plan_.log);
   lower(options.tiering.file_bytes, plan_.ceiling / 8);  // a start may read one as a whole
   lower(options.tiering.burst_bytes, plan_.ceiling / 32);
+}
+
+// A start reads a whole segment, beside the data.
+void MemoryGuard::fit(store::LogOptions& options) const {
+  constexpr uint64_t small_ceiling_bytes = 48u << 20, small_segment_bytes = 2u << 20;
+  if (plan_.ceiling < small_ceiling_bytes) lower(options.segment_bytes, small_segment_bytes);
 }
 
 void MemoryGuard::fit(Settings& settings) const {

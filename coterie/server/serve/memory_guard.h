@@ -8,6 +8,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/server/connection/context/settings.h"
+#include "coterie/server/log/log.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/messages/memory_plan.h"
 #include "coterie/server/serve/crash_record.h"
@@ -33,6 +34,7 @@ class MemoryGuard {
   // On the thread that applies, before the node starts. The error says what to do.
   Result<void> reserve() const;
   void fit(node::ReplicaOptions& options);  // this outlives the replica
+  void fit(store::LogOptions& options) const;
   void fit(Settings& settings) const;
   node::Allocator& allocator() { return allocator_; }
   // When the node has accepted its data directory, before its first turn. At every start.

@@ -104,7 +104,8 @@ void ProcessAllocator::read_limits() {
   if (of_system_.counts != &ProcessSize::resident && has_jemalloc()) {
     if (page_runs == nullptr) page_runs = new PageRuns(gaps_max, of_system_.bytes / gaps_max);
     // A ulimit also counts addresses that are never touched, so the program can take more than its share.
-    constexpr uint64_t start_bytes = 26u << 20;  // the heap of scripts, stacks, and an empty node
+    // Still to come are the heap of scripts, stacks, an empty node, and the buffers of a snapshot.
+    constexpr uint64_t start_bytes = 33u << 20;
     limit_.bytes =
         node::limit_beside_program(limit_.bytes, size_at_start_.*of_system_.counts + start_bytes);
     if (limit_.bytes < of_system_.bytes) limit_.source = "its ulimit, less what the program takes";

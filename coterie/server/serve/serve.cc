@@ -253,6 +253,7 @@ class Server {
       });
     };
     guard_.fit(node.replica);
+    guard_.fit(node.log);
     return node;
   }
 
