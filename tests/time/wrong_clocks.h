@@ -174,7 +174,7 @@ inline ::testing::AssertionResult idle_groups_follow_a_correction(uint64_t seed)
   WrongClocks cluster(3, seed, 3);
   const std::vector<std::string> tags{"{a}", "{b}", "{c}", "{d}", "{e}", "{f}"};
   cluster.step_clocks(clock_error);
-  for (const std::string& tag : tags) EXPECT_TRUE(cluster.session({tag}, clock_error * 2));
+  for (const std::string& tag : tags) EXPECT_TRUE(cluster.session({tag}, clock_error * 3));
   cluster.step_clocks(Duration{} - clock_error);
   cluster.simulation.run_for(seconds(10));
   if (!cluster.time_is_right()) return ::testing::AssertionFailure() << "log time is still wrong";

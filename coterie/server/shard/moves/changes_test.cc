@@ -267,10 +267,9 @@ TEST_F(ViewsOfALateGroup, AreNotDescribedOnceTheyAreClosed) {
 TEST_F(ViewsOfALateGroup, AreNotListedInATransactionOnceTheyAreClosed) {
   for (const Words& other : {Words{"view", "list"}, Words{"exists", "c"}}) {
     ASSERT_EQ(commit_without(state::control_group, {"view", "close", open_view()}), ":1\r\n");
+    cluster_.full = {};  // the part is sent again only after a while
     const node::Ticket ticket =
         cluster_.submit_encoded(encoded_transaction({{"view", "list"}, other}), 2, 2);
-    cluster_.pass(milliseconds(100));
-    cluster_.full = {};
     EXPECT_THAT(cluster_.await(ticket), StartsWith("*2\r\n*0\r\n")) << other[0];
   }
 }
