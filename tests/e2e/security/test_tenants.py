@@ -76,6 +76,14 @@ class Tenants(ClusterTest):
         self.assertRaises(redis.ResponseError, app.execute_command, "CLIENT", "LIST")
         self.assertEqual([entry["object"] for entry in admin.acl_log()], ["client|list"])
 
+    def test_a_denied_read_across_groups_is_logged(self):
+        node = self.cluster(1, shards=2)[1]
+        admin = node.client()
+        admin.execute_command("ACL", "SETUSER", "app", "on", ">secret", "+mget", "~app:*")
+        app = node.client(username="app", password="secret")
+        self.assertRaises(redis.ResponseError, app.mget, "secret", *[f"app:{i}" for i in range(20)])
+        self.assertEqual([(entry["object"], entry["count"]) for entry in admin.acl_log()], [("secret", 1)])
+
     def test_a_node_that_does_not_know_its_users_yet_says_loading(self):
         cluster = self.cluster(3, start=False)
         file = cluster.directory / "users.acl"

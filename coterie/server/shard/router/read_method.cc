@@ -28,6 +28,12 @@ Reply ReadMethod::report(size_t request, std::span<const std::string_view> args,
       !state::refuse_request(data, view.caller(), command, view.db(), args, out)) {
     const state::Observation observation(observer, command, view.db(), args, out);
     reply.size() > out.bytes_max() ? out.raw(reply.view()) : out.share(std::move(reply));
+  } else if (observer != nullptr) {
+    // The catalog has no observer, so the denial has not reached ACL LOG and the audit log yet.
+    state::StateData observed = data;
+    observed.observer = observer;
+    ReplyBuilder unused;
+    state::refuse_request(observed, view.caller(), command, view.db(), args, unused);
   }
   if (observer != nullptr) observer->clear_origin();
   return out.take();
