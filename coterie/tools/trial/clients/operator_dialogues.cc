@@ -70,6 +70,8 @@ A ACL SETUSER ^ on nopass +acl|log => OK
 B AUTH ^ any => OK
 B GET ^ => (error) NOPERM *
 B ACL LOG 128 => [*"reason", "command", "context", "toplevel", "object", "get", "username", "^", *]
+B MGET ^:a ^:b ^:c => (error) NOPERM *
+B ACL LOG 128 => [*"object", "mget", "username", "^", *]
 A ACL DELUSER ^ => 1
 
 # commands of a node in a transaction
@@ -101,7 +103,7 @@ A COMMAND INFO client|id => [["client|id", 2, *]]
 
 # the primary of a sentinel
 A SENTINEL GET-MASTER-ADDR-BY-NAME mymaster => ["*", "*"] | nil
-A SENTINEL MASTER mymaster => ["name", "mymaster", *"flags", "master*]
+A SENTINEL MASTER mymaster => ["name", "mymaster", *"flags", "*master*]
 A SENTINEL MASTER nosuch => (error) ERR No such master with that name
 A CLUSTER COUNTKEYSINSLOT 16384 => (error) ERR Invalid slot
 A CLUSTER REPLICAS nosuch => (error) ERR Unknown node nosuch
