@@ -483,6 +483,7 @@ class Trial {
 
   // Each of these gives the cluster further work, if the plan has its feature.
   void check_healed_cluster() {
+    if (!await([this] { return visitors_.out_of_touch(); })) return;
     visitors_.visit_healed_cluster();
     if (!await([this] { return visitors_.unfinished(); })) return;
     if (!plan_.changes_members() &&

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
@@ -59,6 +60,16 @@ void Visitors::start() {
   nodes_ = without_witness(plan_, simulation_.nodes());
   end_ = simulation_.now() + plan_.duration;
   keep_coming();
+}
+
+std::optional<std::string> Visitors::out_of_touch() const {
+  if (plan_.knobs.visits == 0) return {};
+  for (const NodeId node : nodes_) {
+    const node::ControlGroup* control = node_of(simulation_, node);
+    if (control == nullptr || control->others_in_touch({}) + 1 < nodes_.size())
+      return fmt::format("node {} is not in touch with all others", node);
+  }
+  return {};
 }
 
 void Visitors::visit_healed_cluster() {

@@ -23,6 +23,8 @@ class Visitors {
 
   // They come for the plan's duration, if the plan has them.
   void start();
+  // Names a node that takes another for down, and so leaves out its clients. None: there is none, or no visits.
+  std::optional<std::string> out_of_touch() const;
   // A few more come, with dialogues that need calm.
   void visit_healed_cluster();
   void move_to(const std::vector<NodeId>& nodes);
