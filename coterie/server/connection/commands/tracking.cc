@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/client_commands.h"
 #include "coterie/server/connection/pubsub/redirects.h"

@@ -36,7 +36,7 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
 
 uint64_t limit_beside_program(uint64_t limit_bytes, uint64_t program_bytes) {
   if (program_bytes <= limit_bytes / 3) return limit_bytes;
-  return state::bytes_above(limit_bytes, program_bytes) / 2 * 3;
+  return (limit_bytes - std::min(limit_bytes, program_bytes)) / 2 * 3;
 }
 
 }  // namespace coterie::node

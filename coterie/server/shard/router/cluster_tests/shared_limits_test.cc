@@ -287,6 +287,7 @@ TEST_F(SharedLimits, TheRepliesForBlockedReadersShareTheWorkingMemory) {
   const uint64_t working = state::working_bytes(cluster_.state(GroupId(2)).data());
   const std::string value(working / 10, 'v');
   std::vector<node::Ticket> tickets;
+  tickets.reserve(32);
   for (int i = 0; i < 32; ++i) {
     tickets.push_back(cluster_.submit({"xread", "block", "0", "streams", key(i % 4), "$"},
                                       10 + tickets.size(), 2));
