@@ -44,8 +44,13 @@ endfunction()
 
 # coterie_test_helper(target [set])   a program or library for tests whose own code need not be fast.
 function(coterie_test_helper target)
-  coterie_precompile(${target} SETS ${ARGN})
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:${COTERIE_UNOPTIMIZED}>)
+  set(unoptimized $<$<CONFIG:Release>:${COTERIE_UNOPTIMIZED}>)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # g++ refuses a header that was precompiled at another level of optimization
+    coterie_precompile(${target} SETS helpers OPTIONS ${unoptimized})
+  else()
+    coterie_precompile(${target} SETS ${ARGN})
+    target_compile_options(${target} PRIVATE ${unoptimized})
+  endif()
 endfunction()
 
 # coterie_fuzzer(source library...)   a fuzzer in the preset `fuzz`. Elsewhere it is a test of the inputs that once made it fail, if there are any.

@@ -3,6 +3,7 @@
 set(COTERIE_HEADERS_standard <algorithm> <charconv> <chrono> <condition_variable> <deque> <expected> <filesystem> <fstream> <functional> <map> <memory>
     <mutex> <optional> <ranges> <set> <span> <string> <thread> <variant> <vector> <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h>)
 set(COTERIE_HEADERS_tests <gmock/gmock.h>)
+set(COTERIE_HEADERS_helpers <cstdint>)  # nothing further: this set only stands for other options
 # The project's own, which most units above that module include anyway. Only clang gains from them, since it also keeps their templates' instances.
 set(COTERIE_HEADERS_state state/all_commands.h state/data/activity.h state/data/memory_limits.h state/data/state_data.h state/execution/command_table.h
     state/execution/execution.h state/executor.h state/sharding/shard_state.h state/state.h state/values/stored_values.h)
