@@ -1,5 +1,6 @@
 // The one-line bugs by which `coterie sim --everything` is measured (docs/internals/testing/everything.md).
 #include <algorithm>
+#include <numeric>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +9,6 @@
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
-#include "coterie/tools/trial/plan/plan_focus.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::trial {
@@ -16,70 +16,71 @@ namespace {
 
 struct SurveyBug {
   const char* name;
+  const char* focus;
   uint64_t seed;  // that has found it
 };
 void PrintTo(const SurveyBug& bug, std::ostream* out) { *out << bug.name; }
 
 constexpr SurveyBug survey_bugs[] = {
-    {"survey-abort-leaves-waiting-lock", 29},
-    {"survey-answered-round-outlives-term", 9},
-    {"survey-any-beat-counts-for-leader", 113},
-    {"survey-backlog-scan-skips-batch", 12},
-    {"survey-backlog-sequence-restarts", 12},
-    {"survey-balance-moves-pinned-slot", 15},
-    {"survey-block-name-omits-large-element", 114},
-    {"survey-chain-read-stops-at-border", 4},
-    {"survey-cleared-follower-stays-cleared", 638},
-    {"survey-closed-client-stays-owed", 430},
-    {"survey-cluster-size-not-followed", 6},
-    {"survey-cut-keeps-first-membership", 191},
-    {"survey-delegate-serves-nobody", 140},
-    {"survey-drop-spares-unindexed-keys", 60},
-    {"survey-erased-member-stays-indexed", 327},
-    {"survey-failed-watch-guards-nothing", 2576},
-    {"survey-feed-appends-beyond-horizon", 486},
-    {"survey-gone-client-keeps-waiting", 23},
-    {"survey-grant-covers-later-reads", 83},
-    {"survey-hello-spins-for-the-disk", 519},
-    {"survey-increment-on-other-base", 239},
-    {"survey-interrupted-xread-starts-anew", 60},
-    {"survey-kill-before-dry-run-stops-nothing", 482},
-    {"survey-large-element-not-stored", 522},
-    {"survey-large-segment-forgets-opening", 387},
-    {"survey-late-pre-vote-counts", 1},
-    {"survey-late-vector-overwrites-next-sketch", 11},
-    {"survey-late-votes-resume-twice", 1481},
-    {"survey-leaf-prefix-counts-as-whole", 337},
-    {"survey-learners-count-for-change", 598},
-    {"survey-loaded-document-lacks-numbers", 270},
-    {"survey-message-overtakes-held-one", 3782},
-    {"survey-messages-wait-for-known-users", 134},
-    {"survey-new-member-overwrites-first", 523},
-    {"survey-notices-sent-again", 267},
-    {"survey-older-roster-believed", 30},
-    {"survey-one-full-disk-stops-writes", 697},
-    {"survey-outdated-document-still-matches", 321},
-    {"survey-preferred-leader-hands-over", 12},
-    {"survey-queue-lock-omits-database", 140},
-    {"survey-quiet-point-ignores-lock-holders", 343},
-    {"survey-read-back-overtaken-by-snapshot", 431},
-    {"survey-reads-not-resent-on-new-stream", 45},
-    {"survey-ready-once-caught-up", 1113},
-    {"survey-recovered-run-spans-terms", 141},
-    {"survey-resolver-commits-on-some-votes", 1535},
-    {"survey-rewritten-spare-header-loses-secret", 1275},
-    {"survey-snapshot-block-unchecked", 50},
-    {"survey-split-read-keeps-old-places", 465},
-    {"survey-stale-round-adopts-strict-reads", 12},
-    {"survey-tentative-index-covers-later-reads", 7816},
-    {"survey-two-copies-on-one-node", 15},
-    {"survey-unsubscribe-overtakes-replies", 134},
-    {"survey-values-appended-during-sync-count", 313},
-    {"survey-waiters-outlive-session", 61},
-    {"survey-watched-transaction-is-a-read", 179},
-    {"survey-witness-judged-as-data-node", 150},
-    {"survey-witness-sends-its-snapshot", 118},
-    {"survey-write-back-frees-ring-early", 39},
+    {"survey-abort-leaves-waiting-lock", "contention", 29},
+    {"survey-answered-round-outlives-term", "sessions", 9},
+    {"survey-any-beat-counts-for-leader", "transactions", 113},
+    {"survey-backlog-scan-skips-batch", "sites", 12},
+    {"survey-backlog-sequence-restarts", "sites", 12},
+    {"survey-balance-moves-pinned-slot", "placement", 15},
+    {"survey-block-name-omits-large-element", "log", 114},
+    {"survey-chain-read-stops-at-border", "snapshots", 4},
+    {"survey-cleared-follower-stays-cleared", "sessions", 638},
+    {"survey-closed-client-stays-owed", "visitors", 430},
+    {"survey-cluster-size-not-followed", "members", 6},
+    {"survey-cut-keeps-first-membership", "members", 191},
+    {"survey-delegate-serves-nobody", "contention", 140},
+    {"survey-drop-spares-unindexed-keys", "visitors", 60},
+    {"survey-erased-member-stays-indexed", "commands", 327},
+    {"survey-failed-watch-guards-nothing", "visitors", 2576},
+    {"survey-feed-appends-beyond-horizon", "moves", 486},
+    {"survey-gone-client-keeps-waiting", "visitors", 23},
+    {"survey-grant-covers-later-reads", "sessions", 83},
+    {"survey-hello-spins-for-the-disk", "elections", 519},
+    {"survey-increment-on-other-base", "snapshots", 239},
+    {"survey-interrupted-xread-starts-anew", "visitors", 60},
+    {"survey-kill-before-dry-run-stops-nothing", "elections", 482},
+    {"survey-large-element-not-stored", "snapshots", 522},
+    {"survey-large-segment-forgets-opening", "snapshots", 387},
+    {"survey-late-pre-vote-counts", "elections", 1},
+    {"survey-late-vector-overwrites-next-sketch", "search", 11},
+    {"survey-late-votes-resume-twice", "elections", 1481},
+    {"survey-leaf-prefix-counts-as-whole", "snapshots", 337},
+    {"survey-learners-count-for-change", "members", 598},
+    {"survey-loaded-document-lacks-numbers", "search", 270},
+    {"survey-message-overtakes-held-one", "links", 3782},
+    {"survey-messages-wait-for-known-users", "visitors", 134},
+    {"survey-new-member-overwrites-first", "moves", 523},
+    {"survey-notices-sent-again", "links", 267},
+    {"survey-older-roster-believed", "members", 30},
+    {"survey-one-full-disk-stops-writes", "commands", 697},
+    {"survey-outdated-document-still-matches", "search", 321},
+    {"survey-preferred-leader-hands-over", "sites", 12},
+    {"survey-queue-lock-omits-database", "contention", 140},
+    {"survey-quiet-point-ignores-lock-holders", "backups", 343},
+    {"survey-read-back-overtaken-by-snapshot", "sessions", 431},
+    {"survey-reads-not-resent-on-new-stream", "links", 45},
+    {"survey-ready-once-caught-up", "log", 1113},
+    {"survey-recovered-run-spans-terms", "members", 141},
+    {"survey-resolver-commits-on-some-votes", "transactions", 1535},
+    {"survey-rewritten-spare-header-loses-secret", "snapshots", 1275},
+    {"survey-snapshot-block-unchecked", "operations", 50},
+    {"survey-split-read-keeps-old-places", "moves", 465},
+    {"survey-stale-round-adopts-strict-reads", "sites", 12},
+    {"survey-tentative-index-covers-later-reads", "sessions", 7816},
+    {"survey-two-copies-on-one-node", "placement", 15},
+    {"survey-unsubscribe-overtakes-replies", "visitors", 134},
+    {"survey-values-appended-during-sync-count", "snapshots", 313},
+    {"survey-waiters-outlive-session", "sessions", 61},
+    {"survey-watched-transaction-is-a-read", "commands", 179},
+    {"survey-witness-judged-as-data-node", "transactions", 150},
+    {"survey-witness-sends-its-snapshot", "witness", 118},
+    {"survey-write-back-frees-ring-early", "transactions", 39},
 };
 
 class Survey : public testing::TestWithParam<SurveyBug> {};
@@ -88,9 +89,9 @@ class Survey : public testing::TestWithParam<SurveyBug> {};
 TEST_P(Survey, FindsTheBug) {
   use_cryptography(encryption::openssl_cryptography());
   PlanOptions options = everything_plan_options();
-  options.draws_focus = true;
-  std::vector<uint64_t> seeds{GetParam().seed};
-  while (seeds.size() < 500) seeds.push_back(seeds.back() + focus_period);
+  options.focus = GetParam().focus;
+  std::vector<uint64_t> seeds(500);
+  std::ranges::iota(seeds, GetParam().seed);
   const auto found = hunt(GetParam().name, seeds, options);
   ASSERT_TRUE(found);
   std::cout << "seed " << found->seed << " (listed: " << seeds[0] << "): " << found->reason << "\n";

@@ -323,6 +323,7 @@ struct Focus {
   int64_t usual_percent = 50;
 };
 
+// The number of rows is prime, because other parts of a plan depend on the remainders of its seed.
 constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"elections", focus_on_elections},
                                    {"transactions", focus_on_transactions},
@@ -360,7 +361,6 @@ constexpr Focus focus_by_seed[] = {{"mix", nullptr},
                                    {"commands", focus_on_commands},
                                    {"contention", focus_on_contention, 100},
                                    {"visitors", focus_on_visitors}};
-static_assert(std::size(focus_by_seed) == focus_period);
 
 }  // namespace
 
@@ -373,7 +373,7 @@ std::vector<std::string_view> focus_names() {
 std::optional<Plan> draw_focused(const PlanOptions& options) {
   if (options.focus.empty() && !options.draws_focus) return {};
   const Focus* focus = options.focus.empty()
-                           ? &focus_by_seed[options.seed % focus_period]
+                           ? &focus_by_seed[options.seed % std::size(focus_by_seed)]
                            : std::ranges::find(focus_by_seed, options.focus, &Focus::name);
   if (focus == std::end(focus_by_seed) || focus->draw == nullptr) return {};
   Draft draft(options.seed);

@@ -11,10 +11,6 @@
 
 namespace coterie::trial {
 
-// Seeds that are so far apart have the same focus. It is prime, because other parts of a plan depend on the
-// remainders of its seed.
-inline constexpr uint64_t focus_period = 37;
-
 std::vector<std::string_view> focus_names();
 // None: these options ask for no focused plan at their seed. Of their other fields, none counts.
 std::optional<Plan> draw_focused(const PlanOptions& options);
