@@ -200,6 +200,16 @@ class Search(ImportTest):
         wait_until(lambda: client.info("memory")["mem_counted_for_evict"] < 100 << 20, "the indexes to give way")
         self.assertEqual(count(client, "0x7"), 1)
 
+    @long_test
+    def test_a_node_survives_an_older_script_whose_indexes_exceed_its_memory(self):
+        _, client = self.small_node(["--feature-level-max", "18"])
+        for number in range(8):
+            client.execute_command("FT.CREATE", f"items{number or ''}", "SCHEMA", "text", "TEXT")
+        script = "return redis.call('HSET', KEYS[1], 'text', redis.call('GET', KEYS[2]))"
+        client.set("text", ids(0, 200_000))
+        self.assertEqual(client.eval(script, 2, "item:1", "text"), 1)
+        self.assertEqual(count(client, "0x7"), 1)
+
     def test_folding_finds_each_letter_in_both_forms(self):
         client = self.cluster(1)[1].client()
         client.execute_command(*"FT.CREATE items FOLDACCENTS SCHEMA text TEXT NOSTEM".split())

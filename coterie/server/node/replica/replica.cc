@@ -3,6 +3,7 @@
 #include "coterie/server/node/replica/replica.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
@@ -13,6 +14,7 @@
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/keyspace/index_growth.h"
 namespace coterie::node {
 
 namespace {
@@ -27,14 +29,6 @@ constexpr uint64_t writes_given_bytes_max = 4u << 20;
 // ReplicaOptions::busy_limit bounds one entry, not a backlog of them.
 constexpr Duration apply_time_a_turn = seconds(1);
 constexpr Duration full_link_look = milliseconds(5), waiting_entries_look = milliseconds(5);
-
-// Nothing limits what indexes make of an older write (docs/decisions/0124-index-growth.md).
-uint64_t unbounded_bytes_of(const Entry& entry, const state::StateData& data) {
-  constexpr uint64_t index_bytes_a_byte = 20;
-  if (level_has(std::max(data.feature_level, entry.feature_level), Feature::charged_indexing))
-    return 0;
-  return entry.bytes.size() * index_bytes_a_byte * data.keyspace.indexes().size();
-}
 }  // namespace
 
 raft::Options default_raft_options() {
@@ -354,10 +348,15 @@ void Replica::apply(const Entry& entry) {
         core_.options.remote_sessions == nullptr ? 0 : core_.options.raft.group.value;
     applying->index = entry.index.value | (group << Applying::index_bits);
     applied_.current_command = &applying->command;
-    if (core_.options.on_applying)
-      core_.options.on_applying(applying->index, unbounded_bytes_of(entry, core_.state.data()));
+  }
+  std::optional<state::IndexGrowthWatch> growth;
+  if (applying != nullptr && core_.options.on_applying) {
+    core_.options.on_applying(applying->index, 0);
+    if (!core_.state.has(Feature::charged_indexing))
+      growth.emplace([&](uint64_t bytes) { core_.options.on_applying(applying->index, bytes); });
   }
   core_.state.apply(entry, applied_, serving_pipelined_reads());
+  growth.reset();
   catalogs_.state_changed();  // it may have been asked for meanwhile
   if (applying != nullptr) applying->index = 0;
   if (core_.options.on_applying) core_.options.on_applying(0, 0);
