@@ -1,4 +1,4 @@
-/* Transactions across groups (docs/decisions/0063-sharding.md). The operations are those of state/sharding/operations.h.
+/* Transactions across groups (docs/internals/transactions.md). The operations are those of state/sharding/operations.h.
 
    Group 0 has the keys X and Z, and group 1 has Y. Transaction t has its home in group t. Transaction 0 is a script that declares X and Y,
    declares or later finds Z, and increments all three. Transaction 1 either increments Y and Z, or only reads them. Each has two attempts:

@@ -1,4 +1,4 @@
-/* Pops from a backlog (docs/decisions/0113-pops-from-a-backlog.md). Group 0 has the urgent queue. Group 1 has the backlog, and is the home.
+/* Pops from a backlog (docs/internals/transactions.md). Group 0 has the urgent queue. Group 1 has the backlog, and is the home.
 
    Each of two nodes takes shared locks once, sends up to two pops, and ends the locks. A client pushes urgent jobs, and another transaction
    locks the backlog for a while. A group is a reliable log, so each of its operations is one atomic step. */

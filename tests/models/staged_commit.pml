@@ -1,8 +1,8 @@
-/* Transactions that take one commit (docs/decisions/0083-staged-commits.md). The operations are those of state/sharding/staging.h.
+/* Transactions that take one commit (docs/internals/transactions.md). The operations are those of state/sharding/staging.h.
 
    Each of two groups has one key, and two transactions increment both. Transaction 0 has the lower rank, so transaction 1 may wait for it.
    Faults strike one of them: its coordinator dies or loses patience, or a resolver suspects it wrongly.
-   A coordinator with one vote may delegate the verdict to the other group (docs/decisions/0116-delegated-verdicts.md).
+   A coordinator with one vote may delegate the verdict to the other group.
 
    A group is a reliable log, so each of its operations is one atomic step. */
 #include "mistakes.pml"
