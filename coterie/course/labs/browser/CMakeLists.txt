@@ -1,5 +1,5 @@
 # The labs as one WebAssembly program, for the pages. A project of its own, since it has another compiler; ../CMakeLists.txt builds it
-# as the target labs_wasm. The reasons are in docs/decisions/0023-labs-in-the-browser.md.
+# as the target labs_wasm. The reasons are in docs/decisions/0012-labs.md.
 cmake_minimum_required(VERSION 4.4)
 set(CMAKE_SYSTEM_NAME Generic)
 find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++-20 REQUIRED)  # what ./dev installs on Debian, and on Ubuntu
