@@ -1,4 +1,4 @@
-// What requests and idle clients take from the allocator (docs/decisions/0028), counted over three
+// What requests and idle clients take from the allocator (docs/internals/profiles.md), counted over three
 // simulated nodes, from the bytes of a request to those of its reply.
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What one group answers in a read across groups, which takes no locks and writes nothing
-// (docs/decisions/0084-reads-without-locks.md). The group executes its commands, and says whether their
+// (docs/internals/transactions.md). The group executes its commands, and says whether their
 // keys are still as they were at a *mark*, which an earlier answer has given.
 //
 // The wire form is format (docs/formats/shards.md): fields are only appended.

@@ -1,6 +1,6 @@
 // A Catalog is what a group publishes of its state for the rest of the node: the rules by which requests
 // are admitted and routed. It never changes, and holds no keys. When an entry has changed one of its
-// parts, the group publishes another (docs/decisions/0109-sealed-groups.md).
+// parts, the group publishes another (docs/decisions/0078-groups.md).
 #pragma once
 
 #include <map>

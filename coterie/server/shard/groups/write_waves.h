@@ -1,4 +1,4 @@
-// Group commit across the groups (docs/decisions/0115-write-waves.md). Under load, a node sends the writes
+// Group commit across the groups (docs/internals/transactions.md). Under load, a node sends the writes
 // for all near leaders at the same moment, as a wave, and gathers the next wave until that one is answered.
 // Each group then gets one large entry instead of several small ones.
 //

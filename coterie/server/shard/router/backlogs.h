@@ -1,5 +1,5 @@
 // What a node knows and holds for the workers that pop from queues in several groups
-// (docs/decisions/0113-pops-from-a-backlog.md): which queues have a backlog, and shared locks on the empty
+// (docs/internals/transactions.md): which queues have a backlog, and shared locks on the empty
 // queues that take precedence over those. One lock serves all pops that begin within a short time.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Finds out whether the answers of several groups are of one moment, and which groups to ask again
-// (docs/decisions/0084-reads-without-locks.md, tests/models/read.pml). It makes no calls.
+// (docs/internals/transactions.md, tests/models/read.pml). It makes no calls.
 //
 // In a round each group executes its part, and says whether the keys are unlocked and unchanged since a
 // mark that this node had before the round. If all say so, all values were current when the round

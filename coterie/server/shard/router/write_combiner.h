@@ -1,5 +1,5 @@
 // Makes one transaction of the writes across groups with which a node's clients contend for a key
-// (docs/decisions/0112-contended-keys.md).
+// (docs/internals/transactions.md).
 //
 // A write whose keys are free begins at once. One that would wait for the locks of another transaction of
 // this node waits here instead, in the queue of that key. When the key is free, all of its queue form one

@@ -1,6 +1,6 @@
 // What nodes ask of a group in a sharded cluster, and what the group answers. These stand in the log, so
 // their wire form (base/codec.h) is format: fields and alternatives are only appended
-// (docs/formats/shards.md). docs/decisions/0063-sharding.md explains the protocol.
+// (docs/formats/shards.md). docs/internals/transactions.md explains the protocol.
 #pragma once
 
 #include <compare>

@@ -1,5 +1,5 @@
 // Whether a group may execute a pop such as BLPOP alone, although some of its keys are in other groups
-// (docs/decisions/0113-pops-from-a-backlog.md). To the command those keys look absent.
+// (docs/internals/transactions.md). To the command those keys look absent.
 #pragma once
 
 #include <cstdint>

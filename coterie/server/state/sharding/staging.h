@@ -1,4 +1,4 @@
-// The operations of a transaction that takes one commit (docs/decisions/0083-staged-commits.md). Each
+// The operations of a transaction that takes one commit (docs/internals/transactions.md). Each
 // group computes the replies of its own commands, locks their keys, and votes. The transaction is committed
 // as soon as all votes stand in the groups' logs. As in operations.h, the wire form is format.
 #pragma once
@@ -94,7 +94,7 @@ struct Settle {
 };
 
 // All other participants have voted, so this group settles the transaction as soon as it has voted too
-// (docs/decisions/0116-delegated-verdicts.md). The coordinator must not withdraw the other votes any more.
+// (docs/internals/transactions.md). The coordinator must not withdraw the other votes any more.
 struct Delegate {
   TransactionId id;
   Terms others = {};
