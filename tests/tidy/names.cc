@@ -34,7 +34,7 @@ constexpr std::string_view thread_memory =
     "coterie/server/script/interpreter.cc coterie/server/script/run.h "
     "coterie/server/script/fiber.cc "
     "coterie/server/state/containers/tree_digest.h coterie/server/state/values/record.cc "
-    "coterie/server/state/containers/one_copy.h coterie/server/state/write_watch.cc";
+    "coterie/server/state/containers/one_copy.h coterie/server/state/keyspace/write_watcher.cc";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name

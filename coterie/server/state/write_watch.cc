@@ -1,16 +1,12 @@
 // See write_watch.h.
 #include "coterie/server/state/write_watch.h"
 
-#include <utility>
-
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/execution.h"
 
 namespace coterie::state {
 
 namespace {
-
-thread_local WriteWatcher* write_watcher = nullptr;
 
 UndoCopy undo_copy_before(Execution& execution) {
   const Undo* undo = execution.context().undo;
@@ -24,18 +20,14 @@ UndoCopy undo_copy_before(Execution& execution) {
 
 }  // namespace
 
-WriteWatch::WriteWatch(WriteWatcher* watcher) : outer_(std::exchange(write_watcher, watcher)) {}
-
-WriteWatch::~WriteWatch() { write_watcher = outer_; }
-
 void tell_write_watcher(Execution& execution) {
   const Keyspace* keys = execution.context().writable;
-  if (write_watcher != nullptr && keys != nullptr && execution.command().has(flag_write))
-    write_watcher->before_write(*keys, undo_copy_before(execution));
+  if (WriteWatch::is_heard() && keys != nullptr && execution.command().has(flag_write))
+    WriteWatch::tell_of_write(*keys, undo_copy_before(execution));
 }
 
 void tell_write_watcher_of_copy(const Keyspace& keys) {
-  if (write_watcher != nullptr) write_watcher->before_write(keys, UndoCopy::imminent);
+  WriteWatch::tell_of_write(keys, UndoCopy::imminent);
 }
 
 }  // namespace coterie::state

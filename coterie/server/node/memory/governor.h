@@ -13,7 +13,7 @@
 #include "coterie/server/node/memory/pressure_gauge.h"
 #include "coterie/server/node/messages/allocator.h"
 #include "coterie/server/state/defragmenter.h"
-#include "coterie/server/state/write_watch.h"
+#include "coterie/server/state/keyspace/write_watcher.h"
 
 namespace coterie::node {
 

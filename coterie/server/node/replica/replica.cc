@@ -3,7 +3,6 @@
 #include "coterie/server/node/replica/replica.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
@@ -14,7 +13,7 @@
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
-#include "coterie/server/state/keyspace/index_growth.h"
+#include "coterie/server/state/keyspace/write_watcher.h"
 namespace coterie::node {
 
 namespace {
@@ -29,6 +28,25 @@ constexpr uint64_t writes_given_bytes_max = 4u << 20;
 // ReplicaOptions::busy_limit bounds one entry, not a backlog of them.
 constexpr Duration apply_time_a_turn = seconds(1);
 constexpr Duration full_link_look = milliseconds(5), waiting_entries_look = milliseconds(5);
+
+// Tells the node what indexes may make of an older entry, which nothing limits (docs/decisions/0124-index-growth.md).
+class IndexGrowth final : public state::WriteWatcher {
+ public:
+  explicit IndexGrowth(const ReplicaCore& core) : core_(core) {}
+
+  void before_indexing(const state::Record& record) override {
+    constexpr uint64_t index_bytes_a_byte = 20;
+    if (core_.options.applying == nullptr || core_.options.applying->index == 0 ||
+        !core_.options.on_applying || core_.state.has(Feature::charged_indexing))
+      return;
+    bytes_ += state::Keyspace::record_bytes(record) * index_bytes_a_byte;
+    core_.options.on_applying(core_.options.applying->index, bytes_);
+  }
+
+ private:
+  const ReplicaCore& core_;
+  uint64_t bytes_ = 0;
+};
 }  // namespace
 
 raft::Options default_raft_options() {
@@ -348,15 +366,11 @@ void Replica::apply(const Entry& entry) {
         core_.options.remote_sessions == nullptr ? 0 : core_.options.raft.group.value;
     applying->index = entry.index.value | (group << Applying::index_bits);
     applied_.current_command = &applying->command;
+    if (core_.options.on_applying) core_.options.on_applying(applying->index, 0);
   }
-  std::optional<state::IndexGrowthWatch> growth;
-  if (applying != nullptr && core_.options.on_applying) {
-    core_.options.on_applying(applying->index, 0);
-    if (!core_.state.has(Feature::charged_indexing))
-      growth.emplace([&](uint64_t bytes) { core_.options.on_applying(applying->index, bytes); });
-  }
+  IndexGrowth growth(core_);
+  const state::WriteWatch watch(&growth);
   core_.state.apply(entry, applied_, serving_pipelined_reads());
-  growth.reset();
   catalogs_.state_changed();  // it may have been asked for meanwhile
   if (applying != nullptr) applying->index = 0;
   if (core_.options.on_applying) core_.options.on_applying(0, 0);

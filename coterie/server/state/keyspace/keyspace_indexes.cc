@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "coterie/server/state/containers/mover.h"
-#include "coterie/server/state/keyspace/index_growth.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
+#include "coterie/server/state/keyspace/write_watcher.h"
 #include "coterie/server/state/search/index.h"
 
 namespace coterie::state {
@@ -197,7 +197,7 @@ void Keyspace::update_index(size_t number, uint16_t slot, std::string_view key,
     account.grown += bytes_of_index(index) - before;
     return;
   }
-  IndexGrowthWatch::before_indexing(*record);
+  WriteWatch::tell_of_indexing(*record);
   const auto document =
       search::Document::of(*index.schema, key, record->value, INT64_MIN,
                            index.fields_of(slot, RecordTraits::place({key})), &account.steps);
@@ -310,7 +310,7 @@ size_t Keyspace::index_some(const search::BuildRules& rules) {
   search::IndexAccount account{rules.room};
   index.pause = {};
   const auto document_of = [&](const Record& record, size_t fields) {
-    IndexGrowthWatch::before_indexing(record);
+    WriteWatch::tell_of_indexing(record);
     return search::Document::of(*index.schema, record.key(), record.value, INT64_MIN, fields);
   };
   std::vector<const Record*> of_place;  // a backlog has all of them, or none
