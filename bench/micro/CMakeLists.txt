@@ -9,9 +9,6 @@ target_link_libraries(simulator_bench PRIVATE coterie_raft_cluster)
 add_executable(hardware_bench EXCLUDE_FROM_ALL hardware.cc)
 target_link_libraries(hardware_bench PRIVATE coterie_host coterie_sim)
 
-add_executable(names_bench EXCLUDE_FROM_ALL names.cc)
-target_link_libraries(names_bench PRIVATE coterie_state)
-
 add_executable(frames_bench EXCLUDE_FROM_ALL frames.cc)
 target_link_libraries(frames_bench PRIVATE coterie_net)
 
