@@ -3,16 +3,11 @@
 import json
 import struct
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing
-from functools import partial
+from contextlib import ExitStack
 from typing import NamedTuple
 
 import servers
-from applications import ROWS, set_leases
-from harness import BINARY, Cluster
-from loads import Load, coterie_bench, fill, measure, output_of
-from secured import use_tls
-from training import DATA_TYPES
+from loads import APPLICATIONS, DATA_TYPES, LOADS, Load, coterie_bench, fill, lasting, measure
 
 ITEMS = 3000
 DOCUMENT = json.dumps({"name": "a document", "rows": [{"id": row, "score": 0.5, "tags": ["red", "green"]} for row in range(10)]}, separators=(",", ":"))
@@ -27,47 +22,34 @@ class CommonLoad(NamedTuple):
 Loads = Iterator[CommonLoad]
 
 
-def cluster_of(stack: ExitStack, binary: str, *flags: str, nodes: int = 3, shards: int = 0) -> Cluster:
-    cluster = stack.enter_context(closing(Cluster(nodes, flags, shards)))
-    cluster.binary = binary
-    return cluster
-
-
 def of_load(name: str, server: servers.Server, load: Load) -> CommonLoad:
     return CommonLoad(name, server, lambda seconds: measure(server, load, seconds)["per_s"])
 
 
-def rate_of_templates(server: servers.Server, templates: list[str], keys: int, seconds: float) -> float:
-    report = output_of(BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{server.leader_port()}", "--command", *templates, "--keys", keys,
-                       "--timeout", "60s", "--duration", f"{seconds * 1000:.0f}ms")
-    return float(json.loads(report)["per_second"])
-
-
 def of_templates(name: str, server: servers.Server, *templates: str, keys: int = ITEMS) -> CommonLoad:
-    return CommonLoad(name, server, partial(rate_of_templates, server, list(templates), keys))
+    load = Load(name, templates, keys=keys)
+    return CommonLoad(name, server, lambda seconds: coterie_bench(f"redis://127.0.0.1:{server.leader_port()}", load, *lasting(seconds))["per_s"])
 
 
 def standard(stack: ExitStack, binary: str) -> Loads:
-    server = servers.of_cluster(cluster_of(stack, binary).start())
+    server = servers.coterie(stack, binary)
     fill(server)
-    for name, row in ROWS.items():
-        if row.load and row.generator == "coterie" and not row.tls:
-            set_leases(server, row.leases)
-            yield of_load(name, server, row.load)
-    secured = cluster_of(stack, binary)
-    certificates = use_tls(secured)
-    yield of_load("mixed-tls", servers.of_tls_cluster(secured.start(), certificates), Load("mixed", 50))
+    for name, load in APPLICATIONS.items():
+        if load.generator == "coterie" and not load.tls:
+            servers.set_leases(server, load.leases)
+            yield of_load(name, server, load)
+    yield of_load("mixed-tls", servers.coterie_with_tls(stack, binary)[0], LOADS["mixed-tls"])
 
 
 def data_types(stack: ExitStack, binary: str) -> Loads:
-    server = servers.of_cluster(cluster_of(stack, binary).start())
+    server = servers.coterie(stack, binary)
     for templates in DATA_TYPES:
         for size, keys in (("many keys", 5000), ("two keys", 2)):
             yield of_templates(f"{templates[0].removeprefix('3: ').split()[0]} and others, {size}", server, *templates, keys=keys)
 
 
 def documents(stack: ExitStack, binary: str) -> Loads:
-    cluster = cluster_of(stack, binary, nodes=1).start()
+    cluster = servers.new_cluster(stack, binary, nodes=1).start()
     server = servers.of_cluster(cluster)
     cluster[1].client().execute_command("JSON.SET", "document", "$", DOCUMENT)
     yield of_templates("whole", server, "JSON.SET document $ " + json.dumps(DOCUMENT).replace("{", "{{"), "JSON.GET document")
@@ -75,7 +57,7 @@ def documents(stack: ExitStack, binary: str) -> Loads:
 
 
 def search(stack: ExitStack, binary: str) -> Loads:
-    cluster = cluster_of(stack, binary, nodes=1).start()
+    cluster = servers.new_cluster(stack, binary, nodes=1).start()
     server, pipeline = servers.of_cluster(cluster), cluster[1].client().pipeline(transaction=False)
     pipeline.execute_command(*"FT.CREATE items PREFIX 1 item: SCHEMA t TAG n NUMERIC w TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 32 DISTANCE_METRIC L2".split())
     for item in range(ITEMS):
@@ -89,18 +71,17 @@ def search(stack: ExitStack, binary: str) -> Loads:
 
 
 def tiering(stack: ExitStack, binary: str) -> Loads:
-    server = servers.of_cluster(cluster_of(stack, binary, "--tiering", "yes", "--tiering-cache", "8mb", nodes=1).start())
-    writes = Load("SET", 50, keys=40_000, value_bytes=1000)
-    coterie_bench(server, server.leader_port(), writes, "--requests", writes.keys, "--distribution", "sequential")
-    yield of_load("get", server, writes._replace(command="GET"))
+    server = servers.coterie(stack, binary, ["--tiering", "yes", "--tiering-cache", "8mb"], nodes=1)
+    reads, writes = (LOADS[name]._replace(keys=40_000, value_bytes=1000) for name in ("get", "set"))
+    fill(server, writes)
+    yield of_load("get", server, reads)
     yield of_load("set", server, writes)
 
 
 def shards(stack: ExitStack, binary: str) -> Loads:
-    server = servers.of_cluster(cluster_of(stack, binary, shards=3).start())
+    server = servers.coterie(stack, binary, shards=3)
     for name in ("set", "mixed", "set-pipelined", "get-pipelined", "multi", "eval"):
-        if load := ROWS[name].load:
-            yield of_load(name, server, load)
+        yield of_load(name, server, LOADS[name])
     yield of_templates("across groups", server, "MSET {key} {value} {key} {value}", "MGET {key} {key} {key}")
     yield of_templates("status", server, "COTERIE SHARD LIST", "CLUSTER SLOTS", "INFO")
 

@@ -1,22 +1,21 @@
-"""Speed and memory of each type: one node that does not sync against one redis-server that writes no files.
+"""Data types on one node that does not sync (`types` and `json`). Speed is redis-benchmark's, with 50 clients and pipelines of 16."""
 
-Each type gets fresh servers and the same data. Memory is what FLUSHALL gives back of `used_memory`, so the log that a node keeps in memory is no
-part of it. Speed is redis-benchmark's, with 50 clients and pipelines of 16; the two take turns, medians of the rounds.
-"""
-
-import argparse
 import contextlib
 import dataclasses
 import functools
 import hashlib
+import json
 import random
 import statistics
 import subprocess
 from collections.abc import Callable, Iterator
 
-from beside_redis import RedisServer, Wire, request
-from harness import Cluster, wait_until
+import servers
+from beside_redis import Wire, request
+from harness import wait_until
+from loads import Load, redis_benchmark
 from record import record
+from runner import median_ratio, parser_for, take_turns
 
 ANY = "__rand_int__"  # redis-benchmark puts a number of twelve digits there
 SCRIPT = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n"
@@ -108,11 +107,10 @@ CASES = [
 
 
 @contextlib.contextmanager
-def servers() -> Iterator[tuple[int, int]]:
+def node_and_redis() -> Iterator[tuple[int, int]]:
     """The ports of a node and of a redis-server."""
-    with contextlib.closing(Cluster(1, ["--fsync", "never"])) as cluster, contextlib.closing(RedisServer()) as peer:
-        peer.wait_ready()
-        yield cluster.start()[1].resp_port, peer.port
+    with contextlib.ExitStack() as stack:
+        yield servers.coterie(stack, flags=["--fsync", "never"], nodes=1).leader_port(), servers.redis_alone(stack).leader_port()
 
 
 def fill(port: int, data: bytes) -> None:
@@ -135,40 +133,41 @@ def memory_of(port: int, data: bytes) -> int:
 
 
 def speed_of(port: int, command: str, count: int, requests: int) -> float:
-    said = subprocess.run(["redis-benchmark", "-p", str(port), "-n", str(requests), "-c", str(CLIENTS), "-P", str(PIPELINE), "-r", str(count),
-                           "--csv", *command.split()], stdout=subprocess.PIPE, text=True, check=True)
-    return float(said.stdout.splitlines()[-1].split(",")[-7].strip('"'))
+    return redis_benchmark(port, Load(command, [], CLIENTS, PIPELINE, keys=count), requests, *command.split())["per_s"]
 
 
 def compare_memory(case: Case, data: bytes) -> None:
-    with servers() as ports:
+    with node_and_redis() as ports:
         ours, theirs = (memory_of(port, data) for port in ports)
     record(f"types-{case.name}-memory", "bench/run types", commands=case.count, coterie_bytes=ours, redis_bytes=theirs, ratio=round(ours / theirs, 2))
 
 
 def compare_speed(case: Case, data: bytes, rounds: int, scale: float) -> None:
-    with servers() as ports:
+    with node_and_redis() as ports:
         for port in ports:
             fill(port, data + request([b"SCRIPT", b"LOAD", SCRIPT.encode()]))
         for command, thousands in case.commands.items():
             requests = max(round(thousands * 1000 * scale), CLIENTS * PIPELINE)
             if command.startswith("ZPOP"):  # the members must last
                 requests = min(requests, case.count // (rounds + 1))
-            turns = [[speed_of(port, command, case.count, requests) for port in ports] for _ in range(rounds)]
-            ours, theirs = (statistics.median(speeds) for speeds in zip(*turns))
+            turns = take_turns(lambda port: speed_of(port, command, case.count, requests), ports, rounds, alternate=False)
+            ours, theirs = (statistics.median(speeds) for speeds in turns.values())
             record(f"types-{case.name}-{command.split()[0].lower()}", "bench/run types", clients=CLIENTS,
                    coterie_per_s=round(ours), redis_per_s=round(theirs), ratio=round(ours / theirs, 2))
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", nargs="+", choices=[case.name for case in CASES])
+    """Speed and memory of each type, against one redis-server that writes no files. Each type gets fresh servers and the same data.
+
+    Memory is what FLUSHALL gives back of `used_memory`, so the log that a node keeps in memory is no part of it.
+    """
+    parser = parser_for("types", main.__doc__, parts=[case.name for case in CASES])
     parser.add_argument("--rounds", type=int, default=5, help="0 measures memory alone")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the requests of a round")
     parser.add_argument("--more-data", type=int, default=1, metavar="N", help="N times the keys, or elements of a single key")
     arguments = parser.parse_args()
     for case in CASES:
-        if arguments.only and case.name not in arguments.only:
+        if case.name not in arguments.only:
             continue
         random.seed(1)
         case.count *= max(arguments.more_data, 1)
@@ -179,5 +178,28 @@ def main() -> None:
             compare_speed(case, data, arguments.rounds, arguments.scale)
 
 
-if __name__ == "__main__":
-    main()
+def document(size: int) -> str:
+    """About so many bytes of text without a space, as redis-benchmark needs it."""
+    rows = [{"id": 100_000 + i, "name": f"user-{i:06}", "score": 0.5, "tags": ["a", "b"]} for i in range(size // 64)]
+    return json.dumps({"rows": rows}, separators=(",", ":"))
+
+
+def documents() -> None:
+    """One path of a 10 MB document against one of 1 KB, and whole documents against strings."""
+    parser = parser_for("json", documents.__doc__, rounds=5)
+    parser.add_argument("--requests", type=int, default=100_000, help="of one side in a round")
+    parser.add_argument("--bytes", type=int, default=10_000_000, help="of the large document")
+    arguments = parser.parse_args()
+    small, middle = document(1000), f"$.rows[{arguments.bytes // 128}].score"
+    pairs = {"set-path": (f"JSON.SET large {middle} 1.5", "JSON.SET small $.rows[7].score 1.5"),
+             "get-path": (f"JSON.GET large {middle}", "JSON.GET small $.rows[7].score"),
+             "set-whole": (f"JSON.SET small $ {small}", f"SET string {small}"),
+             "get-whole": ("JSON.GET small", "GET string")}
+    with servers.started(1, ["--fsync", "never"]) as cluster:
+        node = cluster[1]
+        node.client().execute_command("JSON.MSET", "large", "$", document(arguments.bytes), "small", "$", small)
+        for name, commands in pairs.items():
+            ours, peers = take_turns(lambda command: speed_of(node.resp_port, command, 1, arguments.requests), commands, arguments.rounds,
+                                     alternate=False).values()
+            record(f"json-{name}", "bench/run json", clients=CLIENTS, per_s=round(statistics.median(ours)), peer_per_s=round(statistics.median(peers)),
+                   ratio=round(median_ratio(ours, peers), 2))

@@ -3,12 +3,13 @@
 import sys
 from collections.abc import Callable
 
+from comparisons import SECURITY
+from loads import LOADS
 from page_parts import Run, ratio, table
 
 SHAPES = {"strings-64": "strings of 64 bytes", "strings-1000": "strings of 1 kB", "counters-with-ttl": "counters with a time to live",
           "sorted-sets-50": "sorted sets of 50 members", "hashes-10": "hashes of 10 short fields", "hashes-100-numbers": "hashes of 100 numbers",
           "sets-20-words": "sets of 20 words", "lists-100-numbers": "lists of 100 numbers"}
-SECURED_LOADS = {"set": "SET", "set-pipelined": "SET, pipelines of 16", "get": "GET", "get-pipelined": "GET, pipelines of 16"}
 SECURED_SERVERS = {"tls": "TLS", "redis-tls": "TLS, one redis-server without files", "encrypted": "encryption at rest", "user": "a user with key patterns"}
 QUEUE_CASES = {"bulk-100": ["1,000 at a time", "100"], "bulk-10": ["1,000 at a time", "10"], "bulk-1": ["1,000 at a time", "1"],
                "bulk-1-prefetch": ["1,000 at a time", "1, with [`prefetch=3`](recipes/queue.md#very-short-jobs) in Coterie only"],
@@ -129,7 +130,7 @@ def search(find: Finder) -> list[str]:
 def security(find: Finder) -> list[str]:
     rows = find.newest("security")["rows"]
     return [table(["load", *SECURED_SERVERS.values()],
-                  [[title, *(ratio(rows[load], server) for server in SECURED_SERVERS)] for load, title in SECURED_LOADS.items()])]
+                  [[LOADS[load].title, *(ratio(rows[load], server) for server in SECURED_SERVERS)] for load in SECURITY])]
 
 
 def distance(find: Finder) -> list[str]:

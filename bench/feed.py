@@ -1,59 +1,41 @@
 """Writes a second on three nodes without a feed, with one that covers other keys, and with one that records them all."""
 
-import argparse
-import contextlib
-import json
 import statistics
 import sys
 
-from harness import BINARY, Cluster
-from loads import output_of
+import servers
+from harness import Cluster
+from loads import LOADS, Load, coterie_bench, lasting
 from record import append, command_line
-from tables import print_table
+from runner import median_ratio, parser_for, take_turns
+from tables import print_figures
 
-# The command, the number of clients and the depth of their pipelines.
-LOADS = {
-    "SET": ("SET user:{key} {value}", 50, 1),
-    "SET, pipelines of 16": ("SET user:{key} {value}", 50, 16),
-    "HSET, small hashes": ("HSET user:h:{key} name {value} mail {key}", 50, 1),
-    "HSET, small hashes, pipelines of 16": ("HSET user:h:{key} name {value} mail {key}", 50, 16),
-    "HSET, one large hash": ("HSET user:all {key} {value}", 50, 1),
-}
+ROWS = ["user-set", "user-set-pipelined", "user-hset", "user-hset-pipelined", "user-hset-large"]
 PREFIXES = {"no feed": None, "other keys": "order:", "recorded": "user:"}
 
 
-def rate_of(cluster: Cluster, load: tuple[str, int, int], prefix: str | None, seconds: float) -> float:
+def rate_of(cluster: Cluster, load: Load, prefix: str | None, seconds: float) -> float:
     leader = cluster.leader()
     admin = leader.client()
     if prefix is not None:
         admin.execute_command("FEED", "CREATE", "changes", "PREFIX", prefix)
-    command, clients, pipeline = load
-    report = json.loads(output_of(BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{leader.resp_port}", "--timeout", "30s", "--keys", 100_000,
-                                  "--value-bytes", 64, "--command", command, "--clients", clients, "--pipeline", pipeline,
-                                  "--duration", f"{seconds * 1000:.0f}ms"))
+    rate = coterie_bench(leader.url(), load, *lasting(seconds))["per_s"]
     if prefix == "user:" and admin.xlen("changes") == 0:
         sys.exit("the feed has recorded nothing")
     admin.execute_command("FEED", "DROP", "changes")
-    return float(report["per_second"])
+    return rate
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=2, help="of each measurement")
-    arguments = parser.parse_args()
-    results: dict[str, dict[str, float]] = {}
-    for name, load in LOADS.items():
-        with contextlib.closing(Cluster(3)) as cluster:
-            rate_of(cluster.start(), load, None, arguments.seconds)  # creates the keys
-            rounds = [{case: rate_of(cluster, load, prefix, arguments.seconds) for case, prefix in PREFIXES.items()} for _ in range(arguments.rounds)]
-        results[name] = {"per_s": statistics.median(one["no feed"] for one in rounds)} | {
-            case: statistics.median(one[case] / one["no feed"] for one in rounds) for case in ("other keys", "recorded")}
-    print_table("Medians over the rounds, as ratios to the rate without a feed", [["", "no feed, per s", "feed of other keys", "recorded"]] + [
-        [name, f"{one['per_s']:,.0f}", f"{one['other keys']:.2f}", f"{one['recorded']:.2f}"] for name, one in results.items()])
+def compare(load: Load, rounds: int, seconds: float) -> dict[str, float]:
+    with servers.started() as cluster:
+        rate_of(cluster, load, None, seconds)  # creates the keys
+        rates = take_turns(lambda case: rate_of(cluster, load, PREFIXES[case], seconds), PREFIXES, rounds, alternate=False)
+    without = rates.pop("no feed")
+    return {"per_s": statistics.median(without)} | {case: median_ratio(each, without) for case, each in rates.items()}
+
+
+def main() -> None:
+    arguments = parser_for("feed", __doc__, rounds=5, seconds=2).parse_args()
+    results = {LOADS[row].title: compare(LOADS[row], arguments.rounds, arguments.seconds) for row in ROWS}
+    print_figures("The rate without a feed, and the rates with one as ratios to it", results)
     append("feed", command_line("feed"), rounds=arguments.rounds, seconds=arguments.seconds, loads=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -3,7 +3,6 @@
 Each load runs twice, because sampling slows the nodes: alone for the time a request, and under perf for the shares of the layers.
 """
 
-import argparse
 import collections
 import dataclasses
 import shutil
@@ -15,17 +14,17 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import servers
-from applications import ROWS
 from harness import BINARY
-from loads import Figures, Load, fill, measure, output_of
+from loads import APPLICATIONS, LOADS, Figures, Load, fill, measure, output_of
 from profile_layers import LAYERS, Frame, innermost_function, layer_of, parse_frame
 from record import append, build_of, command_line
+from runner import parser_for
 from tables import print_table, program
 
 # A timer, since virtual machines often lack counters. With :uk perf fails where it may not see the kernel, instead of leaving it out.
 PERF_RECORD = ["perf", "record", "--event", "cpu-clock:uk", "--freq", "1999", "--call-graph", "fp", "--no-buildid", "--no-bpf-event"]
 SHAPES = {"50 clients": 1, "50 clients, pipelines of 16": 16}
-PLAIN_ROWS = {name: (row.title, row.load, row.generator) for name, row in ROWS.items() if row.load and not row.leases and not row.tls}
+PLAIN_ROWS = [name for name, load in APPLICATIONS.items() if load.templates and not load.leases and not load.tls]
 
 
 @dataclasses.dataclass
@@ -68,12 +67,12 @@ def stacks(path: str) -> Iterator[tuple[int, list[Frame]]]:
             yield int(lines[0]), [parse_frame(line) for line in lines[1:]]
 
 
-def profile(server: servers.Server, load: Load, generator: str, seconds: float, path: str) -> dict[str, Profile]:
+def profile(server: servers.Server, load: Load, seconds: float, path: str) -> dict[str, Profile]:
     port = server.leader_port()
-    figures = measure(server, load, seconds, generator)
+    figures = measure(server, load, seconds)
     with ThreadPoolExecutor() as pool:
         perf = pool.submit(output_of, *PERF_RECORD, "--output", path, "--pid", ",".join(map(str, server.pids.values())), "sleep", seconds)
-        measure(server, load, seconds, generator)
+        measure(server, load, seconds)
         perf.result()
     if server.leader_port() != port:
         sys.exit("the leader changed during the run: repeat it on an idle machine")
@@ -93,8 +92,7 @@ def print_profiles(title: str, columns: dict[str, Profile], functions: int) -> N
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="bench/run profile", description=__doc__)
-    parser.add_argument("--seconds", type=float, default=6, help="of each run")
+    parser = parser_for("profile", __doc__, seconds=6)
     parser.add_argument("--command", choices=["SET", "GET"], default="SET")
     parser.add_argument("--rows", nargs="+", choices=PLAIN_ROWS, metavar="ROW", help="loads of `applications` instead: " + ", ".join(PLAIN_ROWS))
     parser.add_argument("--before", type=program, metavar="BINARY", help="another Coterie, in columns of its own")
@@ -108,14 +106,11 @@ def main() -> None:
         clusters = {suffix: servers.coterie(stack, binary) for suffix, binary in binaries.items()}
         for cluster in clusters.values():
             fill(cluster)
-        shapes = [(f"{arguments.command}, {shape}", Load(arguments.command, 50, pipeline), "coterie") for shape, pipeline in SHAPES.items()]
-        for title, load, generator in [PLAIN_ROWS[row] for row in arguments.rows] if arguments.rows else shapes:
-            profiles = {suffix: profile(cluster, load, generator, arguments.seconds, path) for suffix, cluster in clusters.items()}
+        plain = LOADS[arguments.command.lower()]
+        shapes = [plain._replace(title=f"{plain.title}, {shape}", pipeline=pipeline) for shape, pipeline in SHAPES.items()]
+        for load in [LOADS[row] for row in arguments.rows] if arguments.rows else shapes:
+            profiles = {suffix: profile(cluster, load, arguments.seconds, path) for suffix, cluster in clusters.items()}
             columns = {role + suffix: roles[role] for role in ("leader", "follower") for suffix, roles in profiles.items()}
-            print_profiles(title, columns, arguments.functions)
-            results[title] = {name: one.figures() for name, one in columns.items()}
+            print_profiles(load.title, columns, arguments.functions)
+            results[load.title] = {name: one.figures() for name, one in columns.items()}
     append("profile", command_line("profile"), microseconds=results, before_build=arguments.before and build_of(arguments.before))
-
-
-if __name__ == "__main__":
-    main()

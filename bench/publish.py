@@ -15,9 +15,9 @@ from collections.abc import Callable
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests/e2e"))  # the benchmarks import its harness
 
-import applications  # noqa: E402
-import throughput  # noqa: E402
+from comparisons import THROUGHPUT, counts_in_mean  # noqa: E402
 from feature_tables import FEATURES, Finder  # noqa: E402
+from loads import APPLICATIONS  # noqa: E402
 from page_parts import Run, machine, method, origin, paragraph, ratio, table  # noqa: E402
 
 PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md", "docs/operate/tiering.md")
@@ -33,8 +33,8 @@ def peers(run: Run) -> list[str]:
 
 
 COMPLETE: dict[str, Callable[[Run], bool]] = {
-    "applications": lambda run: run["rounds"] >= 5 and set(applications.ROWS) - {"bullmq"} <= set(run["rows"]) and bool(peers(run)),
-    "throughput": lambda run: run["rounds"] >= 5 and all({"coterie", *OTHERS} <= set(run["rows"].get(row, ())) for row in throughput.ROWS),
+    "applications": lambda run: run["rounds"] >= 5 and set(APPLICATIONS) - {"bullmq"} <= set(run["rows"]) and bool(peers(run)),
+    "throughput": lambda run: run["rounds"] >= 5 and all({"coterie", *OTHERS} <= set(run["rows"].get(row, ())) for row in THROUGHPUT),
     "failover-kill": lambda run: bool(run["rounds"] >= 20),
     "failover-stop": lambda run: bool(run["rounds"] >= 20),
     "shards": lambda run: "plain" in run and run["rounds"] >= 5,
@@ -57,13 +57,13 @@ def rate(figures: Run) -> str:
 
 def rate_row(run: Run, name: str, others: list[str]) -> list[str]:
     row = run["rows"][name]
-    return [applications.ROWS[name].title, rate(row["coterie"]), *(ratio(row, other) for other in others)]
+    return [APPLICATIONS[name].title, rate(row["coterie"]), *(ratio(row, other) for other in others)]
 
 
 def applications_table(run: Run) -> str:
     others = {peer: peer for peer in peers(run)}
     others |= {column: f"the {build} build" for column, build in run["before_builds"].items() if build != run["build"]}
-    counted = [row for name, row in run["rows"].items() if applications.ROWS[name].counts_in_mean()]
+    counted = [row for name, row in run["rows"].items() if counts_in_mean(APPLICATIONS[name])]
     means = [f"{statistics.geometric_mean(row[other]['ratio'] for row in counted):.2f}" for other in others]
     return table(["load", "Coterie, per second", *(f"÷ {title}" for title in others.values())],
                  [*(rate_row(run, name, list(others)) for name in run["rows"]), [f"geometric mean of the first {len(counted)}", "", *means]])
@@ -77,7 +77,7 @@ def equals_table(run: Run) -> str:
     def mean_of_writes(size: str) -> str:
         return f"{statistics.geometric_mean(row['peer']['ratio'] for name, row in run[size].items() if not name.startswith('get')):.2f}"
 
-    rows = [[applications.ROWS[name].title, rate(row["coterie"]), rate(row["peer"]), beside_equal(run, "one", name), beside_equal(run, "three", name)]
+    rows = [[APPLICATIONS[name].title, rate(row["coterie"]), rate(row["peer"]), beside_equal(run, "one", name), beside_equal(run, "three", name)]
             for name, row in run["one"].items()]
     return table(["load", "one node, per second", f"{run['peer']}, per second", "one node ÷ Redis", "three nodes ÷ Redis with replicas"],
                  [*rows, ["geometric mean of the writes", "", "", mean_of_writes("one"), mean_of_writes("three")]])
@@ -85,7 +85,7 @@ def equals_table(run: Run) -> str:
 
 def witness_table(run: Run) -> str:
     return table(["load", "with a witness, per second", "÷ three nodes with data"],
-                 [[applications.ROWS[name].title, rate(row["witness"]), f"{1 / row['witness']['ratio']:.2f}"] for name, row in run["three"].items()])
+                 [[APPLICATIONS[name].title, rate(row["witness"]), f"{1 / row['witness']['ratio']:.2f}"] for name, row in run["three"].items()])
 
 
 def checkpoints_table(run: Run) -> str:
@@ -100,12 +100,12 @@ def feed_table(run: Run) -> str:
 
 def throughput_table(run: Run) -> str:
     return table(["load", *(f"÷ {title}" for title in OTHERS.values())],
-                 [[row.title, *(ratio(run["rows"][name], other) for other in OTHERS)] for name, row in throughput.ROWS.items()])
+                 [[row.title, *(ratio(run["rows"][name], other) for other in OTHERS)] for name, row in THROUGHPUT.items()])
 
 
 def latency_table(run: Run) -> str:
     return table(["milliseconds", "Coterie", *OTHERS.values()],
-                 [[f"{throughput.ROWS[name].title}, {rank}", *(f"{run['rows'][name][server][rank + '_ms']:.2f}" for server in ("coterie", *OTHERS))]
+                 [[f"{THROUGHPUT[name].title}, {rank}", *(f"{run['rows'][name][server][rank + '_ms']:.2f}" for server in ("coterie", *OTHERS))]
                   for name in ("set-1", "set-50") for rank in ("p50", "p99")])
 
 

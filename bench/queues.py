@@ -1,6 +1,5 @@
 """Jobs a second through the work queue on three nodes, and through BullMQ on one Redis that syncs every write."""
 
-import argparse
 import contextlib
 import json
 import os
@@ -14,12 +13,21 @@ from typing import NamedTuple
 import redis
 
 import servers
+from loads import Figures
 from record import append, command_line
-from tables import print_table
+from runner import medians, parser_for, ratios, take_turns_in_rows
+from tables import print_figures
 
 HERE = pathlib.Path(__file__).resolve().parent
 NPM_FOLDER = HERE.parent / "build" / "bullmq"
 BULLMQ = ["node", str(HERE / "queue_bullmq.js")]
+
+
+class Settings(NamedTuple):
+    jobs: int
+    npm_folder: pathlib.Path
+    payload_bytes: int = 100
+    results: int = 1000  # how many are kept
 
 
 class Case(NamedTuple):
@@ -45,28 +53,32 @@ def install_bullmq(folder: pathlib.Path) -> None:
     subprocess.run(["npm", "ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"], cwd=folder, check=True, stdout=sys.stderr)
 
 
-def measure(program: list[str], server: servers.Server, case: Case, arguments: argparse.Namespace) -> dict[str, float]:
-    jobs, port = max(1, round(arguments.jobs * case.share)), server.leader_port()
+def measure(program: list[str], server: servers.Server, case: Case, settings: Settings) -> Figures:
+    jobs, port = max(1, round(settings.jobs * case.share)), server.leader_port()
     with redis.Redis("127.0.0.1", port) as client:
         client.flushall()
-    load = {"port": port, "jobs": jobs, "batch": case.batch, "concurrency": case.concurrency, "payload_bytes": arguments.payload_bytes,
-            "results": arguments.results, "prefetch": case.prefetch}
-    environment = {**os.environ, "NODE_PATH": str(arguments.npm_folder.resolve() / "node_modules")}
+    load = {"port": port, "jobs": jobs, "batch": case.batch, "concurrency": case.concurrency, "payload_bytes": settings.payload_bytes,
+            "results": settings.results, "prefetch": case.prefetch}
+    environment = {**os.environ, "NODE_PATH": str(settings.npm_folder.resolve() / "node_modules")}
     figures = json.loads(subprocess.run([*program, json.dumps(load)], env=environment, stdout=subprocess.PIPE, check=True, timeout=600).stdout)
-    if figures["left"] != 0 or figures["results"] != min(jobs, arguments.results):
+    if figures["left"] != 0 or figures["results"] != min(jobs, settings.results):
         sys.exit(f"{program[-1]} has not finished its {jobs} jobs as it should: {figures}")
     return {"added": jobs / figures["add_s"], "worked": jobs / figures["work_s"], "moved": jobs / (figures["add_s"] + figures["work_s"])}
 
 
-def summary(rounds: list[dict[str, dict[str, float]]]) -> dict[str, float]:
-    ratios = [one["coterie"]["moved"] / one["bullmq"]["moved"] for one in rounds]
-    rates = {f"{side}_{rate}": statistics.median(one[side][rate] for one in rounds) for side in rounds[0] for rate in rounds[0][side]}
-    return {**rates, "ratio": statistics.median(ratios), "lowest_ratio": min(ratios), "highest_ratio": max(ratios)}
+def bullmq_rate(server: servers.Server, jobs: int, npm_folder: pathlib.Path = NPM_FOLDER) -> float:
+    """The jobs are added singly, and worked off 50 at a time."""
+    return measure(BULLMQ, server, Case(1, 50, 1), Settings(jobs, npm_folder))["moved"]
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+def summary(rounds: dict[str, list[Figures]]) -> Figures:
+    each = ratios(rounds["coterie"], rounds["bullmq"], "moved")
+    rates = {f"{side}_{name}": rate for side, runs in rounds.items() for name, rate in medians(runs).items()}
+    return {**rates, "ratio": statistics.median(each), "lowest_ratio": min(each), "highest_ratio": max(each)}
+
+
+def main() -> None:
+    parser = parser_for("queues", __doc__, rounds=5)
     parser.add_argument("--jobs", type=int, default=20_000, help="in the first case; the others have fewer")
     parser.add_argument("--payload-bytes", type=int, default=100)
     parser.add_argument("--results", type=int, default=1000, help="how many results both sides keep")
@@ -74,22 +86,10 @@ def main() -> int:
     parser.add_argument("--npm-folder", type=pathlib.Path, default=NPM_FOLDER, help="where BullMQ is, or gets installed")
     arguments = parser.parse_args()
     install_bullmq(arguments.npm_folder)
-    rounds: dict[str, list[dict[str, dict[str, float]]]] = {name: [] for name in arguments.cases}
+    settings = Settings(arguments.jobs, arguments.npm_folder, arguments.payload_bytes, arguments.results)
     with contextlib.ExitStack() as stack:
-        sides = [("coterie", [sys.executable, str(HERE / "queue_load.py")], servers.coterie(stack)),
-                 ("bullmq", BULLMQ, servers.redis_always(stack))]
-        for _ in range(arguments.rounds):
-            for name in arguments.cases:
-                rounds[name].append({side: measure(program, server, CASES[name], arguments) for side, program, server in sides})
-            sides.reverse()
-    results = {name: summary(rounds[name]) for name in arguments.cases}
-    columns = [(f"{side} {rate}", f"{side}_{rate}") for rate in ("added", "worked", "moved") for side in ("coterie", "bullmq")]
-    print_table("Jobs a second, medians over the rounds", [["", *(heading for heading, _ in columns), "moved: ratio", "lowest", "highest"]] + [
-        [name, *(f"{one[field]:,.0f}" for _, field in columns), *(f"{one[field]:.2f}" for field in ("ratio", "lowest_ratio", "highest_ratio"))]
-        for name, one in results.items()])
+        sides = {"coterie": ([sys.executable, str(HERE / "queue_load.py")], servers.coterie(stack)), "bullmq": (BULLMQ, servers.redis_always(stack))}
+        rounds = take_turns_in_rows(lambda case, side: measure(*sides[side], CASES[case], settings), dict.fromkeys(arguments.cases, sides), arguments.rounds)
+    results = {case: summary(runs) for case, runs in rounds.items()}
+    print_figures("Jobs a second, medians over the rounds. The ratios are those of the jobs moved", results)
     append("queues", command_line("queues"), cases=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -6,8 +6,8 @@ import pathlib
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
 
 import redis
 
@@ -17,7 +17,6 @@ from harness import BINARY, Cluster, free_ports, wait_until
 from secured import use_tls
 
 SYNC_ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
-NO_WAITAOF = "This benchmark is left out, because WAITAOF needs Redis 7.2. `./dev test --tier engines` installs a newer one."
 Route = Callable[[int], int]  # from a server's port to the one through which the other servers reach it
 
 
@@ -37,6 +36,22 @@ def processor_seconds(pid: int) -> float:
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
+def cluster_seconds(*clusters: Cluster) -> float:
+    """The processor time of all nodes that run."""
+    return sum(processor_seconds(node.process.pid) for cluster in clusters for node in cluster.nodes if node.alive())
+
+
+def resident_bytes_of(pid: int) -> int:
+    return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def set_leases(server: Server, leases: bool) -> None:
+    for port in server.pids:
+        with redis.Redis("127.0.0.1", port) as client:
+            if client.config_get("read-leases"):
+                client.config_set("read-leases", "all" if leases else "off")
+
+
 def wait_for_files(server: Server) -> None:
     """Until no snapshot or rewrite of the append-only file is under way, which would slow down the server that is measured next."""
     for port in server.pids:
@@ -48,11 +63,21 @@ def running(port: int) -> Server:
     return Server(lambda: port, {})
 
 
-def coterie(stack: ExitStack, binary: str = BINARY, flags: Sequence[str] = ()) -> Server:
-    cluster = Cluster(3, list(flags))
-    stack.callback(cluster.close)
+def new_cluster(stack: ExitStack, binary: str = BINARY, flags: Sequence[str] = (), nodes: int = 3, shards: int = 0) -> Cluster:
+    """It is not started yet."""
+    cluster = stack.enter_context(closing(Cluster(nodes, flags, shards)))
     cluster.binary = binary
-    return of_cluster(cluster.start())
+    return cluster
+
+
+@contextmanager
+def started(nodes: int = 3, flags: Sequence[str] = (), shards: int = 0) -> Iterator[Cluster]:
+    with ExitStack() as stack:
+        yield new_cluster(stack, BINARY, flags, nodes, shards).start()
+
+
+def coterie(stack: ExitStack, binary: str = BINARY, flags: Sequence[str] = (), nodes: int = 3, shards: int = 0) -> Server:
+    return of_cluster(new_cluster(stack, binary, flags, nodes, shards).start())
 
 
 def of_cluster(cluster: Cluster) -> Server:
@@ -70,16 +95,14 @@ def redis_alone(stack: ExitStack, *flags: str, program: str = "redis-server") ->
     return Server(lambda: int(server.port), {server.port: server.process.pid})
 
 
-def redis_always(stack: ExitStack) -> Server:
-    return redis_alone(stack, *SYNC_ALWAYS)
+def redis_always(stack: ExitStack, program: str = "redis-server") -> Server:
+    return redis_alone(stack, *SYNC_ALWAYS, program=program)
 
 
 def coterie_with_tls(stack: ExitStack, binary: str = BINARY) -> tuple[Server, pathlib.Path]:
     """TLS for clients and between the nodes. Also returns the folder of the certificates."""
-    cluster = Cluster(3)
-    stack.callback(cluster.close)
+    cluster = new_cluster(stack, binary)
     certificates = use_tls(cluster)
-    cluster.binary = binary
     return of_tls_cluster(cluster.start(), certificates), certificates
 
 
@@ -102,10 +125,6 @@ def installed_peers() -> dict[str, str]:
     return peers
 
 
-def peers_with_waitaof() -> list[str]:
-    return [name for name in installed_peers() if float(name.split()[1]) >= 7.2]
-
-
 def has_tls(program: str) -> bool:
     """Redis and Valkey can be built without it."""
     return b"SSL_CTX_new" in pathlib.Path(program).read_bytes()
@@ -114,6 +133,10 @@ def has_tls(program: str) -> bool:
 def redis_wait(stack: ExitStack) -> Server:
     """A write is in three memories, and on no disk."""
     return redis_with_replicas(stack, "WAIT 2 0")
+
+
+def redis_on_two_disks(stack: ExitStack, program: str, route: Route = int) -> Server:
+    return redis_with_replicas(stack, "WAITAOF 1 1 0", *SYNC_ALWAYS, program=program, route=route)
 
 
 def redis_with_replicas(stack: ExitStack, after_writes: str, *flags: str, program: str = "redis-server", route: Route = int) -> Server:

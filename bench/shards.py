@@ -1,43 +1,34 @@
-"""What predicts how a sharded cluster scales: memory for each node, processor time for each request, and the price of a transaction across groups."""
+"""Sharded clusters: what predicts how they scale (`shards`), and what many groups cost (`groups`)."""
 
 import argparse
 import concurrent.futures
 import contextlib
-import csv
-import json
-import pathlib
+import re
 import socket
 import statistics
-import sys
+import time
 
-from harness import BINARY, Cluster, Node, free_ports, wait_until
-from loads import output_of
+import servers
+from harness import Cluster, Node, free_ports, wait_until
+from loads import LOADS, Figures, Load, coterie_bench, lasting, output_of, redis_benchmark
+from metrics_page import metrics
 from record import append, command_line
-from servers import processor_seconds
-from tables import print_table
+from runner import median_ratio, medians, parser_for, take_turns
+from servers import cluster_seconds, processor_seconds, resident_bytes_of
+from tables import print_figures
 
 # Clusters that run at the same time, and the nodes and data groups of each. Each group has three copies. Three small clusters are perfect
 # scaling, and share this machine's cores, caches and disk as the large one must.
 SMALL, THREE_SMALL, LARGE = "3 nodes, 3 groups", "three such clusters", "9 nodes, 9 groups"
 SHAPES = {"3 nodes, not sharded": (1, 3, 0), SMALL: (1, 3, 3), THREE_SMALL: (3, 3, 3), LARGE: (1, 9, 9)}
-DIRECT_LOADS = {"SET": ("set", 1), "SET, pipelines of 16": ("set", 16), "GET": ("get", 1)}
-# The command, the length of a pipeline, and the order that the client asks for. Each ONCE has a new name, so none is a repetition.
-PLAIN_LOADS = {
-    "GET": ("GET {key}", 1, "STRICT"),
-    "SET": ("SET {key} {value}", 1, "STRICT"),
-    "SET, pipelines of 16": ("SET {key} {value}", 16, "STRICT"),
-    "SET, pipelines of 16, order within groups": ("SET {key} {value}", 16, "GROUP"),
-    "GET, pipelines of 16": ("GET {key}", 16, "STRICT"),
-    "MGET of 10 keys": ("MGET" + " {key}" * 10, 1, "STRICT"),
-    "MGET of the same two keys": ("MGET b c", 1, "STRICT"),
-    "SET under ONCE": ("ONCE {number:1000000000000} 1 SET {key} {value}", 1, "STRICT"),
-}
-Figures = dict[str, float]
+GROUPS = {"not sharded": 0, "1 data group": 1, "12 data groups": 12}
+DIRECT_LOADS = [LOADS[name] for name in ("set", "set-pipelined", "get")]
+PLAIN_LOADS = [LOADS[name] for name in ("get", "set", "set-pipelined", "set-group-order", "get-pipelined", "mget", "mget-same", "once")]
 
 
 def started(stack: contextlib.ExitStack, nodes: int, groups: int) -> tuple[Cluster, int]:
     """The cluster, and a port for clients that route directly."""
-    cluster = stack.enter_context(contextlib.closing(Cluster(nodes, shards=groups)))
+    cluster = servers.new_cluster(stack, nodes=nodes, shards=groups)
     ports = free_ports(nodes)
     for node, port in zip(cluster.nodes, ports):
         node.flags = ["--cluster-port", str(port)]
@@ -47,87 +38,80 @@ def started(stack: contextlib.ExitStack, nodes: int, groups: int) -> tuple[Clust
     return cluster, ports[0] if groups else cluster.leader().resp_port
 
 
-def bench(node: Node, command: str, *flags: object) -> Figures:
-    report = json.loads(output_of(BINARY, "bench", "--json", "--url", node.url(), "--timeout", "60s", "--value-bytes", 64, "--command", command, *flags))
-    return {"per_s": report["per_second"], "p50_ms": report["latency_ms"]["p50"]}
+def first_leader(cluster: Cluster) -> Node:
+    """Of the first data group, or of a cluster without shards."""
+    return cluster[cluster[1].shard_list()["groups"][0]["leader"]] if cluster.shards else cluster.leader()
 
 
-def resident_mib(node: Node) -> float:
-    assert node.process is not None
-    return int(pathlib.Path(f"/proc/{node.process.pid}/statm").read_text().split()[1]) * 4096 / 2**20
+def requests_of(load: Load, arguments: argparse.Namespace) -> int:
+    return int(arguments.requests) * (1 if load.pipeline == 1 else 4)
 
 
-def microseconds_a_request(clusters: list[tuple[Cluster, int]], load: tuple[str, int], arguments: argparse.Namespace) -> float:
+def of_pair(names: tuple[str, str], first: list[float], second: list[float]) -> Figures:
+    return {names[0]: statistics.median(first), names[1]: statistics.median(second), "ratio": median_ratio(second, first)}
+
+
+def microseconds_a_request(clusters: dict[Cluster, int], load: Load, arguments: argparse.Namespace) -> float:
     """Every three nodes get a load generator."""
-    command, pipeline = load
-    requests: int = arguments.requests * (1 if pipeline == 1 else 4)
+    requests = requests_of(load, arguments)
 
-    def spent() -> float:
-        return sum(processor_seconds(node.process.pid) for cluster, _ in clusters for node in cluster.nodes if node.process is not None)
+    def generate(cluster: Cluster) -> None:
+        redis_benchmark(clusters[cluster], load._replace(clients=3 * arguments.clients_a_node), requests, *(["--cluster"] if cluster.shards else []))
 
-    def generate(target: tuple[Cluster, int]) -> None:
-        cluster, port = target
-        text = output_of("redis-benchmark", *(["--cluster"] if cluster.shards else []), "--csv", "-h", "127.0.0.1", "-p", port, "-t", command,
-                         "-n", requests, "-c", 3 * arguments.clients_a_node, "-P", pipeline, "-r", 100_000, "-d", 64)
-        if "rps" not in next(csv.DictReader(text.splitlines()[-2:])):
-            sys.exit(f"redis-benchmark has printed no result: {text}")
-
-    targets = [one for one in clusters for _ in range(len(one[0].nodes) // 3)]
-    before = spent()
+    targets = [cluster for cluster in clusters for _ in range(len(cluster.nodes) // 3)]
+    before = cluster_seconds(*clusters)
     with concurrent.futures.ThreadPoolExecutor(len(targets)) as pool:
         list(pool.map(generate, targets))
-    return (spent() - before) / (requests * len(targets)) * 1e6
+    return (cluster_seconds(*clusters) - before) / (requests * len(targets)) * 1e6
 
 
 def processor_times(arguments: argparse.Namespace) -> dict[str, Figures]:
-    rounds: dict[tuple[str, str], list[float]] = {}
-    for _ in range(arguments.rounds):
-        for shape, (count, nodes, groups) in SHAPES.items():  # one at a time, because idle nodes take processor time too
-            with contextlib.ExitStack() as stack:
-                clusters = [started(stack, nodes, groups) for _ in range(count)]
-                for name, load in DIRECT_LOADS.items():
-                    rounds.setdefault((name, shape), []).append(microseconds_a_request(clusters, load, arguments))
+    def turn(shape: str) -> Figures:
+        """One shape runs at a time, because idle nodes take processor time too."""
+        count, nodes, groups = SHAPES[shape]
+        with contextlib.ExitStack() as stack:
+            clusters = dict(started(stack, nodes, groups) for _ in range(count))
+            times = {load.title: microseconds_a_request(clusters, load, arguments) for load in DIRECT_LOADS}
+        return times
 
-    def ratio(name: str, peer: str) -> float:
-        return statistics.median(b / a for a, b in zip(rounds[name, peer], rounds[name, LARGE]))
-
-    return {name: {shape: statistics.median(rounds[name, shape]) for shape in SHAPES}
-            | {"9 ÷ 3": ratio(name, SMALL), "9 ÷ three times 3": ratio(name, THREE_SMALL)} for name in DIRECT_LOADS}
+    rounds = take_turns(turn, SHAPES, arguments.rounds, alternate=False)
+    results = {}
+    for load in DIRECT_LOADS:
+        times = {shape: [run[load.title] for run in runs] for shape, runs in rounds.items()}
+        results[load.title] = {shape: statistics.median(each) for shape, each in times.items()} | {
+            "9 ÷ 3": median_ratio(times[LARGE], times[SMALL]), "9 ÷ three times 3": median_ratio(times[LARGE], times[THREE_SMALL])}
+    return results
 
 
 def leader_times(arguments: argparse.Namespace) -> dict[str, Figures]:
     """The price of routing alone: one data group has all slots, and its leader has all clients."""
+    def microseconds(node: Node, load: Load) -> float:
+        requests, before = requests_of(load, arguments), processor_seconds(node.process.pid)
+        redis_benchmark(node.resp_port, load._replace(clients=arguments.clients_a_node), requests)
+        return (processor_seconds(node.process.pid) - before) / requests * 1e6
+
+    results = {}
     with contextlib.ExitStack() as stack:
-        whole, sharded = started(stack, 3, 0)[0], started(stack, 3, 1)[0]
-        leaders = whole.leader(), sharded[sharded[1].shard_list()["groups"][0]["leader"]]
-
-        def microseconds(node: Node, command: str, pipeline: int) -> float:
-            assert node.process is not None
-            requests: int = arguments.requests * (1 if pipeline == 1 else 4)
-            before = processor_seconds(node.process.pid)
-            output_of("redis-benchmark", "-q", "-h", "127.0.0.1", "-p", node.resp_port, "-t", command, "-n", requests,
-                      "-c", arguments.clients_a_node, "-P", pipeline, "-r", 100_000, "-d", 64)
-            return (processor_seconds(node.process.pid) - before) / requests * 1e6
-
-        times = {name: [[microseconds(node, *load) for node in leaders] for _ in range(arguments.rounds)] for name, load in DIRECT_LOADS.items()}
-    return {name: {"not sharded": statistics.median(a for a, _ in both), "one data group": statistics.median(b for _, b in both),
-                   "ratio": statistics.median(b / a for a, b in both)} for name, both in times.items()}
+        leaders = [first_leader(started(stack, 3, groups)[0]) for groups in (0, 1)]
+        for load in DIRECT_LOADS:
+            times = take_turns(lambda node: microseconds(node, load), leaders, arguments.rounds, alternate=False)
+            results[load.title] = of_pair(("not sharded", "one data group"), *times.values())
+    return results
 
 
-def memory(keys: int) -> Figures:
-    """The mean resident memory of a node."""
-    figures = {}
+def memory(arguments: argparse.Namespace) -> dict[str, Figures]:
+    sizes = []
     for shape in SMALL, LARGE:
         _, nodes, groups = SHAPES[shape]
         with contextlib.ExitStack() as stack:
             cluster, port = started(stack, nodes, groups)
-            output_of("redis-benchmark", "--cluster", "-q", "-h", "127.0.0.1", "-p", port, "-t", "set", "-n", keys, "-c", nodes, "-P", 128,
-                      "-r", 10**9, "-d", 1000)
-            figures[shape] = statistics.mean(resident_mib(node) for node in cluster.nodes)
-    return figures
+            redis_benchmark(port, LOADS["set"]._replace(clients=nodes, pipeline=128, keys=10**9, value_bytes=1000), arguments.keys, "--cluster")
+            sizes.append(statistics.mean(resident_bytes_of(node.process.pid) / 2**20 for node in cluster.nodes))
+    small, large = sizes
+    return {"MiB": {"3 nodes": small, "9 nodes": large, "9 ÷ 3": large / small}}
 
 
-def beside_lost_group(cluster: Cluster, rounds: int, duration: tuple[str, str]) -> list[tuple[float, float]]:
+def beside_lost_group(cluster: Cluster, rounds: int, duration: tuple[str, str]) -> tuple[list[float], list[float]]:
     """Kills the majority of a group, but not that of the first one, which has the key b."""
     healthy, *others = cluster[1].shard_list()["groups"]
     lost = next(group for group in others if len(set(group["members"]) - set(healthy["members"])) >= 2)
@@ -136,77 +120,120 @@ def beside_lost_group(cluster: Cluster, rounds: int, duration: tuple[str, str]) 
     node = cluster[healthy["leader"]]
     wait_until(lambda: any(group["leader"] is None for group in node.shard_list()["groups"]), "the loss of the group")
 
+    def rate() -> float:
+        return coterie_bench(node.url(), Load("one key", ["GET b"]), *duration)["per_s"]
+
     def disturbed() -> float:
         with contextlib.ExitStack() as stack:
             for request in (b"MGET a b c d\r\n", b"MSET a x b x c x d x\r\n", b"DBSIZE\r\n") * 10:
                 stack.enter_context(socket.create_connection(("127.0.0.1", node.resp_port))).sendall(request)
-            figures = bench(node, "GET b", *duration)
-        return figures["per_s"]
+            per_s = rate()
+        return per_s
 
     # Requests outlast their connections, so the quiet rounds come first.
-    quiet = [bench(node, "GET b", *duration)["per_s"] for _ in range(rounds)]
-    return [(rate, disturbed()) for rate in quiet]
+    return [rate() for _ in range(rounds)], [disturbed() for _ in range(rounds)]
 
 
 def plain_clients(arguments: argparse.Namespace) -> dict[str, Figures]:
     """Each pair in the same round. With four groups, the tag b is in the first and c in the second."""
-    duration = ("--duration", f"{arguments.seconds * 1000:.0f}ms")
+    duration = lasting(arguments.seconds)
+    pairs: dict[str, tuple[list[float], list[float]]] = {}
+
+    def add_pair(name: str, values: list[float]) -> None:
+        for side, value in zip(pairs.setdefault(name, ([], [])), values):
+            side.append(value)
+
+    transactions = [Load("a transaction", [f"MULTI; INCR {{{{b}}{{key}}; INCR {{{{{tag}}}{{key}}; EXEC"], clients=1) for tag in "bc"]
     with contextlib.ExitStack() as stack:
         sharded, _ = started(stack, 6, 4)
         whole, _ = started(stack, 3, 0)
-        pairs: dict[str, list[tuple[float, float]]] = {}
         leaders = [group["leader"] for group in sharded[1].shard_list()["groups"][:2]]
         places = {"the leader of the first group": leaders[0], "the leader of the second": leaders[1],
                   "another node": min(set(range(1, 7)) - set(leaders))}
         for cluster in whole, sharded:
-            bench(cluster.leader(), "SET {key} {value}", "--distribution", "sequential", "--requests", 100_000, "--pipeline", 16)
+            coterie_bench(cluster.leader().url(), LOADS["set-pipelined"], "--distribution", "sequential", "--requests", 100_000)
             cluster.leader().client().mset({"b": "x", "c": "x"})
         for seed in range(1, arguments.rounds + 1):
             for place, number in places.items():
-                within, across = (bench(sharded[number], f"MULTI; INCR {{{{b}}{{key}}; INCR {{{{{tag}}}{{key}}; EXEC", "--clients", 1, *duration)["p50_ms"]
-                                  for tag in "bc")
-                pairs.setdefault(f"ms of a transaction at {place}: in the first group, in both", []).append((within, across))
-            for name, (command, pipeline, order) in PLAIN_LOADS.items():
-                sharded[1].client().execute_command("COTERIE", "SETLIMITS", "default", "ORDER", order)
-                rates = [bench(node, command, "--pipeline", pipeline, "--seed", seed, *duration)["per_s"] for node in (whole.leader(), sharded[1])]
-                pairs.setdefault(f"{name} a second at one node: not sharded, 4 groups on 6 nodes", []).append((rates[0], rates[1]))
+                add_pair(f"ms of a transaction at {place}: in the first group, in both",
+                         [coterie_bench(sharded[number].url(), load, *duration)["p50_ms"] for load in transactions])
+            for load in PLAIN_LOADS:
+                sharded[1].client().execute_command("COTERIE", "SETLIMITS", "default", "ORDER", load.order)
+                add_pair(f"{load.title} a second at one node: not sharded, 4 groups on 6 nodes",
+                         [coterie_bench(node.url(), load, "--seed", seed, *duration)["per_s"] for node in (whole.leader(), sharded[1])])
         pairs["GET a second in a healthy group: alone, while clients ask for a lost group"] = beside_lost_group(sharded, arguments.rounds, duration)
-    return {name: {"first": statistics.median(a for a, _ in both), "second": statistics.median(b for _, b in both),
-                   "ratio": statistics.median(b / a for a, b in both)} for name, both in pairs.items()}
+    return {name: of_pair(("first", "second"), *both) for name, both in pairs.items()}
 
 
-def show(title: str, rows: dict[str, Figures]) -> None:
-    columns = list(next(iter(rows.values())))
-    print_table(title, [["", *columns]] + [[name, *(f"{one[column]:,.2f}" for column in columns)] for name, one in rows.items()])
-
-
-def main() -> int:
-    parts = ("processor", "leader", "plain", "memory")
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", nargs="+", choices=parts, default=parts)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=2, help="of each measurement with plain clients")
+def main() -> None:
+    """Memory for each node, processor time for each request, and the price of a transaction across groups."""
+    parts = {"processor": (processor_times, "Microseconds of processor time of all nodes for one request of a client that routes directly"),
+             "leader": (leader_times, "Microseconds of the leader's processor time for one request"),
+             "plain": (plain_clients, "Plain clients"),
+             "memory": (memory, "Mean resident memory of a node, with three copies")}
+    parser = parser_for("shards", main.__doc__, rounds=5, seconds=2, parts=parts)
     parser.add_argument("--requests", type=int, default=40_000, help="for every three nodes, for the processor time; four times as many in pipelines")
     parser.add_argument("--clients-a-node", type=int, default=50, help="for the processor time: a larger cluster is built for more clients")
     parser.add_argument("--keys", type=int, default=500_000, help="of 1,000 bytes, for the memory")
     arguments = parser.parse_args()
-    results: dict[str, dict[str, Figures]] = {}
-    if "processor" in arguments.only:
-        results["processor"] = processor_times(arguments)
-        show("Microseconds of processor time of all nodes for one request of a client that routes directly", results["processor"])
-    if "leader" in arguments.only:
-        results["leader"] = leader_times(arguments)
-        show("Microseconds of the leader's processor time for one request", results["leader"])
-    if "plain" in arguments.only:
-        results["plain"] = plain_clients(arguments)
-        show("Plain clients", results["plain"])
-    if "memory" in arguments.only:
-        small, large = memory(arguments.keys).values()
-        results["memory"] = {"MiB": {"3 nodes": small, "9 nodes": large, "9 ÷ 3": large / small}}
-        show("Resident memory of a node, with three copies", results["memory"])
+    results = {}
+    for name, (measure, title) in parts.items():
+        if name in arguments.only:
+            results[name] = measure(arguments)
+            print_figures(title, results[name])
     append("shards", command_line("shards"), rounds=arguments.rounds, seconds=arguments.seconds, **results)
-    return 0
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def syncs(cluster: Cluster) -> float:
+    return float(sum(metrics(node)["sync_duration_seconds_count"] for node in cluster.nodes))
+
+
+def peer_bytes(cluster: Cluster) -> int:
+    """What the open links between the nodes have carried, without the headers of TCP and IP."""
+    ports = " or ".join(f"sport = :{node.peer_port}" for node in cluster.nodes)
+    return sum(map(int, re.findall(r"bytes_(?:received|acked):(\d+)", output_of("ss", "-tinH", ports))))
+
+
+def under_load(groups: int, arguments: argparse.Namespace) -> Figures:
+    """All clients are at the leader of the first group. The first round does not count, because the logs grow in it."""
+    rounds = []
+    with servers.started(shards=groups) as cluster:
+        node = first_leader(cluster)
+        for _ in range(arguments.rounds + 1):
+            syncs_before, seconds_before = syncs(cluster), cluster_seconds(cluster)
+            rate = redis_benchmark(node.resp_port, LOADS["set"]._replace(clients=arguments.clients), arguments.requests)["per_s"]
+            rounds.append({"processor µs for a SET": (cluster_seconds(cluster) - seconds_before) / arguments.requests * 1e6,
+                           "syncs for 1,000 SETs": (syncs(cluster) - syncs_before) / arguments.requests * 1e3, "SETs a second": rate})
+    return medians(rounds[1:])
+
+
+def while_idle(groups: int, seconds: float) -> Figures:
+    with servers.started() as cluster:
+        cluster.shard("add", groups).check_returncode()
+        cluster.wait_settled()
+        time.sleep(seconds)  # the groups come to rest
+        bytes_before, seconds_before = peer_bytes(cluster), cluster_seconds(cluster)
+        time.sleep(seconds)
+        return {"kB a second, all links": (peer_bytes(cluster) - bytes_before) / seconds / 1e3,
+                "% of a core for a node": (cluster_seconds(cluster) - seconds_before) / seconds / len(cluster.nodes) * 100,
+                "MB on the fullest disk": max(int(output_of("du", "-sB1", node.data).split()[0]) for node in cluster.nodes) / 1e6}
+
+
+def many_groups() -> None:
+    """On three nodes: syncs and processor time for a SET, and traffic, processor time and disk space while the groups are idle."""
+    parser = parser_for("groups", many_groups.__doc__, rounds=5, parts=("load", "idle"))
+    parser.add_argument("--requests", type=int, default=30_000, help="in each round")
+    parser.add_argument("--clients", type=int, default=50)
+    parser.add_argument("--idle-groups", type=int, default=64)
+    parser.add_argument("--idle-seconds", type=float, default=10)
+    arguments = parser.parse_args()
+    results: dict[str, dict[str, Figures]] = {}
+    if "load" in arguments.only:
+        load = results["load"] = {shape: under_load(groups, arguments) for shape, groups in GROUPS.items()}
+        _, one, twelve = load.values()
+        load["12 ÷ 1"] = {name: twelve[name] / one[name] for name in one}
+        print_figures(f"{arguments.clients} plain clients, summed over three nodes", load)
+    if "idle" in arguments.only:
+        results["idle"] = {f"{arguments.idle_groups} data groups": while_idle(arguments.idle_groups, arguments.idle_seconds)}
+        print_figures("Without clients", results["idle"])
+    append("groups", command_line("groups"), rounds=arguments.rounds, **results)

@@ -2,6 +2,7 @@
 
 import argparse
 import os
+from collections.abc import Mapping
 
 
 def print_table(title: str, rows: list[list[str]]) -> None:
@@ -12,6 +13,15 @@ def print_table(title: str, rows: list[list[str]]) -> None:
     for row in [rows[0], rule, *rows[1:]]:
         print("|", " | ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])]), "|")
     print(flush=True)
+
+
+def print_figures(title: str, rows: Mapping[str, Mapping[str, float]]) -> None:
+    """A column for each figure, under the name that it has in the results."""
+    def cell(value: float | None) -> str:
+        return "-" if value is None else f"{value:,.0f}" if isinstance(value, int) or value >= 1000 else f"{value:,.2f}"
+
+    columns = list(dict.fromkeys(column for row in rows.values() for column in row))
+    print_table(title, [["", *columns], *([name, *(cell(row.get(column)) for column in columns)] for name, row in rows.items())])
 
 
 def program(path: str) -> str:
