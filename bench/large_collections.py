@@ -11,15 +11,16 @@ import ctypes
 import pathlib
 import shutil
 import socket
-import statistics
 import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from harness import Cluster, wait_until
-from heap_load import resident_bytes
+from harness import Node
+from heap_load import bulk
+from loads import Figures, Load, lasting
 from record import command_line, record
-from tiering import kvrocks, limited, load, median_ratio
+from runner import medians, parser_for
+from tiering import add_limit_options, kvrocks, limited, limited_node, over, restart, send
 
 ELEMENT_BYTES = 100
 BATCH = 500
@@ -38,10 +39,6 @@ SHAPES = {
     "sets": Shape(10, "SADD", 99, {"SISMEMBER": "SISMEMBER c# #{key}"}),
     "sorted-sets": Shape(10, "ZADD", 99, {"ZSCORE": "ZSCORE c# #{key}", "ZRANGE": "ZRANGE c# @ +inf BYSCORE LIMIT 0 10", "ZADD": "ZADD c# @ #{key}"}),
 }
-
-
-def bulk(text: bytes) -> bytes:
-    return b"$%d\r\n%s\r\n" % (len(text), text)
 
 
 def in_order_of_hashes(names: list[bytes]) -> list[bytes]:
@@ -81,11 +78,10 @@ def fill(port: int, shape: Shape, count: int) -> None:
             await_replies(unanswered)
 
 
-def run(port: int, shape: Shape, template: str, count: int) -> dict[str, Any]:
-    first, *others = (template.replace("#", str(key)).replace("@", f"{{number:{count}}}") for key in range(shape.keys))
-    mix = [word for other in others for word in ("--command", other)]
+def run(port: int, shape: Shape, template: str, count: int) -> Figures:
+    templates = [template.replace("#", str(key)).replace("@", f"{{number:{count}}}") for key in range(shape.keys)]
     value_bytes = ELEMENT_BYTES - (1 + shape.name_bytes if shape.adds == "HSET" else 0)
-    return load(port, first, count, *mix, "--key-bytes", shape.name_bytes, "--duration", "2s", size=value_bytes + 25)
+    return send(port, Load(template, templates, keys=count, value_bytes=value_bytes), "--key-bytes", shape.name_bytes, *lasting(2))
 
 
 def disk_traffic(pid: int) -> list[int]:
@@ -93,64 +89,46 @@ def disk_traffic(pid: int) -> list[int]:
     return [int(figures[name]) for name in ("read_bytes", "write_bytes")]
 
 
-def measure(options: argparse.Namespace, cluster: Cluster, peer: int | None, shape: Shape, template: str, count: int) -> dict[str, Any]:
-    node, rounds, requests = cluster[1], [], 0
-    traffic = [0, 0]
+def measure(options: argparse.Namespace, node: Node, peer: int | None, shape: Shape, template: str, count: int) -> dict[str, Any]:
+    rounds, requests, traffic = [], 0, [0, 0]
     for _ in range(options.rounds):
         before = disk_traffic(node.process.pid)
         report = run(node.resp_port, shape, template, count)
         node.client(socket_timeout=600).save()  # so that all changed blocks are counted
         traffic = [total + after - earlier for total, earlier, after in zip(traffic, before, disk_traffic(node.process.pid))]
-        requests += report["succeeded"]
-        one = {"coterie": report["per_second"]}
+        requests += int(report["requests"])
+        one = {"coterie": report["per_s"]}
         if peer:
-            one["kvrocks"] = run(peer, shape, template, count)["per_second"]
+            one["kvrocks"] = run(peer, shape, template, count)["per_s"]
         if shape.adds == "RPUSH":
-            one["short"] = run(node.resp_port, shape, template.replace("c#", "short"), count)["per_second"]
+            one["short"] = run(node.resp_port, shape, template.replace("c#", "short"), count)["per_s"]
         rounds.append(one)
-    return {"per_s": round(statistics.median(one["coterie"] for one in rounds)), "over_kvrocks": median_ratio(rounds, "coterie", "kvrocks"),
-            "over_short": median_ratio(rounds, "coterie", "short"), "read_bytes": traffic[0] // requests, "written_bytes": traffic[1] // requests}
+    return {"per_s": round(medians(rounds)["coterie"]), "over_kvrocks": over(rounds, "coterie", "kvrocks"),
+            "over_short": over(rounds, "coterie", "short"), "read_bytes": traffic[0] // requests, "written_bytes": traffic[1] // requests}
 
 
 def measure_shape(options: argparse.Namespace, name: str) -> None:
     shape = SHAPES[name]
     count = int(options.times * (options.limit << 20) / ELEMENT_BYTES / shape.keys)
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(contextlib.closing(Cluster(1, ["--tiering", "yes", "--snapshot-compression", "no"])))
-        node = cluster[1]
-        node.started_by = limited(options, "coterie")
-        cluster.start()
-        wait_until(lambda: node.client().info("tiering")["tiering_in_force"], "tiering")
+        node = stack.enter_context(limited_node(limited(options, "coterie")))
         began = time.monotonic()
         fill(node.resp_port, shape, count)
-        peak, killed = resident_bytes(node, "VmHWM"), time.monotonic()
-        node.kill()
-        node.start()
-        wait_until(lambda: node.client().dbsize() == shape.keys, "the restart", 600)
-        figures = {"load_s": round(killed - began, 1), "restart_s": round(time.monotonic() - killed, 1), "peak_resident_mib": peak >> 20,
-                   "counted_mib": node.client().info("memory")["mem_counted_for_evict"] >> 20}
-        print(name, figures, flush=True)
+        figures = restart(node, shape.keys, began)
         peer = None
         if shutil.which("kvrocks"):
             # It cannot start its threads under prlimit.
             limits = argparse.Namespace(limit=options.limit, limited_by="" if options.limited_by.startswith("prlimit") else options.limited_by)
-            peer = stack.enter_context(kvrocks(limits, cluster.directory, lambda port: fill(port, shape, count), syncs="yes"))
-        commands = {title: measure(options, cluster, peer, shape, template, count) for title, template in shape.commands.items()}
+            peer = stack.enter_context(kvrocks(limits, node.cluster.directory, lambda port: fill(port, shape, count), syncs="yes"))
+        commands = {title: measure(options, node, peer, shape, template, count) for title, template in shape.commands.items()}
         record("collections", command_line("collections"), shape=name, limit_mib=options.limit, data_mib=round(options.times * options.limit),
                **figures, commands=commands)
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=list(SHAPES), default=list(SHAPES))
-    parser.add_argument("--limit", type=int, default=512, help="MiB of memory")
+    parser = parser_for("collections", __doc__, rounds=3, parts=SHAPES)
+    add_limit_options(parser, 512)
     parser.add_argument("--times", type=float, default=8, help="the size of the elements over that memory")
-    parser.add_argument("--limited-by", default="prlimit --data={bytes}", help="what starts a server; may contain {node} and {bytes}")
-    parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     for name in options.only:
         measure_shape(options, name)
-
-
-if __name__ == "__main__":
-    main()

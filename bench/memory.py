@@ -21,8 +21,9 @@ import servers
 from harness import BINARY, Cluster, wait_until
 from heap_load import SIZES, HeapLoad, bulk, resident_bytes, send_all
 from record import command_line, record
+from runner import parser_for
+from tiering import add_limit_options
 
-PARTS = ("capacity", "rounds", "shrink")
 MIB = 1 << 20
 SAMPLE_DIVISOR = 16
 PATIENCE_S = 300
@@ -146,19 +147,13 @@ def shrink(options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS)
-    parser.add_argument("--limit", type=int, default=1024, help="MiB for each node")
-    parser.add_argument("--limited-by", default="prlimit --data={bytes}", help="what starts a node; may contain {node} and {bytes}")
+    parts = {"capacity": capacity, "rounds": rounds, "shrink": shrink}
+    parser = parser_for("memory", __doc__, rounds=50, parts=parts)
+    add_limit_options(parser, 1024)
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--shards", type=int, default=0)
     parser.add_argument("--shapes", nargs="+", choices=SHAPES, default=SHAPES)
-    parser.add_argument("--rounds", type=int, default=50)
     options = parser.parse_args()
-    for name, part in zip(PARTS, (capacity, rounds, shrink)):
+    for name, part in parts.items():
         if name in options.only:
             part(options)
-
-
-if __name__ == "__main__":
-    main()

@@ -4,17 +4,18 @@ Only the text of keys and elements counts, and nothing is compressed. The last p
 """
 
 import argparse
-import contextlib
 import itertools
 import json
 import random
 import socket
 from collections.abc import Callable, Iterator
 
-from harness import Cluster, Node, wait_until
-from large_collections import bulk, in_order_of_hashes
+from beside_redis import request
+from harness import Node
+from large_collections import in_order_of_hashes
 from record import command_line, record
-from tiering import limited
+from runner import parser_for
+from tiering import add_limit_options, limited, limited_node
 
 Words = list[bytes]
 Requests = Iterator[tuple[Words, int]]  # each with the bytes that it adds
@@ -86,7 +87,7 @@ def fill(node: Node, requests: Requests, bytes_max: int) -> int:
             sizes: list[int] = []
             batch = bytearray()
             for words, size in requests:
-                batch += b"*%d\r\n" % len(words) + b"".join(map(bulk, words))
+                batch += request(words)
                 sizes.append(size)
                 if len(batch) >= 500_000:
                     break
@@ -102,19 +103,9 @@ def fill(node: Node, requests: Requests, bytes_max: int) -> int:
     return taken
 
 
-@contextlib.contextmanager
-def started(options: argparse.Namespace, tiering: str, compression: str) -> Iterator[Node]:
-    with contextlib.closing(Cluster(1, ["--tiering", tiering, "--snapshot-compression", compression])) as cluster:
-        node = cluster[1]
-        node.started_by = limited(options, "coterie")
-        cluster.start()
-        wait_until(lambda: tiering == "no" or node.client().info("tiering")["tiering_in_force"], "tiering")
-        yield node
-
-
 def held_mib(options: argparse.Namespace, shape: str, tiering: str) -> int:
     bytes_max = (options.limit << 20) * (TIMES_MAX if tiering == "yes" else 1)
-    with started(options, tiering, "no") as node:
+    with limited_node(limited(options, "coterie"), tiering) as node:
         return int(min(fill(node, SHAPES[shape](bytes_max), bytes_max), bytes_max) >> 20)
 
 
@@ -123,16 +114,15 @@ def bytes_of_json(options: argparse.Namespace, compression: str) -> int:
         return [json.dumps([{"id": RANDOM.randrange(10**6), "status": RANDOM.choice(["open", "paid", "shipped"]), "currency": "EUR",
                              "cents": RANDOM.randrange(10**4), "warehouse": f"north-{RANDOM.randrange(9)}"} for _ in range(40)]).encode()]
 
-    with started(options, "yes", compression) as node:
+    with limited_node(limited(options, "coterie"), "yes", compression) as node:
         fill(node, each_key(b"SET", orders), 32 << 20)
         node.client().save()
         return int(node.client().info("tiering")["tiering_file_bytes"])
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--limit", type=int, default=128, help="MiB of memory")
-    parser.add_argument("--limited-by", default="prlimit --data={bytes}", help="what starts a server; may contain {node} and {bytes}")
+    parser = parser_for("shapes", __doc__)
+    add_limit_options(parser, 128)
     options = parser.parse_args()
     held = {}
     for shape in SHAPES:
@@ -140,7 +130,3 @@ def main() -> None:
         print(shape, held[shape], flush=True)
     record("shapes", command_line("shapes"), limit_mib=options.limit, held_mib_max=options.limit * TIMES_MAX, held_mib=held,
            compressed_json=round(bytes_of_json(options, "yes") / bytes_of_json(options, "no"), 2))
-
-
-if __name__ == "__main__":
-    main()

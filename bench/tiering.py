@@ -17,34 +17,42 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 import redis
 
-from harness import BINARY, Cluster, free_ports, wait_until
+import servers
+from harness import Node, free_ports, wait_until
 from heap_load import resident_bytes
+from loads import Figures, Load, coterie_bench, lasting
 from record import command_line, record
+from runner import median_ratio, medians, parser_for, take_turns
 
-PARTS = ("cold", "hot", "checkpoint", "space")
 VALUE_BYTES = 4096
 HOT_KEYS = 1000
+PREFIX_BYTES = 25  # of the key and the number that make a value differ from all others
 SET = "SET {key} {same-key}{number:1000000000}{value}"
 GET = "GET {key}"
 
 
-def load(port: int, command: str, keys: int, *flags: object, size: int = VALUE_BYTES) -> dict[str, Any]:
-    words = [BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{port}", "--command", command, "--keys", keys, "--value-bytes", size - 25,
-             "--timeout", "60s", "--seed", time.monotonic_ns() % 1_000_000, *flags]
-    report: dict[str, Any] = json.loads(subprocess.run(list(map(str, words)), check=True, stdout=subprocess.PIPE).stdout)
-    return report
+def send(port: int, load: Load, *flags: object) -> Figures:
+    return coterie_bench(f"redis://127.0.0.1:{port}", load, "--seed", time.monotonic_ns() % 1_000_000, *flags)
+
+
+def load_of(command: str, keys: int, size: int = VALUE_BYTES, clients: int = 50, pipeline: int = 1) -> Load:
+    return Load(command[:3], [command], clients, pipeline, keys, size - PREFIX_BYTES)
 
 
 def rate(port: int, command: str, keys: int) -> float:
-    return float(load(port, command, keys, "--warm-up", "300ms", "--duration", "2s")["per_second"])
+    return send(port, load_of(command, keys), "--warm-up", "300ms", *lasting(2))["per_s"]
 
 
 def fill(port: int, keys: int, size: int = VALUE_BYTES) -> None:
-    load(port, SET, keys, "--requests", keys, "--distribution", "sequential", "--clients", 8, "--pipeline", 32 * VALUE_BYTES // size, size=size)
+    send(port, load_of(SET, keys, size, clients=8, pipeline=32 * VALUE_BYTES // size), "--requests", keys, "--distribution", "sequential")
+
+
+def add_limit_options(parser: argparse.ArgumentParser, mebibytes: int) -> None:
+    parser.add_argument("--limit", type=int, default=mebibytes, help="MiB of memory for each server")
+    parser.add_argument("--limited-by", default="prlimit --data={bytes}", help="what starts a server; may contain {node} and {bytes}")
 
 
 def limited(options: argparse.Namespace, name: str, mebibytes: int = 0) -> list[str]:
@@ -52,15 +60,39 @@ def limited(options: argparse.Namespace, name: str, mebibytes: int = 0) -> list[
 
 
 @contextlib.contextmanager
-def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: int = VALUE_BYTES) -> Iterator[Cluster]:
-    with contextlib.closing(Cluster(1, ["--tiering", tiering, "--snapshot-compression", "no"])) as cluster:
-        cluster[1].started_by = limited(options, "coterie") if tiering == "yes" else limited(options, "plain", 16 << 10)  # a cgroup costs time, too
+def limited_node(started_by: list[str], tiering: str = "yes", compression: str = "no", waits_for_tiering: bool = True) -> Iterator[Node]:
+    with contextlib.ExitStack() as stack:
+        cluster = servers.new_cluster(stack, flags=["--tiering", tiering, "--snapshot-compression", compression], nodes=1)
+        node = cluster[1]
+        node.started_by = started_by
         try:
-            fill(cluster.start()[1].resp_port, keys, size)
-            yield cluster
-        except (redis.RedisError, subprocess.CalledProcessError, AssertionError):
-            print(cluster[1].log_text()[-3000:])
+            cluster.start()
+            if tiering == "yes" and waits_for_tiering:
+                wait_until(lambda: node.client().info("tiering")["tiering_in_force"], "tiering")
+            yield node
+        except (redis.RedisError, subprocess.CalledProcessError, AssertionError, SystemExit):
+            print(node.log_text()[-3000:])
             raise
+
+
+@contextlib.contextmanager
+def filled(options: argparse.Namespace, keys: int, tiering: str = "yes", size: int = VALUE_BYTES) -> Iterator[Node]:
+    started_by = limited(options, "coterie") if tiering == "yes" else limited(options, "plain", 16 << 10)  # a cgroup costs time, too
+    with limited_node(started_by, tiering, waits_for_tiering=False) as node:
+        fill(node.resp_port, keys, size)
+        yield node
+
+
+def restart(node: Node, keys: int, began: float) -> Figures:
+    """Kills a node that has been loaded since `began`, and waits until it has its keys again."""
+    peak, killed = resident_bytes(node, "VmHWM"), time.monotonic()
+    node.kill()
+    node.start()
+    wait_until(lambda: node.client().dbsize() == keys, "the restart", 600)
+    figures = {"load_s": round(killed - began, 1), "restart_s": round(time.monotonic() - killed, 1), "peak_resident_mib": peak >> 20,
+               "counted_mib": node.client().info("memory")["mem_counted_for_evict"] >> 20}
+    print(figures, flush=True)
+    return figures
 
 
 @contextlib.contextmanager
@@ -87,25 +119,20 @@ def disk_rate(data: pathlib.Path) -> float:
     return float(json.loads(subprocess.check_output([*words.split(), "--output-format=json"], cwd=data))["jobs"][0]["read"]["iops"])
 
 
-def median_ratio(rounds: list[dict[str, float]], upper: str, lower: str) -> float | None:
-    return round(statistics.median(one[upper] / one[lower] for one in rounds), 3) if lower in rounds[0] else None
+def over(rounds: list[Figures], upper: str, lower: str) -> float | None:
+    """None if `lower` is a peer that is not installed."""
+    return round(median_ratio((one[upper] for one in rounds), (one[lower] for one in rounds)), 3) if lower in rounds[0] else None
 
 
 def hot_p99(port: int) -> float:
-    return 1000 * float(load(port, GET, HOT_KEYS, "--clients", 4, "--warm-up", "500ms", "--duration", "1s")["latency_ms"]["p99"])
+    return 1000 * send(port, load_of(GET, HOT_KEYS, clients=4), "--warm-up", "500ms", *lasting(1))["p99_ms"]
 
 
 def cold(options: argparse.Namespace) -> None:
     keys, began = int(options.gigabytes * 1e9 / VALUE_BYTES), time.monotonic()
     with contextlib.ExitStack() as stack:
-        node = stack.enter_context(filled(options, keys))[1]
-        peak, killed = resident_bytes(node, "VmHWM"), time.monotonic()
-        node.kill()
-        node.start()
-        wait_until(lambda: node.client().dbsize() == keys, "the restart", 600)
-        figures = {"load_s": killed - began, "restart_s": time.monotonic() - killed, "peak_resident_mib": peak >> 20,
-                   "counted_mib": node.client().info("memory")["mem_counted_for_evict"] >> 20}
-        print(figures, flush=True)
+        node = stack.enter_context(filled(options, keys))
+        figures = restart(node, keys, began)
         peer = stack.enter_context(kvrocks(options, node.cluster.directory, lambda port: fill(port, keys))) if shutil.which("kvrocks") else None
         rounds = []
         for _ in range(options.rounds):
@@ -116,19 +143,19 @@ def cold(options: argparse.Namespace) -> None:
                     pool.submit(rate, node.resp_port, GET, others)
                     one[name] = hot_p99(node.resp_port)
             rounds.append(one | ({"kvrocks": rate(peer, GET, keys)} if peer else {}) | ({"disk": disk_rate(node.data)} if shutil.which("fio") else {}))
-        figures |= {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
+        figures |= medians(rounds)
         record("tiering-cold", command_line("tiering"), keys=keys, **{name: round(value, 1) for name, value in figures.items()},
-               over_kvrocks=median_ratio(rounds, "cold", "kvrocks"), over_disk=median_ratio(rounds, "cold", "disk"),
-               p99_ratio=median_ratio(rounds, "p99_beside", "p99"), hot_over_disk=median_ratio(rounds, "hot", "disk"),
-               p99_over_beside_hot=median_ratio(rounds, "p99_beside", "p99_beside_hot"))
+               over_kvrocks=over(rounds, "cold", "kvrocks"), over_disk=over(rounds, "cold", "disk"),
+               p99_ratio=over(rounds, "p99_beside", "p99"), hot_over_disk=over(rounds, "hot", "disk"),
+               p99_over_beside_hot=over(rounds, "p99_beside", "p99_beside_hot"))
 
 
 def hot(options: argparse.Namespace) -> None:
     keys = (options.limit << 20) // VALUE_BYTES
     with filled(options, keys) as tiered, filled(options, keys, "no") as plain:
         for command in (GET, SET):
-            rounds = [{name: rate(one[1].resp_port, command, HOT_KEYS) for name, one in (("tiered", tiered), ("plain", plain))} for _ in range(options.rounds)]
-            record("tiering-hot", command_line("tiering"), load=command[:3], ratio=median_ratio(rounds, "tiered", "plain"))
+            rates = take_turns(lambda node: rate(node.resp_port, command, HOT_KEYS), [tiered, plain], options.rounds, alternate=False)
+            record("tiering-hot", command_line("tiering"), load=command[:3], ratio=round(median_ratio(rates[tiered], rates[plain]), 3))
 
 
 def bytes_in(data: pathlib.Path, pattern: str) -> int:
@@ -142,12 +169,12 @@ def bytes_in(data: pathlib.Path, pattern: str) -> int:
 def checkpoint(options: argparse.Namespace) -> None:
     for tiering, size in ("yes", VALUE_BYTES), ("no", 200):
         keys, shares = int(2e9 / size), []
-        with filled(options, keys, tiering, size) as cluster:
-            node, client = cluster[1], cluster[1].client(socket_timeout=600)
+        with filled(options, keys, tiering, size) as node:
+            client = node.client(socket_timeout=600)
             client.save()
             for _ in range(options.rounds):
                 before = client.info("tiering").get("tiering_written_bytes", 0)
-                load(node.resp_port, SET, keys, "--requests", keys // 100, "--pipeline", 16, size=size)
+                send(node.resp_port, load_of(SET, keys, size, pipeline=16), "--requests", keys // 100)
                 client.save()
                 written = client.info("tiering").get("tiering_written_bytes", 0) - before + max(node.data.glob("*.snap")).stat().st_size
                 shares.append(round(100 * written / 2e9, 2))
@@ -156,31 +183,25 @@ def checkpoint(options: argparse.Namespace) -> None:
 
 def space(options: argparse.Namespace) -> None:
     keys, most = int(2e9 / VALUE_BYTES), 0
-    with filled(options, keys) as cluster, ThreadPoolExecutor() as pool:
-        writes = pool.submit(load, cluster[1].resp_port, SET, keys, "--duration", f"{options.seconds}s", "--rate", options.rate)
+    with filled(options, keys) as node, ThreadPoolExecutor() as pool:
+        writes = pool.submit(send, node.resp_port, load_of(SET, keys), *lasting(options.seconds), "--rate", options.rate)
         while not writes.done():
-            most = max(most, bytes_in(cluster[1].data, "*") - bytes_in(cluster[1].data, "*.log"))
+            most = max(most, bytes_in(node.data, "*") - bytes_in(node.data, "*.log"))
             time.sleep(0.5)
         record("tiering-space", command_line("tiering"), peak_over_data=round(most / 2e9, 2),
-               times_overwritten=round(writes.result()["per_second"] * options.seconds / keys, 1))
+               times_overwritten=round(writes.result()["per_s"] * options.seconds / keys, 1))
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS)
-    parser.add_argument("--limit", type=int, default=1024, help="MiB of memory")
-    parser.add_argument("--limited-by", default="prlimit --data={bytes}", help="what starts a server; may contain {node} and {bytes}")
+    parts = {"cold": cold, "hot": hot, "checkpoint": checkpoint, "space": space}
+    parser = parser_for("tiering", __doc__, rounds=5, parts=parts)
+    add_limit_options(parser, 1024)
     parser.add_argument("--gigabytes", type=float, default=10, help="for cold")
     parser.add_argument("--seconds", type=int, default=3600, help="for space")
     parser.add_argument("--rate", type=int, default=0, help="of the writes for space; 0: as fast as possible")
-    parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     if options.gigabytes * 1e9 < 0.9 * (options.limit << 20):
         parser.error("these data fit into memory: raise --gigabytes, or lower --limit")
-    for name, part in zip(PARTS, (cold, hot, checkpoint, space)):
+    for name, part in parts.items():
         if name in options.only:
             part(options)
-
-
-if __name__ == "__main__":
-    main()
