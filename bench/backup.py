@@ -6,7 +6,6 @@ import json
 import pathlib
 import random
 import signal
-import statistics
 import subprocess
 import sys
 import threading
@@ -15,22 +14,22 @@ from collections.abc import Callable
 
 import redis
 
+import servers
 from beside_redis import RedisServer
-from harness import BINARY, Cluster, wait_until
-from loads import Figures, output_of
+from harness import BINARY, wait_until
+from loads import LOADS, Figures, Load, bench_command, lasting, output_of
 from record import append, command_line
-from tables import print_table
+from runner import medians, parser_for
+from tables import print_figures
 
 
-def writes(port: int, arguments: argparse.Namespace) -> list[str]:
-    keys = arguments.megabytes * 1_000_000 // arguments.value_bytes
-    return [BINARY, "bench", "--json", "--url", f"redis://127.0.0.1:{port}", "--timeout", "60s", "--keys", str(keys),
-            "--value-bytes", str(arguments.value_bytes), "--command", "SET {key} {value}"]
+def writes(arguments: argparse.Namespace) -> Load:
+    return LOADS["set"]._replace(clients=32, keys=arguments.megabytes * 1_000_000 // arguments.value_bytes, value_bytes=arguments.value_bytes)
 
 
 def fill(port: int, arguments: argparse.Namespace) -> None:
     """With random hex digits: the values of `coterie bench` repeat, which would flatter the compression."""
-    keys, client = arguments.megabytes * 1_000_000 // arguments.value_bytes, redis.Redis("127.0.0.1", port)
+    keys, client = writes(arguments).keys, redis.Redis("127.0.0.1", port)
     for first in range(0, keys, 500):
         client.mset({f"key:{key:012}": random.randbytes(arguments.value_bytes // 2).hex() for key in range(first, min(first + 500, keys))})
 
@@ -40,7 +39,7 @@ def memory_bytes(pid: int) -> int:
     total = 0
     with contextlib.suppress(FileNotFoundError, ProcessLookupError):
         children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        total = int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * 4096
+        total = servers.resident_bytes_of(pid)
         for child in children:
             words = pathlib.Path(f"/proc/{child}/smaps_rollup").read_text().split()
             total += int(words[words.index("Private_Dirty:") + 1]) * 1024 if words else 0
@@ -56,7 +55,7 @@ def under_load(port: int, pid: int, arguments: argparse.Namespace, work: Callabl
             peak[0] = max(peak[0], memory_bytes(pid))
 
     before = client.info("stats")["total_commands_processed"]
-    load = subprocess.Popen([*writes(port, arguments), "--clients", "32", "--rate", str(arguments.rate), "--duration", "3600s"], stdout=subprocess.PIPE)
+    load = subprocess.Popen(bench_command(f"redis://127.0.0.1:{port}", writes(arguments), "--rate", arguments.rate, *lasting(3600)), stdout=subprocess.PIPE)
     watcher = threading.Thread(target=watch_memory)
     watcher.start()
     try:
@@ -78,14 +77,13 @@ def measure(port: int, pid: int, arguments: argparse.Namespace, save: Callable[[
     quiet = [under_load(port, pid, arguments, lambda: time.sleep(arguments.seconds)) for _ in range(arguments.rounds)]
     for _ in range(arguments.rounds):
         rounds.append(under_load(port, pid, arguments, lambda: stored.append(save())))
-    return {"seconds": statistics.median(one["seconds"] for one in rounds), "stored_bytes": stored[-1],
-            "p99_ms": statistics.median(one["p99_ms"] for one in rounds), "quiet_p99_ms": statistics.median(one["p99_ms"] for one in quiet),
+    return {"seconds": medians(rounds)["seconds"], "stored_bytes": stored[-1], "p99_ms": medians(rounds)["p99_ms"], "quiet_p99_ms": medians(quiet)["p99_ms"],
             "memory_bytes": max(one["memory_bytes"] for one in rounds), "quiet_memory_bytes": quiet[-1]["memory_bytes"]}
 
 
 def of_coterie(arguments: argparse.Namespace) -> Figures:
-    with contextlib.closing(Cluster(arguments.nodes)) as cluster:
-        node, place = cluster.start().leader(), cluster.directory / "backup"
+    with servers.started(arguments.nodes) as cluster:
+        node, place = cluster.leader(), cluster.directory / "backup"
         fill(node.resp_port, arguments)
         node.client(socket_timeout=600).save()  # so that the node's own next snapshot is far away
 
@@ -114,12 +112,11 @@ def of_redis(arguments: argparse.Namespace) -> Figures:
         return measure(server.port, server.process.pid, arguments, save)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def main() -> None:
+    parser = parser_for("backup", __doc__, rounds=3)
     parser.add_argument("--megabytes", type=int, default=2000, help="of all values")
     parser.add_argument("--value-bytes", type=int, default=1000)
     parser.add_argument("--rate", type=int, default=5000, help="writes a second")
-    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=5, help="of each measurement without a backup")
     parser.add_argument("--nodes", type=int, default=1, help="of Coterie; each holds all data, and the leader is backed up")
     arguments = parser.parse_args()
@@ -127,12 +124,5 @@ def main() -> int:
     for name, run in (("coterie backup", of_coterie), ("redis BGSAVE", of_redis)):
         results[name] = run(arguments)
         print(name, json.dumps(results[name]), file=sys.stderr)  # each takes minutes
-    print_table("Medians over the rounds, and the most memory", [["", "seconds", "stored MB", "p99 ms", "p99 / without", "memory MB", "memory / without"]] + [
-        [name, f"{one['seconds']:.2f}", f"{one['stored_bytes'] / 1e6:,.0f}", f"{one['p99_ms']:.2f}", f"{one['p99_ms'] / one['quiet_p99_ms']:.2f}",
-         f"{one['memory_bytes'] / 1e6:,.0f}", f"{one['memory_bytes'] / one['quiet_memory_bytes']:.2f}"] for name, one in results.items()])
+    print_figures("Medians over the rounds, and the most memory. `quiet` is without a backup", results)
     append("backup", command_line("backup"), servers=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

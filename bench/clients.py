@@ -4,9 +4,7 @@ Memory is the growth of the node's resident set, without the kernel's sockets. T
 one PING after the other meanwhile: the median and the largest of the rounds.
 """
 
-import argparse
 import contextlib
-import pathlib
 import resource
 import socket
 import statistics
@@ -14,8 +12,10 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster
+from beside_redis import request
 from record import record
+from runner import parser_for
+from servers import resident_bytes_of, started
 
 MEGABYTE = 1_000_000
 
@@ -26,22 +26,18 @@ def connect(port: int) -> socket.socket:
 
 def ask(client: socket.socket, *words: bytes) -> None:
     """For commands that are answered with one line."""
-    client.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
+    client.sendall(request(list(words)))
     reply = client.recv(100)
     assert reply.startswith((b"+", b":")), reply
 
 
-def resident_bytes(pid: int) -> int:
-    return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * resource.getpagesize()
-
-
 def idle_bytes(port: int, pid: int, count: int) -> int:
     """Of a client that has read a key."""
-    before = resident_bytes(pid)
+    before = resident_bytes_of(pid)
     with contextlib.ExitStack() as clients:
         for _ in range(count):
             ask(clients.enter_context(connect(port)), b"EXISTS", b"key")
-        after = resident_bytes(pid)
+        after = resident_bytes_of(pid)
     return (after - before) // count
 
 
@@ -93,17 +89,12 @@ def measure_delays(port: int, rounds: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = parser_for("clients", __doc__, rounds=5)
     parser.add_argument("--idle", type=int, default=10_000, help="how many idle clients")
-    parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-    with contextlib.closing(Cluster(1, ["--maxclients", str(arguments.idle + 10)])) as cluster:
-        node = cluster.start().nodes[0]
+    with started(1, ["--maxclients", str(arguments.idle + 10)]) as cluster:
+        node = cluster[1]
         record("clients-idle", "bench/run clients", clients=arguments.idle, bytes_each=idle_bytes(node.resp_port, node.process.pid, arguments.idle))
         measure_delays(node.resp_port, arguments.rounds)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,43 +1,29 @@
 """Full load on all cores and no fault: nobody should stand for election."""
 
-import argparse
 import subprocess
-import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster
+import servers
+from harness import Node
 from record import record
+from runner import parser_for
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+def send_load(node: Node) -> int:
+    """An election may end redis-benchmark with an error, which must not end the count."""
+    subprocess.run(f"redis-benchmark -p {node.resp_port} -t set,get -n 200000 -c 50 -P 4 -r 100000 -q".split(), capture_output=True)
+    return 400_000
+
+
+def main() -> None:
+    parser = parser_for("elections", __doc__)
     parser.add_argument("--minutes", type=float, default=10)
-    arguments = parser.parse_args()
-    cluster = Cluster(3)
-    loads = []
-    try:
-        cluster.start()
-        term = cluster.leader().status()["term"]
-        end = time.monotonic() + arguments.minutes * 60
-        requests = 0
+    minutes = parser.parse_args().minutes
+    with ThreadPoolExecutor(3) as pool, servers.started() as cluster:
+        term, requests = cluster.leader().status()["term"], 0
+        end = time.monotonic() + minutes * 60
         while time.monotonic() < end:
-            loads = [subprocess.Popen(["redis-benchmark", "-p", str(node.resp_port), "-t", "set,get", "-n", "200000", "-c",
-                                       "50", "-P", "4", "-r", "100000", "-q"], stdout=subprocess.DEVNULL,
-                                      stderr=subprocess.DEVNULL) for node in cluster.nodes]
-            for load in loads:
-                load.wait()
-            requests += 3 * 400_000
-        now = cluster.leader().status()["term"]
-        record("elections", f"bench/run elections --minutes {arguments.minutes:g}", minutes=arguments.minutes,
-               requests=requests, elections=now - term)
-    finally:
-        for load in loads:
-            if load.poll() is None:
-                load.kill()
-                load.wait()
-        cluster.close()
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+            requests += sum(pool.map(send_load, cluster.nodes))
+        elections = cluster.leader().status()["term"] - term
+        record("elections", f"bench/run elections --minutes {minutes:g}", minutes=minutes, requests=requests, elections=elections)

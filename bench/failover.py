@@ -5,10 +5,8 @@ acknowledgements of writes, of whichever clients, from just before the leader is
 clients are counted: there should be none. With --record what the clients saw is kept, and checked at the end.
 """
 
-import argparse
 import itertools
 import statistics
-import sys
 import threading
 import time
 
@@ -17,6 +15,7 @@ import redis
 from harness import Cluster, wait_until
 from history import Recording
 from record import record
+from runner import parser_for
 
 KEYS = [f"key{i}" for i in range(8)]
 READ_EVERY = 4
@@ -100,8 +99,7 @@ def one_round(cluster, way, recording):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=20)
+    parser = parser_for("failover", __doc__, rounds=20)
     parser.add_argument("--record", metavar="FILE", help="write what the clients saw, for coterie check, and judge it")
     arguments = parser.parse_args()
     recording = Recording(arguments.record) if arguments.record else None
@@ -123,7 +121,3 @@ def main():
         if recording:
             recording.write()
     return recording.judge("kv") if recording else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

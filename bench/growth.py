@@ -6,8 +6,6 @@ the longest pause of a thread that only sleeps: a virtual machine can stand stil
 tail: p99.9 of SET from 50 clients on a million keys, without snapshots and during them.
 """
 
-import argparse
-import contextlib
 import pathlib
 import re
 import socket
@@ -16,9 +14,11 @@ import subprocess
 import threading
 import time
 
-from harness import Background, Cluster, Node, wait_until
+import servers
+from harness import Background, Node, wait_until
 from heap_load import resident_bytes
 from record import record
+from runner import parser_for
 
 COMMAND = "bench/run growth"
 PARTS = ("fill", "start", "flush", "tail")
@@ -140,22 +140,17 @@ def key_count(text: str) -> int:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = parser_for("growth", __doc__, rounds=3)
     parser.add_argument("--keys", type=key_count, default="20M")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS))
-    parser.add_argument("--rounds", type=int, default=3, help="of the parts `start` and `tail`")
     arguments = parser.parse_args()
     if set(arguments.parts) != {"tail"}:
-        with contextlib.closing(Cluster(1)) as cluster:
-            node = cluster.start()[1]
+        with servers.started(1) as cluster:
+            node = cluster[1]
             empty_bytes = resident_bytes(node)
             fill(node, arguments.keys, arguments.parts, arguments.rounds)
             if "flush" in arguments.parts:
                 flush(node, arguments.keys, empty_bytes)
     if "tail" in arguments.parts:
-        with contextlib.closing(Cluster(1)) as cluster:
-            tail(cluster.start()[1], min(arguments.keys, MILLION), arguments.rounds)
-
-
-if __name__ == "__main__":
-    main()
+        with servers.started(1) as cluster:
+            tail(cluster[1], min(arguments.keys, MILLION), arguments.rounds)

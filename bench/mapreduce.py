@@ -1,6 +1,5 @@
 """Word count: `coterie mapreduce` beside `mapper | sort | reducer` and Hadoop's local runner, and its memory for a tenth of the input."""
 
-import argparse
 import hashlib
 import itertools
 import os
@@ -16,7 +15,8 @@ import time
 
 from harness import BINARY
 from record import append, command_line
-from tables import print_table
+from runner import median_ratio, parser_for, take_turns
+from tables import print_figures
 
 HERE = pathlib.Path(__file__).resolve().parent
 WORDS, SUM = (f"mawk -f {shlex.quote(str(HERE.parent / 'examples/mapreduce' / name))}" for name in ("words.awk", "sum.awk"))
@@ -68,12 +68,11 @@ def measure(command: list[str], folder: pathlib.Path) -> tuple[float, int, str]:
     return seconds, int((folder / "peak").read_text()) * 1024, hashlib.sha256(b"".join(lines)).hexdigest()
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def main() -> None:
+    parser = parser_for("mapreduce", __doc__, rounds=3)
     parser.add_argument("--megabytes", type=int, default=500)
     parser.add_argument("--vocabulary", type=int, default=500_000, help="different words")
     parser.add_argument("--workers", type=int, default=len(os.sched_getaffinity(0)))
-    parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
     if not os.path.exists("/usr/bin/time"):
         sys.exit("this benchmark needs GNU time: apt-get install time")
@@ -82,18 +81,12 @@ def main() -> int:
         write_text(folder / "text", arguments.megabytes * 1_000_000, arguments.vocabulary)
         write_text(folder / "tenth", arguments.megabytes * 100_000, arguments.vocabulary)
         contenders = commands(folder, arguments.workers)
-        rounds = [{who: measure(command, folder) for who, command in contenders.items()} for _ in range(arguments.rounds)]
-    if len({one[who][2] for one in rounds for who in contenders if who != TENTH}) != 1:
+        rounds = take_turns(lambda who: measure(contenders[who], folder), contenders, arguments.rounds, alternate=False)
+    if len({digest for who, runs in rounds.items() for _, _, digest in runs if who != TENTH}) != 1:
         sys.exit("the counts differ")
-    results = {who: {"seconds": statistics.median(one[who][0] for one in rounds), "memory_bytes": max(one[who][1] for one in rounds),
-                     **{f"times_as_fast_as_{short}": statistics.median(one[peer][0] / one[who][0] for one in rounds)
-                        for short, peer in (("sort", PIPELINE), ("hadoop", HADOOP)) if peer in contenders and who != TENTH}} for who in contenders}
-    print_table("Medians over the rounds", [["", "seconds", "speed / sort's", "speed / Hadoop's", "largest process, MB"]] + [
-        [who, f"{one['seconds']:.2f}", *(f"{one[key]:.2f}" if key in one else "" for key in ("times_as_fast_as_sort", "times_as_fast_as_hadoop")),
-         f"{one['memory_bytes'] / 1e6:,.0f}"] for who, one in results.items()])
+    times = {who: [seconds for seconds, _, _ in runs] for who, runs in rounds.items()}
+    results = {who: {"seconds": statistics.median(times[who]), "memory_bytes": max(memory for _, memory, _ in runs),
+                     **{f"times_as_fast_as_{short}": median_ratio(times[peer], times[who])
+                        for short, peer in (("sort", PIPELINE), ("hadoop", HADOOP)) if peer in contenders and who != TENTH}} for who, runs in rounds.items()}
+    print_figures("Medians over the rounds, and the memory of the largest process", results)
     append("mapreduce", command_line("mapreduce"), contenders=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,17 +1,17 @@
 """Slots move between two groups under load: the longest pause that a client sees, and the bytes a second."""
 
-import argparse
 import contextlib
-import statistics
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import servers
 from harness import Cluster, wait_until
 from record import append, command_line
-from tables import print_table
+from runner import medians, parser_for
+from tables import print_figures
 
 SLOTS = 16384
 VALUE = "v" * 64
@@ -84,26 +84,18 @@ def measure(cluster: Cluster, target: int) -> dict[str, float]:
     return {"pause_ms": max(moving) * 1000, "pause_without_move_ms": max(still) * 1000, "megabytes_per_s": size / seconds / 1e6}
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+def main() -> None:
+    parser = parser_for("move", __doc__, rounds=5)
     parser.add_argument("--elements", type=int, default=1_000_000, help="of the list, or keys of the hash tag")
     arguments = parser.parse_args()
     results: dict[str, dict[str, float]] = {}
     for name, fill in CASES.items():
-        with contextlib.closing(Cluster(3, shards=2)) as cluster:
-            move_all(cluster.start(), 2)
+        with servers.started(shards=2) as cluster:
+            move_all(cluster, 2)
             fill(cluster[1].client(), arguments.elements)
             time.sleep(2)  # the groups report their sizes once a second
             rounds = [measure(cluster, 3 - i % 2) for i in range(arguments.rounds)]
             locked_ms = max(one["longest_pause_ms"] for one in cluster[1].shard_list()["moved"] if one["keys"] > 0)
-        results[name] = {figure: statistics.median(one[figure] for one in rounds) for figure in rounds[0]} | {"locked_ms": locked_ms}
-    columns = {"locked_ms": "slot locked, ms", "pause_ms": "longest round trip, ms", "pause_without_move_ms": "without a move", "megabytes_per_s": "MB/s"}
-    print_table("The longest lock of the last two moves, and medians over the rounds",
-                [["", *columns.values()]] + [[name, *(f"{one[figure]:.0f}" for figure in columns)] for name, one in results.items()])
+        results[name] = medians(rounds) | {"locked_ms": locked_ms}
+    print_figures("The client's longest round trip and the speed, as medians over the rounds; the longest lock of the last two moves", results)
     append("move", command_line("move"), cases=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,17 +1,16 @@
 """coterie pipe into PostgreSQL beside psql's \\copy of the same rows: rows a second, and the pipe's peak memory."""
 
-import argparse
-import contextlib
 import pathlib
-import statistics
 import subprocess
 import sys
 import time
 
+import servers
 from harness import BINARY, Cluster
 from postgres import Postgres, skip_without_postgres
 from record import append, command_line
-from tables import print_table
+from runner import medians, parser_for
+from tables import print_figures
 
 CASES = ["backfill", "following", "csv", "csv, 1% bad"]
 ORDERS = "(id bigint, name text, email text, price numeric CHECK (price >= 0), day date)"
@@ -86,28 +85,20 @@ class Bench:
         return results
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def main() -> None:
+    parser = parser_for("pipe", __doc__, rounds=3)
     parser.add_argument("--rows", type=int, default=100_000, help="the rates are measured with ten times as many")
-    parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
     skip_without_postgres()
     rows = 10 * arguments.rows
-    with contextlib.closing(Cluster(1)) as cluster, Postgres(fsync="on", shared_buffers="128MB", max_wal_size="1GB") as server:
-        bench = Bench(cluster.start(), server)
+    with servers.started(1) as cluster, Postgres(fsync="on", shared_buffers="128MB", max_wal_size="1GB") as server:
+        bench = Bench(cluster, server)
         small = bench.mirrors(arguments.rows) | bench.files(arguments.rows)
         rounds = [bench.mirrors(rows) | bench.files(rows) for _ in range(arguments.rounds)]
-    results = {case: {"rows_per_s": statistics.median(rows / one[case][0] for one in rounds),
-                      "copy_rows_per_s": statistics.median(rows / one[case][2] for one in rounds),
-                      "over_copy": statistics.median(one[case][2] / one[case][0] for one in rounds),
-                      "small_memory_bytes": small[case][1], "memory_bytes": max(one[case][1] for one in rounds)} for case in CASES}
-    heading = ["", "rows/s", "\\copy rows/s", "pipe / \\copy", f"MB for {arguments.rows:,}", f"MB for {rows:,}"]
-    print_table("Medians over the rounds, and the most memory", [heading] + [
-        [case, f"{one['rows_per_s']:,.0f}", f"{one['copy_rows_per_s']:,.0f}", f"{one['over_copy']:.2f}", f"{one['small_memory_bytes'] / 1e6:.0f}",
-         f"{one['memory_bytes'] / 1e6:.0f}"] for case, one in results.items()])
+    results = {}
+    for case in CASES:
+        runs = [one[case] for one in rounds]
+        rates = medians([{"rows_per_s": rows / own_s, "copy_rows_per_s": rows / copy_s, "over_copy": copy_s / own_s} for own_s, _, copy_s in runs])
+        results[case] = rates | {"small_memory_bytes": small[case][1], "memory_bytes": max(memory for _, memory, _ in runs)}
+    print_figures(f"Medians over the rounds, and the most memory for {arguments.rows:,} and for {rows:,} rows", results)
     append("pipe", command_line("pipe"), cases=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

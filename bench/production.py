@@ -12,18 +12,19 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from typing import NamedTuple
 
 import redis
 
 import servers
-from harness import BINARY, Cluster, free_ports_for_up, wait_until
+from harness import BINARY, free_ports_for_up, wait_until
 from production_loads.driver import Load, Outcome, WrongResult, connected, measure
 from production_loads.messages import Jobs, Stream
 from production_loads.prose import Prose
 from production_loads.skewed import Leaderboard, RateLimiter, Sessions
 from record import append, command_line
+from runner import median_ratio, parser_for, within
 from tables import print_table
 
 LOADS: dict[str, type[Load]] = {"jobs": Jobs, "sessions": Sessions, "limiter": RateLimiter, "leaderboard": Leaderboard, "stream": Stream, "search": Prose}
@@ -69,14 +70,14 @@ def start_cluster(stack: ExitStack, shape: str) -> Target:
 def start_peer(stack: ExitStack, load: type[Load]) -> Target:
     """A Redis that has the feature, or else a single node of Coterie."""
     for name, program in list(servers.installed_peers().items())[:1]:
-        port = servers.redis_alone(stack, *servers.SYNC_ALWAYS, program=program).leader_port()
+        port = servers.redis_always(stack, program).leader_port()
         with redis.Redis("127.0.0.1", port) as client:
             try:
                 client.execute_command(load.needs)
                 return Target(name, (port,))
             except redis.ResponseError:
                 pass
-    return Target("one node", (stack.enter_context(closing(Cluster(1))).start()[1].resp_port,))
+    return Target("one node", (servers.coterie(stack, nodes=1).leader_port(),))
 
 
 async def rows_at(distance_ms: int, name: str, loads: dict[Target, Load], arguments: argparse.Namespace) -> list[Row]:
@@ -95,7 +96,8 @@ async def rows_at(distance_ms: int, name: str, loads: dict[Target, Load], argume
     def median(target: Target, field: str) -> float:
         return float(statistics.median(getattr(one, field) for one in outcomes[target]))
 
-    return [Row(name, target.name, distance_ms, statistics.median(own.per_s / other.per_s for own, other in zip(outcomes[target], outcomes[peer])),
+    rates = {target: [one.per_s for one in each] for target, each in outcomes.items()}
+    return [Row(name, target.name, distance_ms, median_ratio(rates[target], rates[peer]),
                 median(target, "per_s"), median(target, "p99_ms"), len(loads[target].errors) - errors_before[target],
                 peer.name, median(peer, "per_s"), median(peer, "generator_share")) for target in clusters]
 
@@ -131,18 +133,16 @@ def print_rows(rows: list[Row]) -> None:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="bench/run production", description=__doc__)
+    parser = parser_for("production", __doc__)
     parser.add_argument("--short", action="store_true", help="three rounds of 1.5 seconds, which take about ten minutes in all")
-    parser.add_argument("--rounds", type=int, help="by default 5")
-    parser.add_argument("--seconds", type=float, help="for a server in each round; by default 5")
+    parser.add_argument("--rounds", type=within(int, 1), help="by default 5")
+    parser.add_argument("--seconds", type=within(float, 0.01, 60), help="for a server in each round; by default 5")
     parser.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS))
     parser.add_argument("--shapes", nargs="+", choices=SHAPES, default=list(SHAPES))
-    parser.add_argument("--distances", nargs="+", type=int, default=[0, 2, 40], metavar="MS", help="round trips between the nodes; by default 0 2 40")
+    parser.add_argument("--distances", nargs="+", type=within(int, 0, 500), default=[0, 2, 40], metavar="MS", help="round trips; by default 0 2 40")
     arguments = parser.parse_args()
     arguments.rounds = (3 if arguments.short else 5) if arguments.rounds is None else arguments.rounds
     arguments.seconds = (1.5 if arguments.short else 5) if arguments.seconds is None else arguments.seconds
-    if arguments.rounds < 1 or not 0.01 <= arguments.seconds <= 60 or not all(0 <= distance <= 500 for distance in arguments.distances):
-        parser.error("--rounds takes 1 or more, --seconds 0.01 to 60, and --distances 0 to 500")
     return arguments
 
 
@@ -158,7 +158,3 @@ def main() -> None:
                 sys.exit(f"wrong result: {LOADS[name].title}, {wrong}")
     print_rows(rows)
     append("production", command_line("production"), rounds=arguments.rounds, seconds=arguments.seconds, rows=[row._asdict() for row in rows])
-
-
-if __name__ == "__main__":
-    main()

@@ -3,32 +3,29 @@
 import argparse
 import contextlib
 import json
-import pathlib
 import statistics
 import subprocess
 import sys
 import time
-from typing import Any
 
+import servers
 from delay_line import distant_port
 from harness import BINARY, Cluster, wait_until
-from loads import output_of
+from loads import Figures, Load, bench_command, lasting, output_of
 from record import append, command_line
-from tables import print_table
+from runner import medians, parser_for, within
+from servers import resident_bytes_of
+from tables import print_figures
 
 # The number of data groups, and the round trip between the follower and the primary in milliseconds.
 LAYOUTS = {"not sharded": (0, 0), "two groups": (2, 0), "not sharded, 80 ms apart": (0, 80), "two groups, 80 ms apart": (2, 80)}
 
 
-def resident_bytes(pid: int) -> int:
-    return 4096 * int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
-
-
 def lags_under_load(primary: Cluster, standby: Cluster, arguments: argparse.Namespace) -> list[int]:
-    words = [BINARY, "bench", "--url", primary.leader().url(), "--command", "SET key:{key} {value}", "--keys", arguments.keys, "--value-bytes", 1_000,
-             "--rate", arguments.rate, "--duration", f"{arguments.seconds}s"]
+    writes = Load("SET of 1 kB", ["SET key:{key} {value}"], keys=arguments.keys, value_bytes=1000)
+    command = bench_command(primary.leader().url(), writes, "--rate", arguments.rate, *lasting(arguments.seconds))
     client, lags = standby[1].client(), []
-    with subprocess.Popen([str(word) for word in words], stdout=subprocess.DEVNULL) as load:
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as load:
         while load.poll() is None:
             lags.append(client.info("persistence")["standby_lag_ms"])
             time.sleep(0.037)  # out of step with the rounds
@@ -37,7 +34,7 @@ def lags_under_load(primary: Cluster, standby: Cluster, arguments: argparse.Name
     return lags
 
 
-def one_round(primary: Cluster, standby: Cluster, primary_url: str, arguments: argparse.Namespace) -> dict[str, float]:
+def one_round(primary: Cluster, standby: Cluster, primary_url: str, arguments: argparse.Namespace) -> Figures:
     """Ends with the roles exchanged."""
     clusters = ["--from", primary_url, "--url", standby[1].url()]
     old_until, began = standby[1].status()["standby"]["until_ms"], time.monotonic()
@@ -47,16 +44,16 @@ def one_round(primary: Cluster, standby: Cluster, primary_url: str, arguments: a
             start_s = time.monotonic() - began
             wait_until(lambda: standby[1].client().info("persistence")["standby_lag_ms"] < 1_000, "the usual lag", 60)
             lags = lags_under_load(primary, standby, arguments)
-            memory = resident_bytes(follower.pid) / resident_bytes(primary[1].process.pid)
+            memory = resident_bytes_of(follower.pid) / resident_bytes_of(primary[1].process.pid)
             pause_ms = json.loads(output_of(BINARY, "standby", "switch", "--json", *clusters))["pause_ms"]
         finally:
             follower.terminate()
     return {"start_s": start_s, "lag_ms": statistics.median(lags), "lag_max_ms": max(lags), "memory": memory, "pause_ms": pause_ms}
 
 
-def measure(groups: int, round_trip_ms: int, arguments: argparse.Namespace) -> dict[str, Any]:
+def measure(groups: int, round_trip_ms: int, arguments: argparse.Namespace) -> Figures:
     with contextlib.ExitStack() as stack:
-        east, west = (stack.enter_context(contextlib.closing(Cluster(3, shards=groups))) for _ in range(2))
+        east, west = (servers.new_cluster(stack, shards=groups) for _ in range(2))
         client = east.start()[1].client()
         for first in range(0, arguments.keys, 1_000):
             client.mset({f"key:{number:012}": "v" * 1_000 for number in range(first, first + 1_000)})
@@ -64,24 +61,15 @@ def measure(groups: int, round_trip_ms: int, arguments: argparse.Namespace) -> d
         urls = {one: f"redis://127.0.0.1:{distant_port(stack, one[1].resp_port, round_trip_ms)}" if round_trip_ms else one[1].url() for one in (east, west)}
         roles = [(west, east) if number % 2 else (east, west) for number in range(arguments.rounds)]
         rounds = [one_round(primary, standby, urls[primary], arguments) for primary, standby in roles]
-    return {name: statistics.median(one[name] for one in rounds) for name in rounds[0]} | {
-        "first_copy_s": rounds[0]["start_s"], "start_s": statistics.median(one["start_s"] for one in rounds[1:])}
+    return medians(rounds) | {"first_copy_s": rounds[0]["start_s"], "start_s": medians(rounds[1:])["start_s"]}
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5, help="at least two")
-    parser.add_argument("--seconds", type=int, default=5, help="of each load")
+def main() -> None:
+    parser = parser_for("standby", __doc__, seconds=5)
+    parser.add_argument("--rounds", type=within(int, 2), default=5)
     parser.add_argument("--keys", type=int, default=200_000, help="of 1 kB")
     parser.add_argument("--rate", type=int, default=5_000, help="writes a second")
     arguments = parser.parse_args()
     results = {name: measure(*layout, arguments) for name, layout in LAYOUTS.items()}
-    print_table("Medians over the rounds", [["", "first copy, s", "restart, s", "lag, ms", "longest lag", "follower's memory ÷ a node's", "switch, ms"]] + [
-        [name, *(f"{one[figure]:.2f}" for figure in ("first_copy_s", "start_s", "lag_ms", "lag_max_ms", "memory", "pause_ms"))]
-        for name, one in results.items()])
+    print_figures("Medians over the rounds. `memory` is the follower's over a node's", results)
     append("standby", command_line("standby"), rounds=arguments.rounds, seconds=arguments.seconds, layouts=results)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -5,7 +5,6 @@ The cluster has three nodes. Leases have their default of 15 s unless --ttl says
 
 import argparse
 import asyncio
-import contextlib
 import pathlib
 import sys
 import time
@@ -14,7 +13,8 @@ from typing import Any
 
 from harness import Cluster
 from record import append, command_line
-from servers import processor_seconds
+from runner import parser_for, within
+from servers import cluster_seconds, started
 from tables import print_table
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "python"))
@@ -74,7 +74,7 @@ async def measure(cluster: Cluster, name: str, arguments: argparse.Namespace) ->
         nodes = [node for node in cluster.nodes if node.alive()]
 
         def clocks() -> list[float]:
-            return [time.monotonic(), time.process_time(), sum(processor_seconds(node.process.pid) for node in nodes) / len(nodes)]
+            return [time.monotonic(), time.process_time(), cluster_seconds(cluster) / len(nodes)]
 
         before = clocks()
         await asyncio.sleep(arguments.seconds)
@@ -88,24 +88,17 @@ async def measure(cluster: Cluster, name: str, arguments: argparse.Namespace) ->
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="bench/run waiters", description=__doc__)
-    parser.add_argument("--waiters", type=int, default=10_000)
-    parser.add_argument("--seconds", type=float, default=15, help="for how long the idle waiters are measured")
+    parser = parser_for("waiters", __doc__, seconds=15, seconds_min=1)
+    parser.add_argument("--waiters", type=within(int, 2, 10_000), default=10_000)
     parser.add_argument("--ttl", type=float, default=15)
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
     parser.add_argument("--shards", type=int, default=0)
     parser.add_argument("--failover", action="store_true", help="kill the leader once all wait")
     arguments = parser.parse_args()
-    if not 2 <= arguments.waiters <= 10_000 or arguments.seconds < 1:
-        parser.error("--waiters takes 2 to 10000, and --seconds 1 or more")
     rows = []
     for name in arguments.cases:
-        with contextlib.closing(Cluster(3, shards=arguments.shards)) as cluster:
-            rows.append(asyncio.run(measure(cluster.start(), name, arguments)))
+        with started(shards=arguments.shards) as cluster:
+            rows.append(asyncio.run(measure(cluster, name, arguments)))
     print_table(f"{arguments.waiters:,} waiters", [["case", "connections", "idle client, % of a core", "each node", "client's µs to serve one"],
                                                    *([str(value) for value in row.values()] for row in rows)])
     append("waiters", command_line("waiters"), waiters=arguments.waiters, rows=rows)
-
-
-if __name__ == "__main__":
-    main()
