@@ -50,6 +50,7 @@
 #include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
+#include "coterie/tools/trial/scenes/scenes.h"
 #include "coterie/tools/trial/shards/sharding.h"
 #include "coterie/tools/trial/slow_apply.h"
 
@@ -110,6 +111,8 @@ class Trial {
     if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
     if (report_.passed()) check_healed_cluster();
     if (report_.passed()) stage_emergencies();
+    if (report_.passed() && plan_.scene)
+      if (auto wrong = play_scene(plan_.seed, options_.narrate)) broken(Failure::judged, *wrong);
     simulation_.on_log({});  // nodes may log while the members below are destroyed
     TrialReport result = report();
     if (options_.ended) options_.ended(result);

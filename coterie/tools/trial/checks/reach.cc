@@ -7,19 +7,6 @@ namespace coterie::trial {
 
 const std::vector<OutOfReach>& out_of_reach() {
   static const std::vector<OutOfReach> list = {
-      {"a client does not complete its request while others wait",
-       "clients send small commands in one piece or two"},
-      {"a client has too many subscriptions", "it takes 256 MiB of them"},
-      {"a client sends too much behind a command that waits", "pipelines are of some commands"},
-      {"a client that does not read its replies is closed", "it takes 1 GiB of them"},
-      {"a client watches too many keys", "it takes 131,072 of them"},
-      {"a reply larger than may wait for a client", "it takes 1 GiB"},
-      {"a transaction is too large", "it takes 36 MiB"},
-      {"clients' incomplete requests reach their bound", "it takes 256 MiB"},
-      {"clients' requests under way reach their bound", "it takes 128 MiB"},
-      {"connections that go on take turns", "it takes several long pipelines at once"},
-      {"the clients together have too much waiting", "it takes 2 GiB"},
-      {"HTTP is sent to the port for clients", "clients speak RESP"},
       {"apply: a block of a session that is not open", "a node knows its session before it writes"},
       {"apply: a command that needs a session has none", "no node of this version sends one"},
       {"apply: a command this version does not know", "all nodes are of this version"},
@@ -204,11 +191,25 @@ bool counts_in_campaigns(const CoverageMark& site, bool everything) {
                                               "replica: entries wait for a frozen copy",
                                               "replica: the keys are dropped for a snapshot",
                                               "trial: more time"};
+  constexpr std::string_view of_scenes[] = {
+      "a client does not complete its request while others wait",
+      "a client has too many subscriptions",
+      "a client sends too much behind a command that waits",
+      "a client that does not read its replies is closed",
+      "a client watches too many keys",
+      "a reply larger than may wait for a client",
+      "a transaction is too large",
+      "clients' incomplete requests reach their bound",
+      "clients' requests under way reach their bound",
+      "connections that go on take turns",
+      "the clients together have too much waiting",
+      "HTTP is sent to the port for clients"};
   const auto begins_with_one = [](std::string_view text, std::span<const std::string_view> all) {
     return std::ranges::any_of(all, [&](std::string_view one) { return text.starts_with(one); });
   };
   return begins_with_one(site.file, modules) &&
          (everything || !begins_with_one(site.name, of_features)) &&
+         (everything || !begins_with_one(site.name, of_scenes)) &&
          std::ranges::none_of(out_of_reach(),
                               [&](const OutOfReach& path) { return path.name == site.name; });
 }

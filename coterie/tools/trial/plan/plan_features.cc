@@ -94,6 +94,7 @@ constexpr PlanFeature feature_table[] = {
     switched<&Plan::readers>("readers", 0.03),
     switched<&Plan::recovery>("recovery", 0.02),
     switched<&Plan::replays>("replays", 0.03),
+    switched<&Plan::scene>("scene", 1.0),
     switched<&Plan::self_repair>("self-repair", 0.03),
     switched<&Plan::upkeep>("upkeep", 0.5),
     {"visitors", has_knob<&Knobs::visits>, 0.25,
