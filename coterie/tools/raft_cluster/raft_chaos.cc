@@ -40,6 +40,19 @@ ClusterOptions draw_options(const ChaosOptions& chaos, Random& random) {
     options.spares = 6 - options.nodes;
     options.nodes = 6;
   }
+  if (chaos.early_commits) {
+    options.early_commits = true;
+    options.nodes = 3;  // only then are a follower and its leader a majority
+    options.delay_max = milliseconds(random.between(4, 30));
+    options.sync_max = milliseconds(random.between(1, 4));
+    options.late_max = milliseconds(40);
+    options.hang = 0;
+  }
+  if (chaos.slow_disks) {
+    options.raft.sync_time_max = seconds(2);
+    options.hang = 0.1 + random.unit() * 0.4;
+  }
+  options.beats = chaos.beats;
   options.promises = chaos.promises;
   options.keep_notes = chaos.keep_notes;
   return options;
@@ -66,18 +79,20 @@ class Chaos {
       if (cluster_.now() >= next_request) {
         request();
         if (members_) members_->ask();
-        next_request = cluster_.now() + microseconds(random_.between(100, 40'000));
+        next_request = cluster_.now() + microseconds(random_.between(100, request_pause_max_us()));
       }
       if (cluster_.now() >= next_fault) {
-        fault();
+        options_.early_commits ? hold_something() : fault();
         next_fault = cluster_.now() + nanoseconds(random_.between(0, fault_every_.ns * 2));
-        if (cluster_.now() < storm_until_) {
+        if (cluster_.now() < storm_until_ || options_.early_commits) {
           next_fault = cluster_.now() + milliseconds(random_.between(1, 80));
         }
       }
     }
     make_peace();
-    return judge();
+    Result<ChaosReport> report = judge();
+    if (report && options_.beats) COTERIE_CHECK(replace_silent_leader());
+    return report;
   }
 
  private:
@@ -85,6 +100,10 @@ class Chaos {
 
   bool can_spare(NodeId node) const {
     return members_ ? members_->can_spare(node) : cluster_.can_spare(node);
+  }
+
+  int64_t request_pause_max_us() const {
+    return options_.early_commits ? 8'000 : options_.slow_disks ? 200'000 : 40'000;
   }
 
   void request() {
@@ -148,6 +167,35 @@ class Chaos {
     }
   }
 
+  // So a follower commits while its leader hears nothing of that, or cannot commit what was announced.
+  void hold_something() {
+    const NodeId leader = cluster_.leader(), node = any();
+    if (random_.chance(0.03)) return bounce(node);
+    if (random_.chance(0.4)) {
+      cluster_.heal();
+      return release_disks();
+    }
+    if (!leader || node == leader) return;
+    random_.chance(0.5) ? cluster_.hold_disk(node, true) : cluster_.block(node, leader, true);
+  }
+
+  void release_disks() {
+    for (NodeId node : cluster_.nodes()) cluster_.hold_disk(node, false);
+  }
+
+  // The followers still hear each other, which must not pass for word of their leader.
+  Result<void> replace_silent_leader() {
+    const NodeId silent = cluster_.leader();
+    if (cluster_.machine(silent).membership().voters() < 3) return {};
+    std::vector<NodeId> others = cluster_.nodes();
+    std::erase(others, silent);
+    cluster_.partition({others});
+    const auto is_replaced = [&] { return cluster_.leader() && cluster_.leader() != silent; };
+    if (cluster_.run_until(is_replaced, options_.peace_max)) return {};
+    if (cluster_.failure()) return std::unexpected<Error>(*cluster_.failure());
+    return fail(Fault::timed_out, "a leader that is cut off is not replaced: " + state());
+  }
+
   // It crashes and restarts at once: others may not notice.
   void bounce(NodeId node) {
     cluster_.crash(node);
@@ -163,6 +211,7 @@ class Chaos {
   void make_peace() {
     cluster_.heal();
     cluster_.calm();
+    if (options_.early_commits) release_disks();
     for (NodeId node : cluster_.nodes()) cluster_.restart(node);
   }
 

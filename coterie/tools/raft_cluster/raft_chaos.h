@@ -19,6 +19,11 @@ struct ChaosOptions {
   bool promises = true;              // as in ClusterOptions; false: only the result is checked
   bool keep_notes = false;
   bool changes_members = false;  // six nodes are added, promoted and removed: member_chaos.h
+  // Followers commit early, requests are dense, and the faults are short holds of disks and links.
+  bool early_commits = false;
+  bool slow_disks = false;  // many syncs outlast an election timeout, and the timeouts adapt
+  // Nodes vouch for each other as those of resting groups do. In the end the leader is cut off, and must be replaced.
+  bool beats = false;
 };
 
 struct ChaosReport {

@@ -62,6 +62,8 @@ struct ClusterOptions {
   std::function<Duration(NodeId from, NodeId to)> distance = {};
   std::function<void(const Transmitted&)> on_message = {};  // hears of each; changes nothing
   size_t spares = 0;  // so many of the nodes, the last ones, are no members until they are added
+  bool early_commits = false;  // all followers count as distant
+  bool beats = false;  // with each hello, nodes also hear who is still in their term (Raft::hear_of)
 };
 
 class RaftCluster {
@@ -209,6 +211,8 @@ class RaftCluster {
   void take_event(Event& into);
   void happen(Event& event);
   void say_hello(NodeId node);
+  void beat(NodeId from, NodeId to);
+  void allow_early_commits(Raft& machine) const;
   bool blocked(NodeId from, NodeId to) const;
   Duration between(Duration low, Duration high);
   void expect(Result<void> result);
@@ -240,6 +244,7 @@ template <class Step>
 void RaftCluster::turn(Node& node, Step step) {
   out_.clear();
   step(*node.machine);
+  if (options_.early_commits) allow_early_commits(*node.machine);
   node.machine->flush(time(), out_);
   carry_out(node);
   schedule_wake(node);

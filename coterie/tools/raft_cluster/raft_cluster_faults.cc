@@ -139,9 +139,23 @@ void RaftCluster::say_hello(NodeId id) {
   for (const Node& other : nodes_) {
     if (other.options.node != id && !blocked(id, other.options.node) && has_heard_of(other, id))
       peer_replica(other.options.node, id);
+    if (options_.beats && other.options.node != id) beat(id, other.options.node);
   }
   Event& event = schedule(now_ + options_.hello_interval, Event::Kind::hello, id);
   event.incarnation = at(id).incarnation;
+}
+
+void RaftCluster::beat(NodeId from, NodeId to) {
+  if (!up(from) || !up(to) || failure_ || blocked(from, to) || blocked(to, from)) return;
+  const Raft& sender = machine(from);
+  if (!sender.leader() || sender.term() != machine(to).term()) return;
+  if (sender.membership().find(replica(to)) == nullptr) return;
+  turn(at(to), [&](Raft& hearer) { hearer.hear_of(from, replica(from), now_); });
+}
+
+void RaftCluster::allow_early_commits(Raft& machine) const {
+  machine.allow_early_commits(true);
+  for (const auto& [node, peer] : machine.progress()) machine.set_link(node, 0, options_.delay_max);
 }
 
 // Asking --------------------------------------------------------------------------------------

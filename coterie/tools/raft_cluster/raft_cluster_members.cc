@@ -6,6 +6,19 @@
 
 namespace coterie::raft {
 
+namespace {
+
+bool hears_majority(const Raft& leader) {
+  size_t heard = 0;
+  for (const Member& member : leader.membership().members) {
+    const auto peer = leader.progress().find(member.node);
+    if (member.voter && (peer == leader.progress().end() || peer->second.recently_active)) ++heard;
+  }
+  return heard >= leader.membership().majority();
+}
+
+}  // namespace
+
 ChangeVerdict RaftCluster::change(NodeId id, const MembershipChange& change) {
   Node& node = at(id);
   if (!node.machine || failure_) return {ChangeVerdict::Outcome::not_leader};
@@ -15,7 +28,10 @@ ChangeVerdict RaftCluster::change(NodeId id, const MembershipChange& change) {
   ChangeVerdict verdict;
   turn(node, [&](Raft& machine) {
     verdict = machine.change_membership(change, time(), out_);
-    if (machine.membership().voters() != voters) check_majority_is_up(machine.membership());
+    if (machine.membership().voters() == voters) return;
+    check_majority_is_up(machine.membership());
+    if (options_.promises && !hears_majority(machine))
+      expect(fail(Fault::corrupt, "a change leaves a majority that its leader does not hear"));
   });
   const bool hands_over = dry.outcome == ChangeVerdict::Outcome::accepted && change.node == id &&
                           change.kind == MembershipChange::Kind::remove;
