@@ -52,6 +52,7 @@
 #include "coterie/tools/trial/plan_settings.h"
 #include "coterie/tools/trial/scenes/scenes.h"
 #include "coterie/tools/trial/shards/sharding.h"
+#include "coterie/tools/trial/side/side_runs.h"
 #include "coterie/tools/trial/slow_apply.h"
 
 namespace coterie::trial {
@@ -113,6 +114,9 @@ class Trial {
     if (report_.passed()) stage_emergencies();
     if (report_.passed() && plan_.scene)
       if (auto wrong = play_scene(plan_.seed, options_.narrate)) broken(Failure::judged, *wrong);
+    for (uint64_t number = 0; number < plan_.knobs.side_runs && report_.passed(); ++number) {
+      if (const auto reason = run_side(plan_.seed, number)) broken(Failure::judged, *reason);
+    }
     simulation_.on_log({});  // nodes may log while the members below are destroyed
     TrialReport result = report();
     if (options_.ended) options_.ended(result);

@@ -55,6 +55,7 @@ struct Knobs {
   uint64_t ceiling_kib = 0;  // of each node, which an index keeps outgrowing; the same
   uint64_t healing_ms = 0;   // all requests must end so soon after the faults
   uint64_t more_ms = 0;      // added to the duration, if the run takes a rare path: checks/reach.h
+  uint64_t side_runs = 0;    // after the run, each in a world of its own: side/side_runs.h
   uint64_t visits = 0;       // a second: visitors.h
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
@@ -97,6 +98,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("ceiling-kib", knobs.ceiling_kib);
   visit("healing-ms", knobs.healing_ms);
   visit("more-ms", knobs.more_ms);
+  visit("side-runs", knobs.side_runs);
   visit("round-trip-ms", knobs.round_trip_ms);
   visit("link-kib", knobs.link_kib);
   visit("large-kib", knobs.large_kib);
