@@ -15,21 +15,13 @@ FileImage::FileImage(uint64_t size_bytes)
   pages_.resize((size_bytes + page_bytes - 1) / page_bytes);
 }
 
-FileImage::FileImage(const FileImage& other)
-    : size_bytes_(other.size_bytes_),
-      durable_size_bytes_(other.durable_size_bytes_),
-      unsynced_(other.unsynced_),
-      unreadable_(other.unreadable_) {
-  pages_.reserve(other.pages_.size());
-  for (const auto& page : other.pages_)
-    pages_.push_back(page ? std::make_unique<Page>(*page) : nullptr);
-}
-
 FileImage::Page& FileImage::page_at(uint64_t offset) {
   const uint64_t number = offset / page_bytes;
   if (number >= pages_.size()) pages_.resize(number + 1);
-  if (pages_[number] == nullptr) pages_[number] = std::make_unique<Page>();
-  return *pages_[number];
+  std::shared_ptr<Page>& page = pages_[number];
+  if (page == nullptr) page = std::make_shared<Page>();
+  if (page.use_count() > 1) page = std::make_shared<Page>(*page);
+  return *page;
 }
 
 void FileImage::put(uint64_t offset, std::string_view bytes) {
@@ -48,7 +40,7 @@ void FileImage::put_zeros(uint64_t offset, uint64_t size_bytes) {
     const uint64_t count = std::min<uint64_t>(size_bytes, page_bytes - within);
     const uint64_t number = offset / page_bytes;
     if (number < pages_.size() && pages_[number] != nullptr) {
-      std::memset(pages_[number]->data() + within, 0, count);
+      std::memset(page_at(offset).data() + within, 0, count);
     }
     size_bytes -= count;
     offset += count;

@@ -31,7 +31,7 @@ class FileImage {
  public:
   // `size_bytes` zeros, all durable.
   explicit FileImage(uint64_t size_bytes);
-  FileImage(const FileImage& other);
+  FileImage(const FileImage& other) = default;
   FileImage& operator=(const FileImage&) = delete;
 
   uint64_t size_bytes() const { return size_bytes_; }
@@ -82,9 +82,10 @@ class FileImage {
 
   uint64_t size_bytes_ = 0;
   uint64_t durable_size_bytes_ = 0;
-  std::vector<std::unique_ptr<Page>> pages_;  // none: zeros
-  std::vector<Unsynced> unsynced_;            // oldest first
-  std::vector<uint64_t> unreadable_;          // sectors
+  // Null: zeros. Copies of the image share a page until one of them writes it.
+  std::vector<std::shared_ptr<Page>> pages_;
+  std::vector<Unsynced> unsynced_;    // oldest first
+  std::vector<uint64_t> unreadable_;  // sectors
 };
 
 }  // namespace coterie::sim
