@@ -156,8 +156,10 @@ bool is_rare_path(std::string_view name) { return std::ranges::count(rare_paths(
 
 uint64_t rare_paths_taken() {
   uint64_t count = 0;
-  for (const CoverageMark& site : coverage_marks())
-    count += is_rare_path(site.name) ? site.count->load() : 0;
+  for (const CoverageMark& site : coverage_marks()) {
+    const uint64_t taken = site.count->load();
+    if (taken != 0 && is_rare_path(site.name)) count += taken;
+  }
   return count;
 }
 
