@@ -1,9 +1,25 @@
 // The focuses (plan_focus.h) whose runs always have shards.
+#include <algorithm>
+
 #include "coterie/tools/trial/plan/focus_draft.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_progress.h"
 
 namespace coterie::trial {
+
+namespace {
+
+// The run ends with a group that is down (shards/lost_majority.h). On so few nodes, that needs one with a single copy.
+void sometimes_lose_a_majority(Plan& plan) {
+  if (plan.witness || Random(mix_seed(plan.seed, 4'951)).chance(0.6)) return;
+  const PlannedShardChange one_copy{{}, PlannedShardChange::Kind::copies, {0, 1}};
+  if (!std::ranges::contains(plan.shard_changes, one_copy))
+    plan.shard_changes.insert(plan.shard_changes.begin(), one_copy);
+  plan.freeze = true;
+  if (plan.knobs.request_timeout_ms == 0) plan.knobs.request_timeout_ms = 1'000;
+}
+
+}  // namespace
 
 void focus_on_transactions(Draft& draft) {
   using enum ShardClientKind;
@@ -16,6 +32,7 @@ void focus_on_transactions(Draft& draft) {
   std::vector<PlannedShardChange>& changes = draft.plan.shard_changes;
   if (draft.random.chance(0.5))
     changes.insert(changes.begin(), {{}, PlannedShardChange::Kind::copies, {0, 1}});
+  sometimes_lose_a_majority(draft.plan);
 }
 
 // Clients that hardly pause want the same keys. Either nothing breaks, or links do, so that others have to
@@ -92,6 +109,7 @@ void focus_on_links(Draft& draft) {
   // The links to a leader that freezes stay open, until its successor announces itself.
   const uint64_t frozen = draft.some(1, draft.plan.nodes);
   draft.add(pause, frozen, draft.random.between(100, 1'000), 800);
+  sometimes_lose_a_majority(draft.plan);
 }
 
 void focus_on_backups(Draft& draft) {

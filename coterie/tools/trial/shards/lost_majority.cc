@@ -24,13 +24,28 @@ void expect_named(Talk& talk, const Talk::Words& words, GroupId group, std::func
   });
 }
 
+// Whether or not WATCH gets an answer, nothing can tell that its key is unchanged.
+void expect_guarded(Talk& talk, const std::string& key, const Talk::Words& write) {
+  talk.ask({{"WATCH", key}}, {.endless = true}, [=, &talk](const Told& watched) {
+    if (!watched.ok() && !watched.value.is_error()) return;  // it has asked a node that is stopped
+    talk.ask(in_multi({write}), {.same_connection = true, .endless = true},
+             [&talk](const Told& told) {
+               if (told.ok())
+                 talk.wrong("EXEC succeeds although the group of a watched key is down");
+             });
+  });
+}
+
 }  // namespace
 
 bool stop_a_majority(sim::Simulation& simulation, const GroupReplicas& groups, Talk& talk) {
   const state::ShardMap& map = *groups.map();
   const std::map<GroupId, std::string> keys = groups.key_of_each_group();
-  const auto chosen =
-      std::next(keys.begin(), static_cast<ptrdiff_t>(talk.plan().seed % keys.size()));
+  // The fewer copies it has, the fewer nodes must stop.
+  const auto chosen = std::ranges::min_element(keys, {}, [&](const auto& one) {
+    return std::pair(map.find(one.first)->members.size(),
+                     mix_seed(talk.plan().seed, one.first.value));
+  });
   const GroupId lost = chosen->first;
   std::vector<NodeId> stopped = map.find(lost)->members;
   stopped.resize((stopped.size() + 1) / 2);
@@ -46,13 +61,18 @@ bool stop_a_majority(sim::Simulation& simulation, const GroupReplicas& groups, T
   for (NodeId node : stopped) simulation.crash(node);
   // Until its lease ends, a leader without a majority is right to answer reads.
   const Duration lease = talk.plan().leases ? node::ReadLeases::promise_length : Duration();
+  if (write_living.size() == 1) write_living = {"PING"};
   const auto serve_living = [&talk, write_living](const Talk::Then& then) {
-    talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PING"}}, {}, then);
+    talk.insist({write_living}, {}, then);
+  };
+  const Talk::Then watch_lost = [=, &talk, key = chosen->second](const Told&) {
+    expect_guarded(talk, key, write_living);
   };
   // The transaction that fails must leave no lock in the other groups.
   const Talk::Then ask_lost = [=, &talk, key = chosen->second](const Told&) {
-    expect_named(talk, {"GET", key}, lost,
-                 [=, &talk] { expect_named(talk, write_all, lost, [=] { serve_living({}); }); });
+    expect_named(talk, {"GET", key}, lost, [=, &talk] {
+      expect_named(talk, write_all, lost, [=] { serve_living(watch_lost); });
+    });
   };
   talk.after(lease, [=] { serve_living(ask_lost); });
   return true;
