@@ -48,7 +48,7 @@ TEST(Plan, ASwarmHasEverythingNowAndThen) {
   const std::set<std::string> drawn_elsewhere{
       "ceiling-kib",   "cold-keys", "distant-us",     "healing-ms", "large-kib",
       "link-delay-us", "link-kib",  "local-delay-us", "queues",     "round-trip-ms",
-      "sync-delay-us", "more-ms",   "turn-delay-us",  "visits"};
+      "sync-delay-us", "more-ms",   "turn-delay-us",  "visits",     "bare-rounds"};
   for (const auto& [name, count] : knobs) {
     EXPECT_EQ(count > 0, !drawn_elsewhere.contains(name)) << name;
     EXPECT_LT(count, seeds) << name;

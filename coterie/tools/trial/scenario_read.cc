@@ -333,6 +333,7 @@ class Reader {
           "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys`, "
           "`ceiling-kib`, `healing-ms`, `turn-delay-us` and `more-ms`");
     if (plan.knobs.visits > 1'000) return bad("at most 1000 for `visits`");
+    if (plan.knobs.bare_rounds > 1'000) return bad("at most 1000 for `bare-rounds`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))
       return bad("`witness` needs three nodes or more, and no zones or changes of members");
     for (const PlannedChange& one : plan.changes) {

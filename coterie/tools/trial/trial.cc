@@ -51,6 +51,7 @@
 #include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
 #include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/shards/bare/bare_trial.h"
 #include "coterie/tools/trial/shards/sharding.h"
 #include "coterie/tools/trial/side/side_runs.h"
 #include "coterie/tools/trial/slow_apply.h"
@@ -302,6 +303,8 @@ class Trial {
   }
 
   bool begin() {
+    if (auto reason = plan_.knobs.bare_rounds > 0 ? run_bare_trial(plan_) : std::nullopt)
+      return broken(Failure::judged, *reason);
     const auto ready = [&] { return somebody_leads() && all_features_are_there(); };
     if (plan_.early || run_until(ready, bootstrap_patience))
       return (!shards_ || shards_->set_up()) && (!operations_ || operations_->set_up(serving()));

@@ -57,6 +57,7 @@ struct Knobs {
   uint64_t more_ms = 0;      // added to the duration, if the run takes a rare path: checks/reach.h
   uint64_t side_runs = 0;    // after the run, each in a world of its own: side/side_runs.h
   uint64_t visits = 0;       // a second: visitors.h
+  uint64_t bare_rounds = 0;  // before the nodes start: shards/bare/bare_trial.h
   // After the faults; see progress_check.h.
   uint64_t round_trip_ms = 0;  // between any two nodes; 0: progress is not checked
   uint64_t link_kib = 0;       // a second, in each direction
@@ -95,6 +96,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("local-delay-us", knobs.local_delay_us);
   visit("distant-us", knobs.distant_us);
   visit("cold-keys", knobs.cold_keys);
+  visit("bare-rounds", knobs.bare_rounds);
   visit("ceiling-kib", knobs.ceiling_kib);
   visit("healing-ms", knobs.healing_ms);
   visit("more-ms", knobs.more_ms);

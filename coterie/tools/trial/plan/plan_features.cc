@@ -74,6 +74,8 @@ constexpr PlanFeature feature_table[] = {
     {"sites", is_set<&Plan::zones>},
     {"tiering", is_set<&Plan::tiering>},
     {"witness", is_set<&Plan::witness>},
+    {"bare-groups", has_knob<&Knobs::bare_rounds>, 0.09,
+     [](Plan& plan, Random&) { plan.knobs.bare_rounds = 100; }},
     {"busy-turns", has_knob<&Knobs::turn_delay_us>, 0.8, add_busy_turns},
     {"cold-keys", has_knob<&Knobs::cold_keys>, 0.04, add_cold_keys},
     {"distant", has_knob<&Knobs::distant_us>, 0.3, [](Plan& plan, Random&) { make_distant(plan); }},
