@@ -94,6 +94,7 @@ void want_for_stream(const Stream& stream, Needs needs, std::span<const std::str
     if (same_word(args[i], "count")) parse_unsigned(args[i + 1], count);
   }
   if (needs == Needs::rising_range || needs == Needs::falling_range) {
+    if (args.size() < 3) return;  // BITCOUNT needs no range, and may name a stream
     const bool rises = needs == Needs::rising_range;
     if (const auto range = streams::parse_range(args[rises ? 1 : 2], args[rises ? 2 : 1]))
       want_blocks(stream.entries, *range, rises ? rising : falling, count, wanted);

@@ -15,6 +15,7 @@
 #include "coterie/server/state/edits/slot_receiver.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/keyspace/value_sweep.h"
+#include "coterie/server/state/needed_values.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/testing/random_log.h"
 
@@ -131,6 +132,15 @@ TEST_F(StoredState, ASlotMovesWithinTheLimitsAndItsValuesAreFetchedAhead) {
   for (sender.begin_round(log_.state.data().keyspace); !sender.round_ended();)
     ASSERT_TRUE(receiver.take(sender.next(20'000).view(), 0, values_.get()));
   EXPECT_EQ(receiver.digest(), sender.digest());
+}
+
+TEST_F(StoredState, TheForecastLooksAtNoRangeBeyondTheArguments) {
+  fill_stream();
+  sweep(log_.state);
+  const std::string_view words[] = {"s", "-", "+"};
+  WantedValues wanted;
+  want_values(log_.state.data(), *find_command("bitcount"), 0, std::span(words).first(1), wanted);
+  EXPECT_EQ(wanted.bytes(), 0u);
 }
 
 TEST_F(StoredState, CommandsAboutKeysReadNothing) {
