@@ -332,6 +332,7 @@ class Reader {
       return bad(
           "at most 50000 for `link-delay-us`, `sync-delay-us`, `local-delay-us`, `cold-keys`, "
           "`ceiling-kib`, `healing-ms`, `turn-delay-us` and `more-ms`");
+    if (plan.knobs.lone_entries > 100'000) return bad("at most 100000 for `lone-entries`");
     if (plan.knobs.visits > 1'000) return bad("at most 1000 for `visits`");
     if (plan.knobs.bare_rounds > 1'000) return bad("at most 1000 for `bare-rounds`");
     if (plan.witness && (plan.nodes < 3 || plan.changes_members() || plan.zones))

@@ -42,6 +42,7 @@
 #include "coterie/tools/trial/judge_history.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/late_clients.h"
+#include "coterie/tools/trial/lone/lone_state.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/operations/drills.h"
@@ -117,6 +118,9 @@ class Trial {
       if (auto wrong = play_scene(plan_.seed, options_.narrate)) broken(Failure::judged, *wrong);
     for (uint64_t number = 0; number < plan_.knobs.side_runs && report_.passed(); ++number) {
       if (const auto reason = run_side(plan_.seed, number)) broken(Failure::judged, *reason);
+    }
+    if (report_.passed() && plan_.knobs.lone_entries > 0) {
+      if (const auto reason = try_lone_state(plan_)) broken(Failure::judged, *reason);
     }
     simulation_.on_log({});  // nodes may log while the members below are destroyed
     TrialReport result = report();

@@ -25,7 +25,7 @@ set(modules base "client/(balance|guard)" "server/(connection|host|journal|log|l
 list(JOIN modules | modules)
 # What needs files, processes, sockets, iconv, JSON, Lua or RE2. A call into it ends the run, with the name of the function.
 set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" "base/(crc32c|text/text_decoder)" "checker/(json_|read_history)" course/lab_runner/export
-             status_json tools/trial/campaign tools/trial/operations tools/trial/recipe tools/trial/shards tools/trial/side pattern_re2)
+             status_json tools/trial/campaign tools/trial/lone tools/trial/operations tools/trial/recipe tools/trial/shards tools/trial/side pattern_re2)
 list(JOIN left_out | left_out)
 add_library(modules STATIC ${NATIVE}/modules/course/labs/all.cc ${NATIVE}/modules/tools/picture/page_parts.cc)
 foreach(source ${sources})

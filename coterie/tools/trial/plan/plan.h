@@ -51,6 +51,7 @@ struct Knobs {
   uint64_t sync_delay_us = 0;   // at least; some syncs and reads take far longer, and are overtaken
   uint64_t local_delay_us = 0;  // at most, between a node and its own groups
   uint64_t distant_us = 0;      // NodeOptions::distant_from; 0: nodes measure no round trips
+  uint64_t lone_entries = 0;    // for a state without a cluster: lone/lone_state.h
   uint64_t cold_keys = 0;    // written before the faults, and rarely used: operations/workloads.h
   uint64_t ceiling_kib = 0;  // of each node, which an index keeps outgrowing; the same
   uint64_t healing_ms = 0;   // all requests must end so soon after the faults
@@ -95,6 +96,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("sync-delay-us", knobs.sync_delay_us);
   visit("local-delay-us", knobs.local_delay_us);
   visit("distant-us", knobs.distant_us);
+  visit("lone-entries", knobs.lone_entries);
   visit("cold-keys", knobs.cold_keys);
   visit("bare-rounds", knobs.bare_rounds);
   visit("ceiling-kib", knobs.ceiling_kib);

@@ -78,6 +78,8 @@ constexpr PlanFeature feature_table[] = {
      [](Plan& plan, Random&) { plan.knobs.bare_rounds = 100; }},
     {"busy-turns", has_knob<&Knobs::turn_delay_us>, 0.8, add_busy_turns},
     {"cold-keys", has_knob<&Knobs::cold_keys>, 0.04, add_cold_keys},
+    {"lone-state", has_knob<&Knobs::lone_entries>, 0.3,
+     [](Plan& plan, Random&) { plan.knobs.lone_entries = 400; }},
     {"distant", has_knob<&Knobs::distant_us>, 0.3, [](Plan& plan, Random&) { make_distant(plan); }},
     {"shapes", is_set<&Plan::shapes>, 0.5, add_shapes},
     switched<&Plan::absence>("absence", 0.01),
