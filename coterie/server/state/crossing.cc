@@ -68,7 +68,10 @@ Crossed cross(Execution& x, Keyspace keys, uint64_t bytes_max) {
   for (const std::string_view name : names) {
     const KeyPlace place(name);
     for (uint8_t db = 0; db < databases; ++db) {
-      const Record* record = keys.find(db, place, x.expiry_ms());
+      // A key that was written with a past deadline is a result too, because it has events.
+      const Record* record = keys.find(db, place, INT64_MIN);
+      if (record != nullptr && record->revision <= before)
+        record = keys.find(db, place, x.expiry_ms());
       const bool changed = record != nullptr ? record->revision > before
                                              : earlier.find(db, place, x.expiry_ms()) != nullptr;
       if (!changed) continue;

@@ -159,10 +159,7 @@ TwinRequests::Words TwinRequests::command(bool is_nested) {
                   : what < 35 ? spell(some_form(twin_changes))
                   : what < 45 ? workload::draw_document_command(random_)
                               : generator_->draw(random_, is_nested ? Use::nested : Use::any);
-    // Across groups, a key that MSETEX creates with a past deadline causes no events.
-    const auto has = [&](std::string_view word) { return std::ranges::contains(words, word); };
-    const bool is_comparable = !has("TOKEN") && !(has("MSETEX") && (has("EXAT") || has("PXAT")));
-    if (is_comparable && admitted_command(words) != nullptr) return words;
+    if (!std::ranges::contains(words, "TOKEN") && admitted_command(words) != nullptr) return words;
   }
 }
 
