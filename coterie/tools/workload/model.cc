@@ -100,6 +100,19 @@ bool is_of_feed_or_view(const Command& command) {
   return command.name.starts_with("feed|") || command.name.starts_with("view|");
 }
 
+// The model does not know the entries of feeds.
+bool names_feed(const Command& command, const Data& data) {
+  return std::ranges::any_of(command.keys, [&](const std::string& key) {
+    return key.starts_with(free_form_prefix) && data.feeds.contains({command.db, key});
+  });
+}
+
+// The model does not know all forms of these commands, and a dialogue says which replies it expects.
+bool is_json_of_dialogue(const Command& command) {
+  return command.name.starts_with("json.") && !command.keys.empty() &&
+         command.keys[0].find(free_form_prefix) <= 1;  // it may be in a hash tag
+}
+
 bool has_expired_part(const Item& item, int64_t now_ms) {
   return item.deadline_ms <= now_ms || std::ranges::any_of(item.hash, [&](const auto& one) {
            return one.second.deadline_ms <= now_ms;
@@ -186,13 +199,18 @@ Verdict Model::run(Command& command, const Reply* reply, const std::string* only
     data_.feeds.emplace(command.db, command.args.at(0));
     data_.keys[command.db][command.args[0]] = std::make_shared<Item>(Item{.type = Type::stream});
   }
-  if (is_of_feed_or_view(command)) return {};
+  if (command.name == "feed|drop" && data_.feeds.contains({command.db, command.args.at(0)}) &&
+      given.integer == 1) {
+    data_.feeds.erase({command.db, command.args[0]});
+    data_.keys[command.db].erase(command.args[0]);
+  }
+  if (is_of_feed_or_view(command) || names_feed(command, data_)) return {};
   std::optional<Data> before;
   if (given.is_error()) before = data_;
   Call call(data_, learned_, reader_, command, now_ms_, given);
   call.only_key = only_key;
   call.waiting = reply == nullptr;
-  const auto rule = rules().find(command.name);
+  const auto rule = is_json_of_dialogue(command) ? rules().end() : rules().find(command.name);
   const Reply expected = rule == rules().end() ? call.abstain() : rule->second(call);
   const bool judged = !call.abstained() && (call.left() == 0 || call.refused());
   if (!judged && !before) {

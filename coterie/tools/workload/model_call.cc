@@ -65,8 +65,9 @@ uint64_t fingerprint(const Item* item) {
 }
 
 bool is_empty_collection(const Item& item) {
-  return item.type != Type::string && item.type != Type::stream && item.text.empty() &&
-         item.list.empty() && item.hash.empty() && item.set.empty() && item.scores.empty();
+  return item.type != Type::string && item.type != Type::stream &&
+         item.type != Type::bloom_filter && item.text.empty() && item.list.empty() &&
+         item.hash.empty() && item.set.empty() && item.scores.empty();
 }
 
 }  // namespace

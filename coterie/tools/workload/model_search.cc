@@ -196,9 +196,11 @@ Reply most_similar(Call& c) {
   return texts(names);
 }
 
+bool is_free_form(const Call& c) { return c.command.args.at(0).starts_with(free_form_prefix); }
+
 template <Reply (*rule)(Call&)>
 Reply if_generated(Call& c) {
-  return c.command.args.at(0).starts_with(free_form_prefix) ? c.abstain() : rule(c);
+  return is_free_form(c) ? c.abstain() : rule(c);
 }
 
 Reply add_vector(Call& c) {
@@ -207,41 +209,60 @@ Reply add_vector(Call& c) {
   return integer(scores.insert_or_assign(args[5], std::stod(args[4])).second);
 }
 
+Reply remove_vector(Call& c) {
+  const Words args = c.rest();
+  return integer(c.write(args[0], Type::vector_set).scores.erase(args[1]));
+}
+
 // The filters have so low an error rate that they behave like sets.
-void add_rules_of_vector_sets_and_filters(Rules& rules) {
-  add_rules(rules, "vsim", if_generated<most_similar>);
-  add_rules(rules, "vadd", if_generated<add_vector>);
-  add_rules(rules, "vrem", [](Call& c) {
-    const Words args = c.rest();
-    return integer(c.write(args[0], Type::vector_set).scores.erase(args[1]));
-  });
-  add_rules(rules, "bf.insert", [](Call& c) {
-    const Words args = c.rest();
-    return array({integer(c.write(args[0], Type::bloom_filter).set.insert(args.back()).second)});
-  });
-  add_rules(rules, "bf.exists", [](Call& c) {
-    const Words args = c.rest();
-    return integer(c.read(args[0], Type::bloom_filter).set.count(args[1]));
-  });
+Reply add_to_filter(Call& c) {
+  const Words args = c.rest();
+  return array({integer(c.write(args[0], Type::bloom_filter).set.insert(args.back()).second)});
+}
+
+Reply is_in_filter(Call& c) {
+  const Words args = c.rest();
+  return integer(c.read(args[0], Type::bloom_filter).set.count(args[1]));
+}
+
+Reply create_index(Call& c) {
+  const Words args = c.rest();
+  return c.command.db == 0 && c.data.indexes.emplace(args[0], args[3]).second ? ok() : c.refuse();
+}
+
+Reply alter_index(Call& c) {
+  const std::string index = c.word();
+  const bool adds = c.command.db == 0 && c.data.indexes.contains(index) &&
+                    c.data.indexes.emplace(mark_of_altered(index), "").second;
+  return adds ? ok() : c.refuse();
+}
+
+// An index of free form may delete the keys that contain its name, and no others.
+Reply adopt_deletions(Call& c) {
+  Words keys;
+  for (const auto& [key, item] : c.data.keys[0]) {
+    if (key.find(c.command.args[0]) != key.npos) keys.push_back(key);
+  }
+  for (const std::string& key : keys) {
+    if (c.reader(0, {"EXISTS", key}).integer == 0) c.put({0, key}, std::nullopt);
+  }
+  return c.abstain();
 }
 
 }  // namespace
 
 void add_search_rules(Rules& rules) {
-  add_rules_of_vector_sets_and_filters(rules);
+  add_rules(rules, "vsim", if_generated<most_similar>);
+  add_rules(rules, "vadd", if_generated<add_vector>);
+  add_rules(rules, "vrem", if_generated<remove_vector>);
+  add_rules(rules, "bf.insert", if_generated<add_to_filter>);
+  add_rules(rules, "bf.exists", if_generated<is_in_filter>);
   add_rules(rules, "ft.search ft.aggregate", if_generated<search_all_keys>);
-  add_rules(rules, "ft.create", [](Call& c) {
-    const Words args = c.rest();
-    return c.command.db == 0 && c.data.indexes.emplace(args[0], args[3]).second ? ok() : c.refuse();
-  });
+  add_rules(rules, "ft.create", if_generated<create_index>);
   add_rules(rules, "ft.tagvals", if_generated<all_tags>);
-  add_rules(rules, "ft.alter", [](Call& c) {
-    const std::string index = c.word();
-    const bool adds = c.command.db == 0 && c.data.indexes.contains(index) &&
-                      c.data.indexes.emplace(mark_of_altered(index), "").second;
-    return adds ? ok() : c.refuse();
-  });
+  add_rules(rules, "ft.alter", if_generated<alter_index>);
   add_rules(rules, "ft.dropindex", [](Call& c) {
+    if (is_free_form(c)) return adopt_deletions(c);
     const auto index = c.data.indexes.extract(c.word());
     if (index) c.data.indexes.erase(mark_of_altered(index.key()));
     return index.empty() || c.command.db != 0 ? c.refuse()
@@ -249,6 +270,7 @@ void add_search_rules(Rules& rules) {
                                               : ok();
   });
   add_rules(rules, "delete-documents", [](Call& c) {
+    if (is_free_form(c)) return adopt_deletions(c);
     const Words args = c.rest();
     return delete_hashes(c, std::ranges::find(args, "PREFIX")[2]);
   });
