@@ -52,8 +52,9 @@ std::vector<Dialogue> read_dialogues(std::string_view text) {
   while (!text.empty()) {
     const std::string_view line = take_until(text, "\n");
     if (line.starts_with("# ")) {
-      all.push_back({line.substr(2, line.find(" (") - 2), line.find(" (data)") != line.npos,
-                     line.find(" (calm)") != line.npos});
+      const auto has = [&](std::string_view flag) { return line.find(flag) != line.npos; };
+      all.push_back({line.substr(2, line.find(" (") - 2), has(" (data)"), has(" (calm)"),
+                     has(" (tour)") || has(" (alone)"), has(" (alone)")});
     } else if (!line.empty()) {
       all.back().steps.push_back(read_dialogue_step(line));
     }
@@ -73,6 +74,9 @@ std::span<const Dialogue> all_dialogues() {
     std::vector<Dialogue> read;
     for (const std::string_view text :
          {connection_dialogues, data_dialogues, document_dialogues, operator_dialogues})
+      read.append_range(read_dialogues(text));
+    for (const std::string_view text : {aggregation_dialogues, change_dialogues, json_dialogues,
+                                        query_dialogues, vector_dialogues})
       read.append_range(read_dialogues(text));
     return read;
   }();

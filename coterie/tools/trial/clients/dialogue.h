@@ -39,12 +39,16 @@ struct DialogueStep {
 
 struct Dialogue {
   std::string_view name;
-  bool keeps_data = false;  // so nobody may flush or evict its keys, scripts and indexes
-  bool needs_calm = false;  // what it expects is not promised under faults
+  bool keeps_data = false;     // so nobody may flush or evict its keys, scripts and indexes
+  bool needs_calm = false;     // what it expects is not promised under faults
+  bool only_on_tours = false;  // (tour.h) it is long, and faults would add little to it
+  // It changes what all clients share. So only a tour holds it, by itself, and without shards or tiering.
+  bool is_alone = false;
   std::vector<DialogueStep> steps = {};
 };
 
-// Each begins with a line "# name", in which " (data)" and " (calm)" set the flags. The text outlives the result.
+// Each begins with a line "# name", in which " (data)", " (calm)", " (tour)" and " (alone)" set the flags. The text
+// outlives the result.
 // REQUIRES: it is well-formed
 std::vector<Dialogue> read_dialogues(std::string_view text);
 bool matches_pattern(std::string_view pattern, std::string_view text);
@@ -52,5 +56,7 @@ bool matches_pattern(std::string_view pattern, std::string_view text);
 std::span<const Dialogue> all_dialogues();
 extern const std::string_view connection_dialogues, data_dialogues, document_dialogues,
     operator_dialogues;
+extern const std::string_view aggregation_dialogues, change_dialogues, json_dialogues,
+    query_dialogues, vector_dialogues;
 
 }  // namespace coterie::trial

@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/plan/plan_features.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/plan_witness.h"
@@ -64,18 +63,23 @@ void Visitors::start() {
 
 std::optional<std::string> Visitors::out_of_touch() const {
   if (plan_.knobs.visits == 0) return {};
-  for (const NodeId node : nodes_) {
-    const node::ControlGroup* control = node_of(simulation_, node);
-    if (control == nullptr || control->others_in_touch({}) + 1 < nodes_.size())
-      return fmt::format("node {} is not in touch with all others", node);
-  }
-  return {};
+  return node_out_of_touch(simulation_, nodes_);
 }
 
 void Visitors::visit_healed_cluster() {
-  constexpr int visits = 4;
-  if (plan_.knobs.visits == 0) return;
-  for (int i = 0; i < visits; ++i) begin_visit([](const Dialogue& one) { return one.needs_calm; });
+  constexpr uint64_t visits = 4, dense_visits = 100;
+  // A tour costs as much as several runs. Such seeds are 23 and 36, the first two with dense visits.
+  if (plan_.knobs.visits >= dense_visits && plan_.seed % 13 == 10) {
+    tour_.emplace(simulation_, plan_, nodes_,
+                  [this](const Dialogue& dialogue, std::vector<size_t> breaks) {
+                    Visit& visit = add_visit(dialogue);
+                    visit.is_on_tour = true;
+                    visit.breaks = std::move(breaks);
+                    go_on(visit);
+                  });
+  }
+  for (uint64_t i = 0; i < visits && plan_.knobs.visits > 0 && !tour_; ++i)
+    begin_visit([](const Dialogue& one) { return one.needs_calm; });
 }
 
 void Visitors::move_to(const std::vector<NodeId>& nodes) {
@@ -90,7 +94,8 @@ void Visitors::move_to(const std::vector<NodeId>& nodes) {
 
 std::optional<std::string> Visitors::unfinished() const {
   const auto visit = std::ranges::find(visits_, false, &Visit::is_over);
-  if (visit == visits_.end()) return {};
+  if (visit == visits_.end())
+    return tour_ && !tour_->is_over() ? std::optional("the tour has not ended") : std::nullopt;
   const std::vector<DialogueStep>& steps = visit->dialogue.steps;
   if (visit->next == steps.size())
     return fmt::format("{} ({}) still waits for a reply", visit->name, visit->dialogue.name);
@@ -111,18 +116,27 @@ void Visitors::begin_visit(const std::function<bool(const Dialogue&)>& suits) {
   const bool data_last = !has_generated_clients(plan_) && !evicts_keys(plan_) && !plan_.kills;
   const auto all = all_dialogues();
   const Dialogue* drawn = nullptr;
-  while (drawn == nullptr || !suits(*drawn) || (drawn->keeps_data && !data_last))
+  while (drawn == nullptr || drawn->only_on_tours || !suits(*drawn) ||
+         (drawn->keeps_data && !data_last))
     drawn = &all[random_.below(all.size())];
-  go_on(visits_.emplace_back(
-      Visit{*drawn, fmt::format("{}{}_", workload::model::free_form_prefix, visits_.size()),
-            random_.chance(0.2) ? microseconds(random_.between(100, 12'000)) : reply_patience,
-            random_.chance(0.5), random_.chance(0.15)}));
+  Visit& visit = add_visit(*drawn);
+  if (random_.chance(0.2)) visit.patience = microseconds(random_.between(100, 12'000));
+  visit.dawdles = random_.chance(0.15);
+  go_on(visit);
+}
+
+auto Visitors::add_visit(const Dialogue& dialogue) -> Visit& {
+  return visits_.emplace_back(
+      Visit{dialogue, fmt::format("{}{}_", workload::model::free_form_prefix, visits_.size()),
+            reply_patience, random_.chance(0.5)});
 }
 
 void Visitors::go_on(Visit& visit) {
   if (visit.is_over || visit.awaited > 0) return;
   const std::vector<DialogueStep>& steps = visit.dialogue.steps;
-  if (visit.next == steps.size()) return visit.under_way == 0 ? end(visit) : void();
+  if (visit.next == steps.size())
+    return visit.under_way == 0 ? end(visit, Tour::Ending::complete) : void();
+  if (visit.takes_break()) return take_break(visit);
   const DialogueStep& first = steps[visit.next];
   if (visit.dawdles && std::exchange(visit.dawdled_at, visit.next) != visit.next)
     return go_on_after(visit, milliseconds(random_.between(0, 100)));
@@ -142,13 +156,21 @@ void Visitors::go_on(Visit& visit) {
     send(visit, first.connection, {random_.chance(0.5) ? "GET" : "DEL", "visited"}, visit.patience,
          [](const std::string&) {});
   const auto joins_pipeline = [&](const DialogueStep& step) {
-    return visit.sends_pipelines && step.kind == StepKind::asks &&
+    return visit.sends_pipelines && !visit.takes_break() && step.kind == StepKind::asks &&
            step.connection == first.connection && steps[visit.next - 1].pattern != kept_reply;
   };
   do {
     ask(visit, steps[visit.next++]);
   } while (visit.next < steps.size() && joins_pipeline(steps[visit.next]));
   go_on(visit);
+}
+
+void Visitors::take_break(Visit& visit) {
+  visit.breaks.erase(visit.breaks.begin());
+  visit.has_seen_restart = true;
+  for (auto& [connection, line] : visit.lines) line.is_open = false, line.connects = true;
+  ++visit.awaited;
+  tour_->take_break([this, &visit] { --visit.awaited, go_on(visit); });
 }
 
 void Visitors::go_on_after(Visit& visit, Duration pause) {
@@ -170,9 +192,9 @@ void Visitors::ask(Visit& visit, const DialogueStep& step) {
     } else if (const bool is_fault = comes_of_a_fault(reply);
                (is_fault && step.pattern.starts_with('*')) ||
                !matches_pattern(filled(visit, step.pattern), reply)) {
-      if (step.kind == StepKind::tries) return end(visit);
+      if (step.kind == StepKind::tries) return end(visit, Tour::Ending::excused);
       const bool has_hung_up = reply == lost_connection && visit.patience < reply_patience;
-      if (!is_fault || (plan_.calm && !has_hung_up)) return fail(visit, step, reply);
+      if (!is_fault || (is_calm(visit) && !has_hung_up)) return fail(visit, step, reply);
       visit.has_failed_watch = step.words[0] == "WATCH";
       if (!visit.has_failed_watch || visit.awaited == 0) end(visit);
       return;
@@ -189,8 +211,8 @@ void Visitors::repeat(Visit& visit, const DialogueStep& step) {
     std::string& pushed = visit.lines.at(connection).pushed;
     const bool is_awaited = connection == step.connection && step.kind == StepKind::repeats;
     if (comes_of_a_fault(reply) && !(is_awaited && reply == step.pattern))
-      return plan_.calm ? fail(visit, step, reply) : end(visit);
-    if (drops_whole_cache(pushed)) return end(visit);
+      return is_calm(visit) ? fail(visit, step, reply) : end(visit);
+    if (drops_whole_cache(pushed)) return end(visit, Tour::Ending::excused);
     if (connection == step.connection) visit.shown = is_awaited ? reply : pushed;
     if (--visit.awaited > 0) return;
     if (step.kind == StepKind::awaits)
@@ -220,11 +242,10 @@ void Visitors::repeat(Visit& visit, const DialogueStep& step) {
 void Visitors::send(Visit& visit, size_t connection, Words words, Duration patience,
                     std::function<void(const std::string&)> then) {
   const NodeId node = nodes_[random_.below(nodes_.size())];
-  const auto [found, is_new] = visit.lines.try_emplace(
-      connection, Line{{simulation_, visiting_client, {node}, random_.next()}, true});
-  Line& line = found->second;
+  Line fresh{{simulation_, visiting_client, {node}, random_.next()}, true};
+  Line& line = visit.lines.try_emplace(connection, std::move(fresh)).first->second;
   ++visit.under_way;
-  line.client.command({{}, {}, std::move(words), patience, !is_new},
+  line.client.command({{}, {}, std::move(words), patience, !std::exchange(line.connects, false)},
                       [&visit, &line, then = std::move(then)](const workload::Answer& answer) {
                         --visit.under_way;
                         line.is_open = answer.value.has_value();
@@ -240,8 +261,12 @@ bool Visitors::has_waiter(const std::string& key) const {
   });
 }
 
-void Visitors::end(Visit& visit) {
+void Visitors::end(Visit& visit, Tour::Ending ending) {
   if (std::exchange(visit.is_over, true)) return;
+  if (visit.is_on_tour && !tour_->note_end(visit.dialogue, ending))
+    oracle_.fail(
+        fmt::format("{} ({}) is refused again and again in a healed cluster, at last by step {}",
+                    visit.name, visit.dialogue.name, visit.next));
   simulation_.after({}, [&visit] {
     for (auto& [connection, line] : visit.lines) line.client.leave();
   });

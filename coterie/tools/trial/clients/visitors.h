@@ -12,6 +12,7 @@
 
 #include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/clients/dialogue.h"
+#include "coterie/tools/trial/clients/tour.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -25,7 +26,7 @@ class Visitors {
   void start();
   // Names a node that takes another for down, and so leaves out its clients. None: there is none, or no visits.
   std::optional<std::string> out_of_touch() const;
-  // A few more come, with dialogues that need calm.
+  // A few more come, with dialogues that need calm. Some runs with dense visits have a tour (tour.h) instead.
   void visit_healed_cluster();
   void move_to(const std::vector<NodeId>& nodes);
   // Describes a visit that has not ended. When all is healed, each must end.
@@ -37,6 +38,7 @@ class Visitors {
     SimClient client;
     bool is_open = false, has_left = false;
     std::string pushed = {};
+    bool connects = true;  // with its next command
   };
   struct Visit {
     const Dialogue& dialogue;
@@ -53,18 +55,24 @@ class Visitors {
     std::string kept = {};   // for ^^
     std::string shown = {};  // instead of what the next step waits for
     bool has_failed_watch = false, is_over = false;
+    std::vector<size_t> breaks = {};  // of a tour: before these steps
+    bool is_on_tour = false, has_seen_restart = false;
+    bool takes_break() const { return !breaks.empty() && breaks.front() == next; }
   };
 
   void keep_coming();
   void begin_visit(const std::function<bool(const Dialogue&)>& suits);
+  Visit& add_visit(const Dialogue& dialogue);
   void go_on(Visit& visit);
+  void take_break(Visit& visit);
   void go_on_after(Visit& visit, Duration pause);
   void ask(Visit& visit, const DialogueStep& step);
   void repeat(Visit& visit, const DialogueStep& step);
   void send(Visit& visit, size_t connection, Words words, Duration patience,
             std::function<void(const std::string& reply)> then);
   bool has_waiter(const std::string& key) const;
-  void end(Visit& visit);
+  bool is_calm(const Visit& visit) const { return plan_.calm && !visit.has_seen_restart; }
+  void end(Visit& visit, Tour::Ending ending = Tour::Ending::by_fault);
   void fail(const Visit& visit, const DialogueStep& step, std::string_view reply);
   static std::string filled(const Visit& visit, std::string_view text);
   static Words filled(const Visit& visit, const Words& words);
@@ -75,6 +83,7 @@ class Visitors {
   Random random_;
   Instant end_;
   std::vector<NodeId> nodes_;
+  std::optional<Tour> tour_;
   std::deque<Visit> visits_;
 };
 

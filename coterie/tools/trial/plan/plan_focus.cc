@@ -291,8 +291,9 @@ void focus_on_commands(Draft& draft) {
 void focus_on_visitors(Draft& draft) {
   using enum FaultKind;
   draft.options.clients = 2;
-  draft.options.tiering = draft.random.chance(0.2);
-  if (draft.random.chance(0.5)) {
+  // These take turns, so that the first few tours (clients/tour.h) meet them all.
+  draft.options.tiering = draft.options.seed % 3 == 0;
+  if (draft.options.seed % 2 == 0) {
     draft.draw_sharded({one_way, fragile});
   } else {
     draft.draw({one_way, fragile, lag, kill}, 2);
