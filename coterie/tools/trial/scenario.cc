@@ -133,7 +133,6 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.erasures) text += "erasures yes\n";
   if (plan.imports) text += "imports yes\n";
   if (plan.kills) text += "kills yes\n";
-  if (plan.scene) text += "scene yes\n";
   if (plan.shapes) text += "shapes yes\n";
   if (plan.calm) text += "calm yes\n";
   if (plan.faulty_minority) text += "faulty-minority yes\n";

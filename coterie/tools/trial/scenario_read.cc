@@ -173,7 +173,6 @@ std::vector<Setting> yes_or_no_settings() {
       {"kills", "yes or no", read_plan_switch<&Plan::kills>},
       {"shapes", "yes or no", read_plan_switch<&Plan::shapes>},
       {"calm", "yes or no", read_plan_switch<&Plan::calm>},
-      {"scene", "yes or no", read_plan_switch<&Plan::scene>},
       {"faulty-minority", "yes or no", read_plan_switch<&Plan::faulty_minority>},
       {"absence", "yes or no", read_plan_switch<&Plan::absence>},
       {"recovery", "yes or no", read_plan_switch<&Plan::recovery>},

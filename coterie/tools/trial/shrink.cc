@@ -230,7 +230,6 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.readers = false; });
   any |= try_with([](Plan& plan) { plan.logins = false; });
   any |= try_with([](Plan& plan) { plan.replays = false; });
-  any |= try_with([](Plan& plan) { plan.scene = false; });
   any |= try_with([](Plan& plan) { plan.many_names = false; });
   any |= try_with([](Plan& plan) { plan.ambushes = false; });
   for (bool Plan::*feature :

@@ -42,7 +42,6 @@
 #include "coterie/tools/trial/judge_history.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/late_clients.h"
-#include "coterie/tools/trial/lone/lone_state.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/operations/drills.h"
@@ -51,8 +50,6 @@
 #include "coterie/tools/trial/plan/plan_witness.h"
 #include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
-#include "coterie/tools/trial/scenes/scenes.h"
-#include "coterie/tools/trial/shards/bare/bare_trial.h"
 #include "coterie/tools/trial/shards/sharding.h"
 #include "coterie/tools/trial/side/side_runs.h"
 #include "coterie/tools/trial/slow_apply.h"
@@ -114,13 +111,8 @@ class Trial {
     if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
     if (report_.passed()) check_healed_cluster();
     if (report_.passed()) stage_emergencies();
-    if (report_.passed() && plan_.scene)
-      if (auto wrong = play_scene(plan_.seed, options_.narrate)) broken(Failure::judged, *wrong);
-    for (uint64_t number = 0; number < plan_.knobs.side_runs && report_.passed(); ++number) {
-      if (const auto reason = run_side(plan_.seed, number)) broken(Failure::judged, *reason);
-    }
-    if (report_.passed() && plan_.knobs.lone_entries > 0) {
-      if (const auto reason = try_lone_state(plan_)) broken(Failure::judged, *reason);
+    if (report_.passed() && has_side_runs(plan_)) {
+      if (const auto wrong = run_sides(plan_, options_.narrate)) broken(Failure::judged, *wrong);
     }
     simulation_.on_log({});  // nodes may log while the members below are destroyed
     TrialReport result = report();
@@ -307,8 +299,6 @@ class Trial {
   }
 
   bool begin() {
-    if (auto reason = plan_.knobs.bare_rounds > 0 ? run_bare_trial(plan_) : std::nullopt)
-      return broken(Failure::judged, *reason);
     const auto ready = [&] { return somebody_leads() && all_features_are_there(); };
     if (plan_.early || run_until(ready, bootstrap_patience))
       return (!shards_ || shards_->set_up()) && (!operations_ || operations_->set_up(serving()));

@@ -163,6 +163,22 @@ uint64_t rare_paths_taken() {
   return count;
 }
 
+bool needs_side_run(std::string_view name) {
+  constexpr std::string_view names[] = {"a client does not complete its request while others wait",
+                                        "a client has too many subscriptions",
+                                        "a client sends too much behind a command that waits",
+                                        "a client that does not read its replies is closed",
+                                        "a client watches too many keys",
+                                        "a reply larger than may wait for a client",
+                                        "a transaction is too large",
+                                        "clients' incomplete requests reach their bound",
+                                        "clients' requests under way reach their bound",
+                                        "connections that go on take turns",
+                                        "the clients together have too much waiting",
+                                        "HTTP is sent to the port for clients"};
+  return std::ranges::count(names, name) > 0;
+}
+
 bool counts_in_campaigns(const CoverageMark& site, bool everything) {
   constexpr std::string_view modules[] = {
       "coterie/server/raft/",       "coterie/server/log_time/", "coterie/server/log/",
@@ -193,25 +209,12 @@ bool counts_in_campaigns(const CoverageMark& site, bool everything) {
                                               "replica: entries wait for a frozen copy",
                                               "replica: the keys are dropped for a snapshot",
                                               "trial: more time"};
-  constexpr std::string_view of_scenes[] = {
-      "a client does not complete its request while others wait",
-      "a client has too many subscriptions",
-      "a client sends too much behind a command that waits",
-      "a client that does not read its replies is closed",
-      "a client watches too many keys",
-      "a reply larger than may wait for a client",
-      "a transaction is too large",
-      "clients' incomplete requests reach their bound",
-      "clients' requests under way reach their bound",
-      "connections that go on take turns",
-      "the clients together have too much waiting",
-      "HTTP is sent to the port for clients"};
   const auto begins_with_one = [](std::string_view text, std::span<const std::string_view> all) {
     return std::ranges::any_of(all, [&](std::string_view one) { return text.starts_with(one); });
   };
   return begins_with_one(site.file, modules) &&
          (everything || !begins_with_one(site.name, of_features)) &&
-         (everything || !begins_with_one(site.name, of_scenes)) &&
+         (everything || !needs_side_run(site.name)) &&
          std::ranges::none_of(out_of_reach(),
                               [&](const OutOfReach& path) { return path.name == site.name; });
 }

@@ -27,6 +27,9 @@ bool is_rare_path(std::string_view name);
 // How often this process has taken any of them.
 uint64_t rare_paths_taken();
 
+// Only a side run (side/side_runs.h) can take it. Any other path counts only when the run itself takes it.
+bool needs_side_run(std::string_view name);
+
 // A campaign is to take it: it is in a module that runs in the simulator, and not out of reach. The paths of
 // features that only `--everything` is sure to have count only there.
 bool counts_in_campaigns(const CoverageMark& site, bool everything = false);

@@ -178,7 +178,6 @@ struct Plan {
   bool backups = false, chores = false, erasures = false, imports = false, kills = false;
   bool absence = false, recovery = false, clock_error = false;  // operations/drills.h
   bool shapes = false;           // the seed gives the data a shape: plan_features.h
-  bool scene = false;            // one is played after the run: scenes/scenes.h
   bool faulty_minority = false;  // the last phase: cluster/faulty_minority.h
   bool calm = false;  // without faults, nobody may be refused, as with shards: cluster/calm_check.h
 

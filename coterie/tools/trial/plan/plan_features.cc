@@ -98,10 +98,9 @@ constexpr PlanFeature feature_table[] = {
     switched<&Plan::readers>("readers", 0.03),
     switched<&Plan::recovery>("recovery", 0.02),
     switched<&Plan::replays>("replays", 0.03),
-    switched<&Plan::scene>("scene", 1.0),
     switched<&Plan::self_repair>("self-repair", 0.03),
     {"side-runs", has_knob<&Knobs::side_runs>, 1,
-     [](Plan& plan, Random&) { plan.knobs.side_runs = 4; }},
+     [](Plan& plan, Random&) { plan.knobs.side_runs = 5; }},
     switched<&Plan::upkeep>("upkeep", 0.5),
     {"visitors", has_knob<&Knobs::visits>, 0.25,
      [](Plan& plan, Random&) { plan.knobs.visits = 12; }}};

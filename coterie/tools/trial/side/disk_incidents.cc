@@ -64,11 +64,11 @@ void wait_for_backlog_in_vain(Stage& stage, NodeId node, const std::string& wait
   stage.expect(node, "WAITEVENTUAL 0", waiting);
 }
 
-void fill_disk_of(Stage& stage, NodeId node, NodeId writer) {
+void fill_disk_of(Stage& stage, NodeId node, NodeId asked) {
   sim::SimDisk& disk = stage.simulation().disk(node);
   disk.set_capacity(disk.used_bytes());
   const auto is_full = [&] {
-    stage.send(writer, Stage::Words{"APPEND", "ballast", std::string(4'000, 'b')});
+    stage.send(asked, Stage::Words{"APPEND", "ballast", std::string(4'000, 'b')});
     return stage.status(node).disk_full;
   };
   stage.await(is_full, "a full disk is not noticed");
@@ -139,9 +139,10 @@ void backlog_incident(Stage& stage) {
     stage.pass(milliseconds(50));
   }
   stage.insist(node, "WAITEVENTUAL 1", loses ? "[4, 0]" : "[5, 0]");
-  const Stage::Reply applied = stage.send(node, "WAITEVENTUAL 0");
+  const Stage::Socket applied = stage.send(node, "WAITEVENTUAL 0");
   stage.simulation().heal();
-  stage.require(stage.reply(applied) == "[0, 1]", "WAITEVENTUAL does not tell of the failed write");
+  stage.require(stage.receive(*applied) == "[0, 1]",
+                "WAITEVENTUAL does not tell of the failed write");
   stage.expect(Stage::after(node), "LRANGE list 0 -1",
                fmt::format(R"([{}"second", "third", "fourth"])", loses ? "" : R"("first", )"));
   const auto is_backlog = [](const std::string& name) { return name.contains("eventual"); };
@@ -178,21 +179,21 @@ void large_state_incident(Stage& stage) {
     options.keep_log_bytes = 1;
   }
   stage.found();
-  const NodeId absent = stage.any(), writer = Stage::after(absent);
+  const NodeId absent = stage.any(), asked = Stage::after(absent);
   stage.simulation().crash(absent);
-  stage.insist(writer, "SET first 1", "OK");
+  stage.insist(asked, "SET first 1", "OK");
   std::map<std::string, std::string> values;
   for (int i = 0; i < 4; ++i) {
     // One value is made by few bytes of log, and takes several windows of the disk.
     const std::string key = fmt::format("large{}", i), text = std::to_string(random.next());
     const uint64_t zeros = i == 0 ? (1u << 20) + random.below(1u << 20) : random.below(200'000);
-    stage.expect(writer, fmt::format("SETRANGE {} {} {}", key, zeros, text),
+    stage.expect(asked, fmt::format("SETRANGE {} {} {}", key, zeros, text),
                  std::to_string(zeros + text.size()));
     values[fmt::format("GETRANGE {} {} -1", key, zeros)] = fmt::format("\"{}\"", text);
   }
   for (int i = 0; i < 3; ++i)  // so that the absent node's entries leave the log
-    stage.ask(writer, Stage::Words{"SET", "filler", std::string(50'000, 'f')});
-  for (const NodeId node : {writer, Stage::after(writer)}) stage.expect(node, "SAVE", "OK");
+    stage.ask(asked, Stage::Words{"SET", "filler", std::string(50'000, 'f')});
+  for (const NodeId node : {asked, Stage::after(asked)}) stage.expect(node, "SAVE", "OK");
   stage.simulation().start(absent);
   for (int starts = 0; starts < 2; ++starts) {
     stage.await_whole();

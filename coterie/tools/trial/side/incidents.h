@@ -2,7 +2,7 @@
 // sizes and the variant. Each REQUIRES a new stage.
 #pragma once
 
-#include "coterie/tools/trial/side/stage.h"
+#include "coterie/tools/trial/side/stage/stage.h"
 
 namespace coterie::trial {
 

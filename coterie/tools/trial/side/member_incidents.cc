@@ -5,7 +5,6 @@
 
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/testing/inspect.h"
-#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/side/incidents.h"
 
 namespace coterie::trial {
@@ -15,7 +14,7 @@ namespace {
 // As faulty memory might. The number of keys enters every digest, so the next one shows it.
 void add_key_behind_the_log(Stage& stage, NodeId node) {
   if (stage.broken()) return;
-  state::State& state = node::inspect(node_of(stage.simulation(), node))->state_to_defragment();
+  state::State& state = node::inspect(&stage.running(node)->control())->state_to_defragment();
   state::Keyspace& keys = const_cast<state::StateData&>(state.data()).keyspace;
   keys.put(0, state::KeyPlace("stray"), std::string_view("wrong"), state.revision(),
            state::no_deadline);
@@ -63,7 +62,7 @@ void refuse_senseless_changes(Stage& stage) {
 // Without a replica, it must still answer and look after its memory.
 void wait_to_be_added(Stage& stage) {
   const NodeId spare(4);
-  stage.govern(spare);
+  stage.machine(spare).flags["governor"] = "yes";
   stage.simulation().start(spare);
   stage.simulation().stall_disk(spare);  // so it has no identity either
   stage.pass(milliseconds(200));
@@ -72,7 +71,7 @@ void wait_to_be_added(Stage& stage) {
   stage.expect(spare, "EVENTUAL SET key 2", "(error) LOADING *");
   stage.pass(seconds(1));
   stage.require(!stage.status(spare).ready, "a node that is in no cluster is ready");
-  stage.govern({});
+  stage.machine(spare).flags.clear();
   stage.simulation().wipe(spare);
 }
 
@@ -236,7 +235,7 @@ void claim_incident(Stage& stage) {
   const NodeId node = stage.any(), first = Stage::after(node), second = Stage::after(first);
   stage.insist(first, "COTERIE MEMBER ADD 4 node-4:7579 READREPLICA", "1");
   if (stage.broken()) return;
-  const node::RosterNotice notice{node_of(simulation, first)->roster()};
+  const node::RosterNotice notice{stage.running(first)->control().roster()};
   const auto claim = [&](NodeId from) {
     simulation.poke(node, [&simulation, node, from, notice] {
       simulation.process(node)->on_frame(from,

@@ -1,12 +1,19 @@
 // See side_runs.h.
 #include "coterie/tools/trial/side/side_runs.h"
 
+#include <utility>
+#include <vector>
+
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
 #include "coterie/tools/raft_cluster/raft_chaos.h"
+#include "coterie/tools/trial/checks/reach.h"
+#include "coterie/tools/trial/lone/lone_state.h"
+#include "coterie/tools/trial/shards/bare/bare_trial.h"
 #include "coterie/tools/trial/side/incidents.h"
 #include "coterie/tools/trial/side/log_run.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 
@@ -58,12 +65,38 @@ std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
       [&](const std::string& reason) { return fmt::format("with {}, {}", name, reason); });
 }
 
+std::optional<std::string> run_side(uint64_t seed, uint64_t number,
+                                    const std::function<void(const std::string&)>& narrate) {
+  constexpr uint64_t per_round = 5;
+  const uint64_t turn = seed + number / per_round, own_seed = mix_seed(seed, 4'949 + number);
+  switch (number % per_round) {
+    case 0:
+      return play_scene(turn, narrate);
+    case 2:
+      return run_bare_logs(own_seed);
+    case 4:
+      return run_incident(turn, own_seed);
+    default:
+      return run_bare_raft(own_seed);
+  }
+}
+
 }  // namespace
 
-std::optional<std::string> run_side(uint64_t seed, uint64_t number) {
-  const uint64_t own_seed = mix_seed(seed, 4'950 + number);
-  if (number % 2 == 0) return run_bare_raft(own_seed);
-  return number % 4 == 1 ? run_bare_logs(own_seed) : run_incident(seed + number / 4, own_seed);
+std::optional<std::string> run_sides(const Plan& plan,
+                                     const std::function<void(const std::string&)>& narrate) {
+  // Side runs would hide that whole clusters no longer reach a path.
+  std::vector<std::pair<CoverageMark, uint64_t>> counts_before;
+  for (const CoverageMark& site : coverage_marks()) {
+    if (!needs_side_run(site.name)) counts_before.emplace_back(site, site.count->load());
+  }
+  std::optional<std::string> wrong;
+  for (uint64_t number = 0; number < plan.knobs.side_runs && !wrong; ++number)
+    wrong = run_side(plan.seed, number, narrate);
+  if (!wrong && plan.knobs.lone_entries > 0) wrong = try_lone_state(plan);
+  if (!wrong && plan.knobs.bare_rounds > 0) wrong = run_bare_trial(plan);
+  for (const auto& [site, before] : counts_before) site.count->store(before);
+  return wrong;
 }
 
 }  // namespace coterie::trial

@@ -2,18 +2,30 @@
 // situations only once in thousands of seeds, and others would break the checks that follow its log. They take
 // turns:
 //
-//   - bare Raft machines under dense faults (tools/raft_cluster/raft_chaos.h);
+//   - a scene, in which a few clients know every reply (scenes/scenes.h);
+//   - bare Raft machines under dense faults (tools/raft_cluster/raft_chaos.h), twice;
 //   - bare logs that share a journal (log_run.h);
 //   - an incident that an operator meets on up to four nodes (incidents.h).
+//
+// Some plans also have a lone state (lone/lone_state.h), or bare groups (shards/bare/bare_trial.h).
 #pragma once
 
-#include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
+#include "coterie/tools/trial/plan/plan.h"
+
 namespace coterie::trial {
 
-// Returns what went wrong in the side run with this number. It depends on nothing but the two arguments.
-std::optional<std::string> run_side(uint64_t seed, uint64_t number);
+// Inline, because the labs in the browser are linked without this module.
+inline bool has_side_runs(const Plan& plan) {
+  return plan.knobs.side_runs > 0 || plan.knobs.lone_entries > 0 || plan.knobs.bare_rounds > 0;
+}
+
+// Returns what went wrong. `narrate` may be empty. Of the coverage marks that the side runs take, only those stay
+// counted that need one (checks/reach.h).
+std::optional<std::string> run_sides(const Plan& plan,
+                                     const std::function<void(const std::string&)>& narrate);
 
 }  // namespace coterie::trial

@@ -15,9 +15,7 @@ std::string stored_text(std::string_view name) {
 }
 
 void found_alone_with_tiering(Stage& stage) {
-  node::NodeOptions& options = stage.options(lone_node);
-  std::erase_if(options.named, [](const auto& one) { return one.first != lone_node; });
-  node::TieringOptions& tiering = options.replica.tiering;
+  node::TieringOptions& tiering = stage.options(lone_node).replica.tiering;
   tiering.on = true;
   tiering.cache_bytes = 0;
   tiering.file_bytes = 32u << 10;
@@ -29,7 +27,7 @@ void found_alone_with_tiering(Stage& stage) {
     stage.require(false, "the node exits: " + reason);
     return written->at(name);
   };
-  stage.simulation().start(lone_node);
+  stage.found(1);
   stage.await([&] { return stage.status(lone_node).tiering.in_force; }, "tiering does not begin");
 }
 

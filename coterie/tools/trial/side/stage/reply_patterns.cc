@@ -1,5 +1,5 @@
-// See scene_patterns.h.
-#include "coterie/tools/trial/scenes/scene_patterns.h"
+// See reply_patterns.h.
+#include "coterie/tools/trial/side/stage/reply_patterns.h"
 
 #include <algorithm>
 #include <cctype>
@@ -11,7 +11,7 @@ namespace coterie::trial {
 namespace {
 
 // Removes it from the text. False: the text does not begin with one.
-bool take_scene_number(std::string_view& text, int64_t& number) {
+bool take_pattern_number(std::string_view& text, int64_t& number) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   text.remove_prefix(static_cast<size_t>(end - text.data()));
   return error == std::errc();
@@ -25,13 +25,13 @@ std::string_view bracketed_front(std::string_view text) {
 
 }  // namespace
 
-std::string ScenePatterns::filled(std::string_view text) const {
+std::string ReplyPatterns::filled(std::string_view text) const {
   std::string result;
   while (!text.empty()) {
     const std::string_view inside = bracketed_front(text);
     const size_t star = inside.rfind('*');
     std::string_view digits = star == inside.npos ? "" : inside.substr(star + 1);
-    if (int64_t count = 0; take_scene_number(digits, count) && digits.empty()) {
+    if (int64_t count = 0; take_pattern_number(digits, count) && digits.empty()) {
       const std::string once = filled(inside.substr(0, star));
       const size_t at = once.find("^#");
       for (int64_t i = 0; i < count; ++i)
@@ -48,7 +48,7 @@ std::string ScenePatterns::filled(std::string_view text) const {
   return result;
 }
 
-bool ScenePatterns::matches(std::string_view pattern, std::string_view text) {
+bool ReplyPatterns::matches(std::string_view pattern, std::string_view text) {
   if (const size_t at = pattern.find(" | "); at != pattern.npos)
     return matches(pattern.substr(0, at), text) || matches(pattern.substr(at + 3), text);
   if (const size_t at = pattern.find(" && "); at != pattern.npos)
@@ -57,15 +57,15 @@ bool ScenePatterns::matches(std::string_view pattern, std::string_view text) {
                                   : matches_signs(pattern, text);
 }
 
-bool ScenePatterns::matches_signs(std::string_view pattern, std::string_view text) {
+bool ReplyPatterns::matches_signs(std::string_view pattern, std::string_view text) {
   while (!pattern.empty() && pattern[0] != '*') {
     std::string_view inside = bracketed_front(pattern);
     const size_t length = inside.size() + 2;
     if (int64_t least = 0, most = 0, number = 0; inside.contains("..")) {
-      take_scene_number(inside, least);
+      take_pattern_number(inside, least);
       inside.remove_prefix(2);
-      take_scene_number(inside, most);
-      if (!take_scene_number(text, number) || number < least || number > most) return false;
+      take_pattern_number(inside, most);
+      if (!take_pattern_number(text, number) || number < least || number > most) return false;
       pattern.remove_prefix(length);
     } else if (inside.size() == 1) {
       const auto end = std::ranges::find_if_not(

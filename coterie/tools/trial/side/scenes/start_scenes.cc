@@ -1,5 +1,5 @@
 // The scenes (play.h) about the flags and files with which nodes start.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

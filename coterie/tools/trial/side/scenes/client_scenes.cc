@@ -1,5 +1,5 @@
 // The scenes (play.h) about what a node does for its connections: timeouts, pauses, tracking and the forms of requests.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

@@ -1,5 +1,5 @@
 // See play.h.
-#include "coterie/tools/trial/scenes/play.h"
+#include "coterie/tools/trial/side/scenes/play.h"
 
 #include <algorithm>
 #include <deque>
@@ -13,9 +13,9 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
 #include "coterie/server/resp/request_parser.h"
-#include "coterie/tools/trial/scenes/following_redis.h"
-#include "coterie/tools/trial/scenes/scene_patterns.h"
-#include "coterie/tools/trial/scenes/stage.h"
+#include "coterie/tools/trial/side/scenes/following_redis.h"
+#include "coterie/tools/trial/side/stage/reply_patterns.h"
+#include "coterie/tools/trial/side/stage/stage.h"
 
 namespace coterie::trial {
 
@@ -23,8 +23,8 @@ namespace {
 
 class ScenePlayer {
  public:
-  explicit ScenePlayer(uint64_t seed) : stage_(seed), random_(mix_seed(seed, 7'300)) {
-    const uint64_t home = random_.below(3);
+  explicit ScenePlayer(uint64_t seed) : stage_(seed, seconds(12)) {
+    const uint64_t home = Random(mix_seed(seed, 7'300)).below(3);
     for (const char name : {'h', 'i', 'j'})
       patterns_.remember(name, std::to_string(1 + (home + static_cast<uint64_t>(name - 'h')) % 3));
   }
@@ -34,25 +34,25 @@ class ScenePlayer {
     const size_t arrow = std::min(line.find(" => "), line.size());
     const std::string pattern = patterns_.filled(line.substr(std::min(arrow + 4, line.size())));
     const Words words = split(patterns_.filled(line.substr(2, arrow - 2)));
-    const Instant end = now() + stage_patience;
+    const Instant end = now() + stage_.patience();
     for (Duration pause = milliseconds(5);; pause = std::min(pause * 2, milliseconds(200))) {
       got = line[0] == ':' ? direct(words) : act(line[0], line[1], words);
+      for (const NodeId node : Stage::founders) {
+        const std::string& error = stage_.machine(node).start_error;
+        stage_.require(error.empty(), error);
+      }
+      if (stage_.broken()) return got = *stage_.broken(), false;
       if (patterns_.matches(pattern, got)) return true;
       if (line[1] != '?' || now() > end) return false;
-      stage_.simulation().run_for(pause);
+      stage_.pass(pause);
     }
   }
 
   Instant now() { return stage_.simulation().now(); }
 
  private:
-  using Words = std::vector<std::string>;
+  using Words = Stage::Words;
   static constexpr Duration moment = milliseconds(20);
-
-  struct Actor {
-    std::shared_ptr<StagedSocket> socket;
-    resp::ReplyParser parser;
-  };
 
   static Words split(std::string_view text) {
     std::vector<std::string_view> words;
@@ -63,23 +63,23 @@ class ScenePlayer {
   }
 
   std::string act(char name, char sign, const Words& words) {
-    Actor& actor = actors_[name];
     if (sign == '@') return connect(name, words), "";
-    if (actor.socket == nullptr) connect(name, {patterns_.filled("^h")});
-    StagedSocket& socket = *actor.socket;
-    if (sign == '.') return receive(actor, milliseconds(std::stoi(words.at(0))));
+    if (!sockets_.contains(name)) connect(name, {patterns_.filled("^h")});
+    StagedSocket& socket = *sockets_.at(name);
+    if (sign == '.') return stage_.receive(socket, milliseconds(std::stoi(words.at(0))));
     if (sign == '=') {
       const bool refuses = !words.empty() && words[0] == "refuses";
       const Duration patience =
-          words.empty() || refuses ? stage_patience : milliseconds(std::stoi(words[0]));
+          words.empty() || refuses ? stage_.patience() : milliseconds(std::stoi(words[0]));
       std::string got = redis_.receive(stage_, socket, patience, refuses);
       patterns_.remember('p', redis_.place());
       return got;
     }
     if (sign == '!') {
-      std::string got = receive(actor);
+      std::string got = stage_.receive(socket);
       for (int left = words.empty() ? 1 : std::stoi(words[0]); left > 1; --left)
-        got += " " + receive(actor, got.ends_with("nothing") ? Duration() : stage_patience);
+        got +=
+            " " + stage_.receive(socket, got.ends_with("nothing") ? Duration() : stage_.patience());
       return got;
     }
     if (sign == '-') {
@@ -90,8 +90,8 @@ class ScenePlayer {
     stage_.write(socket, sign == '>'                  ? words.at(0)
                          : sign == '-' || sign == '<' ? ""
                                                       : pipeline(words));
-    if (sign == ' ' || sign == '?') return receive(actor);
-    stage_.simulation().run_for(moment);
+    if (sign == ' ' || sign == '?') return stage_.receive(socket);
+    stage_.pass(moment);
     return sign == '<' ? std::exchange(socket.received, {}) : "";
   }
 
@@ -102,21 +102,8 @@ class ScenePlayer {
     return bytes;
   }
 
-  std::string receive(Actor& actor, Duration patience = stage_patience) {
-    std::optional<std::string> got;
-    const auto has_got = [&] {
-      actor.parser.feed(std::exchange(actor.socket->received, {}));
-      const auto value = actor.parser.next();
-      if (!value || *value) got = value ? describe(**value) : "a malformed reply";
-      return got || actor.socket->is_closed;
-    };
-    if (!has_got()) stage_.await(has_got, patience);
-    return got.value_or(actor.socket->is_closed ? "closed" : "nothing");
-  }
-
   void connect(char name, const Words& words) {
-    Actor& actor = actors_[name];
-    if (actor.socket != nullptr) act(name, '-', {"leaves"});
+    if (sockets_.contains(name)) act(name, '-', {"leaves"});
     std::string host = "127.0.0.1";
     server::SocketFacts facts;
     for (size_t i = 1; i + 1 < words.size(); i += 2) {
@@ -125,7 +112,11 @@ class ScenePlayer {
       facts.cluster_port |= words[i] == "port";
     }
     const std::string remote = fmt::format("{}:{}", host, 1'001 + name - 'A');
-    actor = {stage_.connect(NodeId(std::stoull(words.at(0))), remote, facts), resp::ReplyParser()};
+    const Stage::Socket socket = sockets_[name] =
+        stage_.connect(NodeId(std::stoull(words.at(0))), remote);
+    socket->facts = facts;
+    stage_.pass(stage_.patience(),
+                [&] { return socket->is_closed || socket->connection != nullptr; });
   }
 
   std::string direct(const Words& words) {
@@ -134,14 +125,14 @@ class ScenePlayer {
     const uint64_t number = words.size() < 2 || words[1] == "all" ? 0 : std::stoull(words[1]);
     const NodeId node(number);
     if (verb == "told") return std::exchange(stage_.machine(node).told, {});
-    if (verb == "lead") return lead(node);
-    if (verb == "found") stage_.found(number);
     if (verb == "found" && number == 1) patterns_.remember('h', "1");
-    if (verb == "found" || verb == "settle") return stage_.settle() ? "" : "no settled cluster";
     const std::map<std::string_view, std::function<void()>> directions = {
+        {"found", [&] { stage_.found(number), stage_.settle(); }},
+        {"settle", [&] { stage_.settle(); }},
+        {"lead", [&] { lead(node); }},
         {"flags", [&] { set_flags(node, words); }},
         {"file", [&] { stage_.machine(node).acl_file = words.at(2); }},
-        {"wait", [&] { simulation.run_for(milliseconds(static_cast<int64_t>(number))); }},
+        {"wait", [&] { stage_.pass(milliseconds(static_cast<int64_t>(number))); }},
         {"cut", [&] { simulation.partition({node}); }},
         {"heal", [&] { simulation.heal(); }},
         {"crash", [&] { simulation.crash(node); }},
@@ -154,7 +145,7 @@ class ScenePlayer {
   }
 
   void set_flags(NodeId only, const Words& words) {
-    for (NodeId node(1); node.value <= 3; ++node.value) {
+    for (const NodeId node : Stage::founders) {
       auto& flags = stage_.machine(node).flags;
       for (size_t i = 2; i < words.size() && (!only || node == only); i += 2) {
         flags[words[i]] = words.at(i + 1);
@@ -163,21 +154,21 @@ class ScenePlayer {
     }
   }
 
-  std::string lead(NodeId node) {
-    for (int tries = 0; tries < 10 && stage_.settle(); ++tries) {
-      if (stage_.leader() == node) return "";
+  void lead(NodeId node) {
+    for (int tries = 0; tries < 10; ++tries) {
+      stage_.settle();
+      if (stage_.leader() == node) return;
       connect('Z', {std::to_string(stage_.leader().value)});
       act('Z', ' ', {"COTERIE", "TRANSFER", std::to_string(node.value)});
       act('Z', '-', {"leaves"});
     }
-    return "another leader";
+    stage_.require(false, "another leader");
   }
 
   Stage stage_;
-  Random random_;
-  ScenePatterns patterns_;
+  ReplyPatterns patterns_;
   FollowingRedis redis_;
-  std::map<char, Actor> actors_;
+  std::map<char, Stage::Socket> sockets_;
 };
 
 }  // namespace

@@ -1,12 +1,12 @@
 // See scenes.h.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 #include <ranges>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "coterie/tools/trial/scenes/play.h"
+#include "coterie/tools/trial/side/scenes/play.h"
 
 namespace coterie::trial {
 
@@ -21,7 +21,7 @@ std::optional<std::string> play_scene(uint64_t seed,
   const std::string_view scene = all[seed % all.size()], name = scene.substr(0, scene.find('\n'));
   const auto wrong = play(scene.substr(name.size()), seed, narrate);
   return wrong.transform(
-      [&](const auto& how) { return fmt::format("scene \"{}\": {}", name, how); });
+      [&](const auto& how) { return fmt::format("with the scene \"{}\", {}", name, how); });
 }
 
 }  // namespace coterie::trial

@@ -1,5 +1,5 @@
 // See staged_flags.h.
-#include "coterie/tools/trial/scenes/staged_flags.h"
+#include "coterie/tools/trial/side/stage/staged_flags.h"
 
 #include <utility>
 
@@ -56,10 +56,12 @@ void apply_staged_flags(const std::map<std::string, std::string>& flags, server:
   settings.has_cluster_port = flags.contains("cluster-port");
   if (settings.has_cluster_port)
     options.cluster_port = static_cast<uint16_t>(7'400 + options.node.value);
-  settings.witness = options.replica.raft.witness = flags.contains("witness");
+  options.replica.raft.witness |= flags.contains("witness");
+  settings.witness = options.replica.raft.witness;
   options.zone = text("zone");
   if (flags.contains("ceiling")) options.replica.memory_ceiling = std::stoull(text("ceiling"));
-  options.replica.tiering.on = flags.contains("tiering");
+  if (!flags.contains("tiering")) return;
+  options.replica.tiering.on = true;
   options.replica.tiering.cache_bytes = options.replica.tiering.burst_bytes = 0;
 }
 

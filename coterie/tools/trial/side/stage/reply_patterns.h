@@ -1,10 +1,10 @@
-// What a scene expects of a reply, and the values that it remembers.
+// What a scene or an incident expects of a reply, and the values that it remembers.
 //
 //     *              any text                     <a>        a word or a number, which is remembered as ^a
 //     <10..20>       an integer in this range     x | y      either of them
 //     x && y         both of them                 !x         not this
 //
-// Both commands and patterns may have ^a for what was remembered, and <text*3> for a repeated text. In that
+// In a scene, commands and patterns may have ^a for what was remembered, and <text*3> for a repeated text. In that
 // text, the first ^# counts from 0.
 #pragma once
 
@@ -15,7 +15,7 @@
 
 namespace coterie::trial {
 
-class ScenePatterns {
+class ReplyPatterns {
  public:
   void remember(char name, std::string value) { values_[name] = std::move(value); }
   std::string filled(std::string_view text) const;

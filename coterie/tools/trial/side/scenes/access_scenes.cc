@@ -1,5 +1,5 @@
 // The scenes (play.h) about users, their rules and their logins.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

@@ -1,14 +1,13 @@
 // See staged_node.h.
-#include "coterie/tools/trial/scenes/staged_node.h"
+#include "coterie/tools/trial/side/stage/staged_node.h"
 
 #include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "coterie/base/assert.h"
-#include "coterie/tools/trial/scenes/staged_flags.h"
-#include "coterie/tools/trial/scenes/staged_services.h"
+#include "coterie/tools/trial/side/stage/staged_flags.h"
+#include "coterie/tools/trial/side/stage/staged_services.h"
 
 namespace coterie::trial {
 
@@ -36,17 +35,17 @@ void give_staged_files(StagedMachine& machine, server::Settings& settings) {
 
 }  // namespace
 
-StagedNode::StagedNode(sim::Simulation& simulation, world::World& world, node::NodeOptions options,
-                       StagedMachine& machine)
+StagedNode::StagedNode(sim::Simulation& simulation, world::World& world, StagedMachine& machine)
     : simulation_(simulation),
       world_(world),
       machine_(machine),
-      self_(options.node),
+      self_(machine.options.node),
       services_(std::make_unique<StagedServices>(machine.told)),
       protections_(self_) {
   const auto& flags = machine.flags;
   if (flags.contains("command-us")) reading_time_ = microseconds(std::stoi(flags.at("command-us")));
   server::Settings settings;
+  node::NodeOptions options = machine.options;
   apply_staged_flags(flags, settings, options);
   give_staged_files(machine, settings);
   settings.guards_start = true;
@@ -55,11 +54,16 @@ StagedNode::StagedNode(sim::Simulation& simulation, world::World& world, node::N
   if (flags.contains("audit")) settings.audit = services_.get();
   if (flags.contains("tokens")) settings.tokens = services_.get();
   if (flags.contains("protections")) settings.protections = &protections_;
+  if (flags.contains("governor")) options.allocator = &allocator_.emplace(world);
   settings.want_turn = [&world] { world.want_turn(); };
   settings.warn = [&machine](const std::string& line) { machine.told += line + "; "; };
   hub_.emplace(std::move(settings));
   auto started = node::Node::start(world, options, *hub_);
-  COTERIE_ASSERT(started.has_value());
+  machine.start_error = started ? "" : started.error().message;
+  if (!started) {
+    world.stop(machine.start_error);
+    return;
+  }
   node_ = *std::move(started);
   hub_->attach(node_->interfaces());
   turns_.emplace(world, *hub_, *node_, self_, state::SettingValues());
@@ -94,6 +98,7 @@ bool StagedNode::shut_down(bool at_once) {
 }
 
 void StagedNode::end_turn() {
+  if (!turns_) return;
   ahead_ = {};
   for (const auto& socket : machine_.sockets) read_from(*socket);
   if (hub_->settings().protections != nullptr) compare_protections();
@@ -110,13 +115,12 @@ void StagedNode::end_turn() {
 }
 
 void StagedNode::read_from(StagedSocket& socket) {
-  constexpr size_t read_bytes_max = 4'096;
   if (socket.connection == nullptr) socket.connection = hub_->accept(socket.remote, socket);
   server::Connection& connection = *socket.connection;
   if (!socket.is_read || connection.closed() || socket.has_ended_input) return;
   if (!socket.written.empty()) {
     const std::string bytes =
-        socket.written.substr(0, std::min(read_bytes_max, connection.input_bytes_wanted()));
+        socket.written.substr(0, std::min(socket.piece_bytes, connection.input_bytes_wanted()));
     socket.written.erase(0, bytes.size());
     socket.touch();
     connection.on_bytes(bytes);

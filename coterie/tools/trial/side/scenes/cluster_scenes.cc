@@ -1,5 +1,5 @@
 // The scenes (play.h) about how nodes appear to the clients of Sentinel and Redis Cluster, and about failovers and drains.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

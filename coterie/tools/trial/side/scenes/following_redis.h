@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "coterie/tools/trial/scenes/stage.h"
+#include "coterie/tools/trial/side/stage/stage.h"
 
 namespace coterie::trial {
 

@@ -1,5 +1,5 @@
 // See following_redis.h.
-#include "coterie/tools/trial/scenes/following_redis.h"
+#include "coterie/tools/trial/side/scenes/following_redis.h"
 
 #include <algorithm>
 #include <set>
@@ -61,7 +61,7 @@ std::string FollowingRedis::receive(Stage& stage, StagedSocket& socket, Duration
     }
     return got || socket.is_closed;
   };
-  stage.await(has_got, patience);
+  stage.pass(patience, has_got);
   return got.value_or(socket.is_closed ? "closed" : "nothing");
 }
 

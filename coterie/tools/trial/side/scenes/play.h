@@ -1,4 +1,4 @@
-// Plays the text of a scene, one step a line. scene_patterns.h explains what follows the arrow. Replies are shown as by
+// Plays the text of a scene, one step a line. stage/reply_patterns.h explains what follows the arrow. Replies are shown as by
 // resp::describe(), a closed connection as `closed`, and silence as `nothing`.
 //
 //     A SET k 1 => OK          connection A sends a command, and takes the next thing that it receives

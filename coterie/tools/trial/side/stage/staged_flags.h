@@ -1,4 +1,4 @@
-// The flags with which a scene starts its nodes. They stand for the command line of `coterie serve`, and for limits
+// The flags with which a Stage starts its nodes. They stand for the command line of `coterie serve`, and for limits
 // that only the code can lower.
 #pragma once
 
@@ -10,7 +10,8 @@
 
 namespace coterie::trial {
 
-// StagedNode reads these itself: audit, tokens, protections, config-file, and command-us for the time of each command.
+// StagedNode reads these itself: audit, tokens, protections, config-file, governor for memory that is short at times,
+// and command-us for the time of each command.
 void apply_staged_flags(const std::map<std::string, std::string>& flags, server::Settings& settings,
                         node::NodeOptions& options);
 

@@ -1,5 +1,5 @@
 // The scenes (play.h) about what operators ask of a node: statistics, parameters and maintenance.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

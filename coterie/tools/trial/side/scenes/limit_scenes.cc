@@ -1,5 +1,5 @@
 // The scenes (play.h) about the limits of tenants, and the budgets of input and output.
-#include "coterie/tools/trial/scenes/scenes.h"
+#include "coterie/tools/trial/side/scenes/scenes.h"
 
 namespace coterie::trial {
 

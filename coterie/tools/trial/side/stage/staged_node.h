@@ -1,4 +1,4 @@
-// A node of a scene. Unlike a ServedNode it has stand-ins for all that the server gives its connections: a process with
+// A node of a Stage. Unlike a ServedNode it has stand-ins for all that the server gives its connections: a process with
 // a clock, sockets that can be full, an ACL file, signed tokens and an audit log.
 #pragma once
 
@@ -12,8 +12,10 @@
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/host/node.h"
+#include "coterie/server/resp/value.h"
 #include "coterie/server/turn/turn_runner.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/simulated_allocator.h"
 
 namespace coterie::trial {
 
@@ -26,7 +28,9 @@ struct StagedSocket final : server::StreamHost {
   NodeId node;
   std::string remote;
   server::SocketFacts facts;
-  std::string written, unsent, received;  // not yet read by the node; by the client; by the scene
+  std::string written, unsent, received;  // not yet read by the node; by the client; by the script
+  size_t piece_bytes = 4'096;             // that the node reads in one turn, at most
+  resp::ReplyParser parser;               // of the client
   bool reads = true, ends_input = false, has_left = false;  // what the client does
   bool is_closed = false;                                   // by the node
 
@@ -36,7 +40,9 @@ struct StagedSocket final : server::StreamHost {
 
 // What outlives the processes of a node.
 struct StagedMachine {
-  std::map<std::string, std::string> flags;  // for its next start: see staged_flags.h
+  node::NodeOptions options;                 // for its next start
+  std::map<std::string, std::string> flags;  // the same: see staged_flags.h
+  std::string start_error;                   // of its last start
   std::string acl_file;
   std::string told;  // its warnings and audit records, each followed by "; "
   std::list<std::shared_ptr<StagedSocket>> sockets;
@@ -46,16 +52,24 @@ struct StagedServices;
 
 class StagedNode final : public world::Process, private server::HostProcess {
  public:
-  // `simulation` and `machine` outlive it. REQUIRES: the node can start
-  StagedNode(sim::Simulation& simulation, world::World& world, node::NodeOptions options,
-             StagedMachine& machine);
+  // `simulation` and `machine` outlive it.
+  StagedNode(sim::Simulation& simulation, world::World& world, StagedMachine& machine);
   ~StagedNode() override;
 
-  const server::Hub& hub() const { return *hub_; }
+  node::Node* node() { return node_.get(); }  // nullptr: it could not start
 
-  void on_frame(NodeId from, Payload frame) override { turns_->on_frame(from, std::move(frame)); }
-  void on_link(NodeId peer, world::LinkChange change) override { turns_->on_link(peer, change); }
-  void on_wake() override { turns_->on_wake(); }
+  void on_frame(NodeId from, Payload frame) override {
+    if (turns_) turns_->on_frame(from, std::move(frame));
+  }
+  void on_link(NodeId peer, world::LinkChange change) override {
+    if (turns_) turns_->on_link(peer, change);
+  }
+  void on_slow_link(NodeId from) override {
+    if (turns_) turns_->on_slow_link(from);
+  }
+  void on_wake() override {
+    if (turns_) turns_->on_wake();
+  }
   void end_turn() override;
 
  private:
@@ -79,6 +93,7 @@ class StagedNode final : public world::Process, private server::HostProcess {
   Instant wanted_turn_, compare_at_;
   std::unique_ptr<StagedServices> services_;
   server::ProtectionBoard protections_;
+  std::optional<SimulatedAllocator> allocator_;
   std::optional<server::Hub> hub_;
   std::unique_ptr<node::Node> node_;
   std::optional<server::TurnRunner> turns_;
