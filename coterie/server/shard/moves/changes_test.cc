@@ -90,6 +90,12 @@ TEST_F(ShardedChanges, AReadSeesEveryAcknowledgedWrite) {
   cluster_.expect_clean();
 }
 
+TEST_F(ShardedChanges, AReadRightBehindTheCreationSeesTheWritesBeforeIt) {
+  cluster_.submit({"feed", "create", "f", "prefix", ""});
+  cluster_.submit({"set", "d", "1"});
+  EXPECT_EQ(cluster_.run({"xlen", "f"}), ":1\r\n");
+}
+
 TEST_F(ShardedChanges, ABlockedReaderIsServed) {
   create();
   const node::Ticket reader = cluster_.submit({"feed", "read", "f", position_, "block", "0"}, 7, 2);

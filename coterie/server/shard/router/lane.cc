@@ -2,6 +2,7 @@
 #include "coterie/server/shard/router/lane.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
@@ -9,6 +10,7 @@
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/shard/router/view_route.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -23,6 +25,27 @@ Reply end_of_scan() {
   reply.bulk("0");
   reply.array(0);
   return reply.take();
+}
+
+// By what this node knows now, which may be more than when the request arrived.
+bool reads_known_feed(const Request& request, const node::Catalog* control) {
+  if (request.stale || control == nullptr || control->data().feeds == nullptr) return false;
+  std::vector<std::string_view> args;
+  request.view().args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *request.command, args);
+  return !scope.all_groups && std::ranges::any_of(scope.keys, [&](std::string_view key) {
+    return state::find_feed(control->data(), request.view().db(), key) != nullptr;
+  });
+}
+
+// For the requests that were sent right behind the creation of their feed.
+void mark_readers_of_feeds(std::deque<Request>& queue, const node::Catalog* control) {
+  for (Request& request : queue | std::views::drop(1)) {
+    if (request.awaits_feeds || !reads_known_feed(request, control)) continue;
+    request.awaits_feeds = true;
+    request.is_plain = request.may_be_staged = request.may_be_joined = request.pops = false;
+  }
 }
 
 }  // namespace
@@ -252,6 +275,16 @@ bool Lane::prepare_scripts(Request& request) {
 
 void Lane::await_feeds(Request& request) {
   request.awaits_feeds = false;
+  // An ordinary stream must not come to depend on all groups, as a collection does.
+  if (!request.command->has(state::trait_of_feeds) &&
+      !reads_known_feed(request, routing_.groups.catalog())) {
+    if (routing_.control_is_down()) return;
+    return routing_.catch_up(
+        routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
+          if (is_error(reply)) return answer(request, not_executed_because_of(reply));
+          request.awaits_feeds = reads_known_feed(request, routing_.groups.catalog());
+        })));
+  }
   owner_.collect_feeds(of_round([this, &request](const Response& reply) {
     if (is_error(reply)) answer(request, reply);
   }));
@@ -337,6 +370,10 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
   obstacle_ = run_->obstacle();
   const bool with_control = run_->includes_control_group();
   run_.reset();
+  const state::CommandDefinition& first = *queue_.front().command;
+  if (with_control &&
+      (first.has(state::trait_of_feeds) || first.kind == state::CommandClass::internal))
+    mark_readers_of_feeds(queue_, routing_.groups.catalog());
   std::vector<std::pair<Request*, Response>> replies;
   for (size_t i = 0; i < count; ++i) {
     if (outcome.needs_rehearsal) {

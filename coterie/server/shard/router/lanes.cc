@@ -37,12 +37,21 @@ uint64_t large_waiting_bytes(const Request& request, const Routing& routing) {
                             state::small_waiting_bytes_max);
 }
 
+// FEED CREATE is acknowledged before all nodes have applied it. Their replicas of the control group still show its
+// lock then, unless they are far behind. To ask that group every time would slow down all streams.
+bool may_name_an_unknown_feed(const Request& request, const Groups& groups) {
+  return request.command->family == state::Family::stream &&
+         !request.command->has(state::flag_denyoom) &&
+         (!groups.has_caught_up() || groups.summary(state::control_group).has_transactions);
+}
+
 }  // namespace
 
 // This node may not have heard of a new feed yet, so the commands of FEED do not depend on that.
 bool Lanes::names_a_feed(const Request& request) const {
   if (request.stale || scope_.all_groups || scope_.keys.empty()) return false;
   if (request.command->has(state::trait_of_feeds)) return true;
+  if (may_name_an_unknown_feed(request, routing_.groups)) return true;
   const node::Catalog* control = routing_.groups.catalog();
   return control != nullptr && control->data().feeds != nullptr &&
          std::ranges::any_of(scope_.keys, [&](std::string_view key) {

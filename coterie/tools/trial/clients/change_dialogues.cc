@@ -32,6 +32,13 @@ A FEED DROP ^feed => 1
 A FEED DROP ^feed => 0
 B DEL ^feed {^}:a {^}:b {^}:c => 3
 
+# a feed that is read behind its creation (tour)
+A FEED CREATE ^feed PREFIX {^}: => "*"
+A SET {^}:a 1 => OK
+A XLEN ^feed => 1
+A FEED DROP ^feed => 1
+A DEL {^}:a => 1
+
 # patches in a feed (tour)
 A FEED CREATE ^feed PREFIX {^}: WHOLE 0 => "*"
 A JSON.SET {^}:d $ '{"a/~":[1,2,3,4,5],"b":{"x":1,"y":2},"c":1}' => OK
@@ -41,7 +48,6 @@ A XADD {^}:x 3-1 f c => "3-1"
 A SETRANGE {^}:s 300 x => 301
 A RPUSH {^}:l a b b c => 4
 A JSON.DEL {^}:d '$["a/~"][1:3]' => 2
-B FEED LIST => [*"^feed"*]
 B XREVRANGE ^feed + - COUNT 1 => [[*"event", "json.del", "op", "patch", "end", "1", "key", "{^}:d", "type", "json", "-/a~1~0/2", "", "-/a~1~0/1", ""]]]
 A JSON.MERGE {^}:d $ '{"a/~":[1,9],"b":{"x":null,"z":3},"c":[]}' => OK
 B XREVRANGE ^feed + - COUNT 1 => [[*"event", "json.merge", "op", "patch", "end", "1", "key", "{^}:d", "type", "json", "+/a~1~0/1", "9", "-/a~1~0/2", "", "-/b/x", "", "+/b/z", "3", "+/c", "[]"]]]
