@@ -25,6 +25,18 @@ B FT.SEARCH ^ "*=>[KNN 1 @h $v]" PARAMS 2 v "\x00\x00\x00\x7c" DIALECT 2 => (err
 A FT.DROPINDEX ^ DD => OK
 B DEL ^4 => 1
 
+# vectors that an index cannot hold (tour)
+A FT.CREATE ^ PREFIX 1 ^ SCHEMA t TAG v VECTOR FLAT 6 TYPE FLOAT16 DIM 1 DISTANCE_METRIC L2 => OK
+A HSET ^1 t old => 1
+A HSET ^2 t other => 1
+A HSET ^1 t new v "\x00\x7c" => 1 | (error) OOM the index '^' cannot hold this key, because the field 'v' has a number *
+B FT.SEARCH ^ "-@t:{other}" RETURN 1 t => [1, "^1", ["t", "old"]] | (error) ERR the index '^' cannot hold the key '^1', because the field 'v' has a number *
+A EVAL "return redis.call('hset', KEYS[1], 't', 'new', 'v', ARGV[1])" 4 ^1 ^2 ^3 ^4 "\x00\x7c" => 0 | 1 | (error) OOM the index '^' cannot hold this key, because the field 'v' has a number *
+B FT.SEARCH ^ "-@t:{other}" RETURN 1 t => [1, "^1", ["t", "old"]] | (error) ERR the index '^' cannot hold the key '^1', because the field 'v' has a number *
+A HSET ^1 t good v "\x00\x3c" => 0 | 1
+B FT.SEARCH ^ "@t:{good}" NOCONTENT => [1, "^1"]
+A FT.DROPINDEX ^ DD => OK
+
 # hybrid searches (tour)
 A FT.CREATE ^ PREFIX 1 ^ SCHEMA w TEXT t TAG v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2 v AS c VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC COSINE => OK
 A HSET ^1 w "tea tea tea" t a v "\x04\x00" => 3
@@ -53,7 +65,7 @@ A VADD ^f VALUES 2 0 -2.5 a NOQUANT => 1
 B VEMB ^q a => ["127", "-64", "0"]
 B VEMB ^q b RAW => [int8, "*", "1", "1"]
 B VEMB ^b b => ["-1", "-1", "-1"]
-B VEMB ^b a RAW => [bin, "*", *]
+B VEMB ^b a RAW => [bin, "*", "1.73205*"]
 B VEMB ^f a RAW => [f32, "*", "2.5"]
 B EVAL_RO "return {redis.call('vemb', KEYS[1], 'a', 'raw')[2]:byte(1, -1)}" 1 ^q => [127, 192, 0]
 B EVAL_RO "return {redis.call('vemb', KEYS[1], 'a', 'raw')[2]:byte(1, -1)}" 1 ^b => [5, 0, 0, 0, 0, 0, 0, 0]
