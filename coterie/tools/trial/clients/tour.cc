@@ -93,7 +93,7 @@ bool Tour::note_end(const Dialogue& dialogue, Ending ending) {
     return true;
   }
   simulation_.after({}, [this] { leave_place(); });
-  return ending != Ending::by_fault || plan_.governor;
+  return ending == Ending::complete || plan_.governor;
 }
 
 void Tour::leave_place() {

@@ -22,7 +22,7 @@ std::optional<std::string> node_out_of_touch(sim::Simulation& simulation,
 
 class Tour {
  public:
-  enum class Ending : uint8_t { complete, excused, by_fault };  // excused: as by a step with ~
+  enum class Ending : uint8_t { complete, early };  // early: by a fault, or by a step with ~
   // Begins a visit that takes a break before each of these steps, which are in order.
   using Begin = std::function<void(const Dialogue&, std::vector<size_t> breaks)>;
 
@@ -31,7 +31,7 @@ class Tour {
 
   // REQUIRES: the visit has no request under way
   void take_break(std::function<void()> resume);
-  // False: faults have ended the dialogue more often than a healed cluster can explain.
+  // False: the dialogue has got no verdict more often than a healed cluster can explain.
   bool note_end(const Dialogue& dialogue, Ending ending);
   bool is_over() const {
     return running_ == 0 && due_.empty() && resting_.empty() && alone_.empty();

@@ -192,7 +192,7 @@ void Visitors::ask(Visit& visit, const DialogueStep& step) {
     } else if (const bool is_fault = comes_of_a_fault(reply);
                (is_fault && step.pattern.starts_with('*')) ||
                !matches_pattern(filled(visit, step.pattern), reply)) {
-      if (step.kind == StepKind::tries) return end(visit, Tour::Ending::excused);
+      if (step.kind == StepKind::tries) return end(visit);
       const bool has_hung_up = reply == lost_connection && visit.patience < reply_patience;
       if (!is_fault || (is_calm(visit) && !has_hung_up)) return fail(visit, step, reply);
       visit.has_failed_watch = step.words[0] == "WATCH";
@@ -212,7 +212,7 @@ void Visitors::repeat(Visit& visit, const DialogueStep& step) {
     const bool is_awaited = connection == step.connection && step.kind == StepKind::repeats;
     if (comes_of_a_fault(reply) && !(is_awaited && reply == step.pattern))
       return is_calm(visit) ? fail(visit, step, reply) : end(visit);
-    if (drops_whole_cache(pushed)) return end(visit, Tour::Ending::excused);
+    if (drops_whole_cache(pushed)) return end(visit);
     if (connection == step.connection) visit.shown = is_awaited ? reply : pushed;
     if (--visit.awaited > 0) return;
     if (step.kind == StepKind::awaits)
@@ -264,9 +264,9 @@ bool Visitors::has_waiter(const std::string& key) const {
 void Visitors::end(Visit& visit, Tour::Ending ending) {
   if (std::exchange(visit.is_over, true)) return;
   if (visit.is_on_tour && !tour_->note_end(visit.dialogue, ending))
-    oracle_.fail(
-        fmt::format("{} ({}) is refused again and again in a healed cluster, at last by step {}",
-                    visit.name, visit.dialogue.name, visit.next));
+    oracle_.fail(fmt::format(
+        "{} ({}) gets no verdict again and again in a healed cluster, at last in step {}",
+        visit.name, visit.dialogue.name, visit.next));
   simulation_.after({}, [&visit] {
     for (auto& [connection, line] : visit.lines) line.client.leave();
   });

@@ -72,7 +72,7 @@ class Visitors {
             std::function<void(const std::string& reply)> then);
   bool has_waiter(const std::string& key) const;
   bool is_calm(const Visit& visit) const { return plan_.calm && !visit.has_seen_restart; }
-  void end(Visit& visit, Tour::Ending ending = Tour::Ending::by_fault);
+  void end(Visit& visit, Tour::Ending ending = Tour::Ending::early);
   void fail(const Visit& visit, const DialogueStep& step, std::string_view reply);
   static std::string filled(const Visit& visit, std::string_view text);
   static Words filled(const Visit& visit, const Words& words);
