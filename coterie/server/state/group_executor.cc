@@ -12,6 +12,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/budget_report.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/sharding/pop_terms.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -119,11 +120,13 @@ bool can_be_routed(const CommandDefinition& command) {
 }
 
 Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
-                            const CommandDefinition& command, uint8_t db, const Scope& scope) {
+                            const CommandDefinition& command, const CommandView& request,
+                            const Scope& scope) {
+  if (may_skip_collection(state, header.catalog, request)) return {Refusal::moved};
   // Only keys have a line to wait in, so a transaction must wait for the view.
   if (scope.describes_views && state.has(Feature::detailed_feeds) && obstacle_to_views(state, {}))
     return {Refusal::spans};
-  return header.pop ? obstacle_to_pop(state, command, db, scope, *header.pop)
+  return header.pop ? obstacle_to_pop(state, command, request.db(), scope, *header.pop)
                     : obstacle_to(state, scope, header.scripts_complete);
 }
 
@@ -261,7 +264,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
     if (blocks && !alone) return reply_error(malformed_routed);
     scope.assign(command_table(), *command, args, state_.shard->keeps_names);
-    const Obstacle obstacle = obstacle_to_routed(state_, *header, *command, inner->db(), scope);
+    const Obstacle obstacle = obstacle_to_routed(state_, *header, *command, *inner, scope);
     if (obstacle.refusal == Refusal::locked && first && may_wait) {
       wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
       return {};

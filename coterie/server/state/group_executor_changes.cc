@@ -18,7 +18,10 @@ void GroupExecutor::run_feed_rules_step(const FeedRulesStep& step) {
     Execution(executor_.context(command), command, db, args, reply).delete_key(name);
   install_feed_rules(state_, step.rules);
   const Feed* feed = find_feed(state_, db, name);
-  if (!is_here || !is_new || feed == nullptr) return;
+  if (!is_new || feed == nullptr) return;
+  if (state_.shard->map != nullptr && state_.has(Feature::detailed_feeds))
+    ++shard_for_write(state_).catalog_version;  // see feed_readers.h
+  if (!is_here) return;
   Value stream(ValueType::stream);
   stream.stream().change().last_id = {feed->epoch, 0};
   Execution(executor_.context(command), command, db, args, reply).put(name, std::move(stream));

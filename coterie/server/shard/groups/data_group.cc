@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/features.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -44,6 +45,16 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.replica.snapshot_replay_time = control.replica.snapshot_replay_time / 2;
   options.replica.keep_log_bytes = share_of_log(control.replica.keep_log_bytes);
   return options;
+}
+
+// The replica may have a feed that its node does not know. Then reads go to the leader's service, which
+// keeps their commands, and so can tell whether they name that feed.
+bool is_ahead_in_feeds(const node::Replica* replica, const node::ControlGroup& control) {
+  if (replica == nullptr || replica->state().data().feeds == nullptr) return false;
+  const node::Catalog* known = control.catalog();
+  const bool is_sharded = known != nullptr && known->data().shard != nullptr;
+  return state::may_lack_feeds(replica->state().data(),
+                               is_sharded ? known->data().shard->catalog_version : 0);
 }
 
 // Any node may send requests to a group or get a replica of it, so the group waits for all of them.
@@ -141,7 +152,8 @@ bool DataGroup::keeps_up(Instant now) const {
   const Duration lag_max = std::min(node::in_proportion(usual_lag_max, election_timeout()),
                                     options().replica.request_timeout / 4);
   return complete_at && !removed() && !closing_ && !disk_is_full() &&
-         now - complete_at->monotonic <= lag_max;
+         now - complete_at->monotonic <= lag_max &&
+         !is_ahead_in_feeds(replica_.get(), host_.control);
 }
 
 void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no_touch) {
@@ -196,6 +208,8 @@ void DataGroup::send_callers_away() {
 void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
   service_.activity().not_touching.erase(ticket);
   if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
+    if (found->second.linearizable && is_ahead_in_feeds(replica_.get(), host_.control))
+      reply = state::encode_answer(state::RoutedOutcome{});  // as in give_reads_back()
     host_.answers.emplace_back(found->second.call, std::move(reply));
     local_reads_.erase(found);
   } else {

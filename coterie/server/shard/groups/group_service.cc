@@ -6,6 +6,7 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/offers.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/replies.h"
@@ -271,8 +272,13 @@ std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
 void GroupService::on_read_reply(node::Ticket ticket, Response reply) {
   const auto found = reads_.find(ticket);
   if (found == reads_.end()) return answer_follower_read(ticket, std::move(reply));
-  add_event(streams_.at(found->second.from),
-            ReadReply{found->second.read.number, std::move(reply)});
+  // Only now has this replica applied all that came before the read.
+  const RemoteRead& read = found->second.read;
+  if (!read.stale && replica_ != nullptr &&
+      state::may_skip_collection(state().data(), read.catalog,
+                                 state::CommandView::trusted(read.command.view())))
+    reply = state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
+  add_event(streams_.at(found->second.from), ReadReply{read.number, std::move(reply)});
   reads_.erase(found);
 }
 

@@ -96,6 +96,45 @@ TEST_F(ShardedChanges, AReadRightBehindTheCreationSeesTheWritesBeforeIt) {
   EXPECT_EQ(cluster_.run({"xlen", "f"}), ":1\r\n");
 }
 
+TEST_F(ShardedChanges, ANodeThatHasNotHeardOfTheFeedSeesEveryAcknowledgedWrite) {
+  const auto ask_lagging_node = [&](const std::vector<std::string>& pipeline) {
+    ask({"feed", "drop", "f"});
+    node::StateSnapshot before = cluster_.node(2).snapshot(state::control_group);
+    create();
+    cluster_.run({"set", "d", "news"});
+    cluster_.node(2).old_control = std::move(before);
+    node::Ticket last = 0;
+    for (const std::string& request : pipeline) last = cluster_.submit_encoded(request, 7, 2);
+    return cluster_.await(last);
+  };
+  using state::encoded;
+  const Words length{"xlen", "f"};
+  EXPECT_EQ(ask_lagging_node({encoded(length)}), ":1\r\n");
+  EXPECT_THAT(ask_lagging_node({encoded({"dump", "f"})}), HasSubstr("news"));
+  EXPECT_THAT(ask_lagging_node({encoded({"xread", "streams", "f", "c", "0", "0"})}),
+              HasSubstr("news"));
+  // Through one log, without locks, with locks, and staged.
+  EXPECT_EQ(ask_lagging_node({encoded_transaction({{"del", "b"}, length})}), "*2\r\n:0\r\n:1\r\n");
+  EXPECT_EQ(ask_lagging_node({encoded_transaction({{"exists", "c"}, length})}),
+            "*2\r\n:0\r\n:1\r\n");
+  EXPECT_EQ(ask_lagging_node({encoded_transaction({{"del", "c"}, length})}), "*2\r\n:0\r\n:1\r\n");
+  EXPECT_EQ(ask_lagging_node({encoded({"del", "c"}), encoded({"del", "a"}), encoded({"del", "c"}),
+                              encoded_transaction({{"del", "b"}, length})}),
+            "*2\r\n:0\r\n:1\r\n");
+  EXPECT_EQ(ask_lagging_node({encoded({"eval", "return redis.call('xlen', KEYS[1])", "1", "f"})}),
+            ":1\r\n");
+  cluster_.expect_clean();
+}
+
+TEST_F(ShardedChanges, AnOrdinaryStreamNeedsNoNewsOfFeeds) {
+  ask({"xadd", "b", "1-1", "field", "value"});
+  node::StateSnapshot before = cluster_.node(2).snapshot(state::control_group);
+  create();
+  cluster_.node(2).old_control = std::move(before);
+  cluster_.down = state::control_group;
+  EXPECT_EQ(cluster_.await(cluster_.submit({"xlen", "b"}, 7, 2)), ":1\r\n");
+}
+
 TEST_F(ShardedChanges, ABlockedReaderIsServed) {
   create();
   const node::Ticket reader = cluster_.submit({"feed", "read", "f", position_, "block", "0"}, 7, 2);

@@ -128,6 +128,7 @@ void BlockingRun::await_push(const SeenKeys& seen) {
   schedule(Next::time_out, *wait_until_);
   if (due_at_ <= routing_.groups.now().monotonic) return;
   plan_.counted = plan_.tickets;
+  plan_.feeds_version = UINT64_MAX;  // the entries of a later feed wake it
   if (const auto fixed = seen.wait_args.find(request_.ticket); fixed != seen.wait_args.end()) {
     const std::vector<std::string_view> args(fixed->second.begin(), fixed->second.end());
     plan_.requests[0] = with_arguments(request_.view(), args);

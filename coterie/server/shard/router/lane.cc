@@ -2,7 +2,6 @@
 #include "coterie/server/shard/router/lane.h"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
@@ -10,7 +9,6 @@
 #include "coterie/server/shard/router/merging.h"
 #include "coterie/server/shard/router/view_route.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -25,27 +23,6 @@ Reply end_of_scan() {
   reply.bulk("0");
   reply.array(0);
   return reply.take();
-}
-
-// By what this node knows now, which may be more than when the request arrived.
-bool reads_known_feed(const Request& request, const node::Catalog* control) {
-  if (request.stale || control == nullptr || control->data().feeds == nullptr) return false;
-  std::vector<std::string_view> args;
-  request.view().args(args);
-  state::Scope scope;
-  scope.assign(state::command_table(), *request.command, args);
-  return !scope.all_groups && std::ranges::any_of(scope.keys, [&](std::string_view key) {
-    return state::find_feed(control->data(), request.view().db(), key) != nullptr;
-  });
-}
-
-// For the requests that were sent right behind the creation of their feed.
-void mark_readers_of_feeds(std::deque<Request>& queue, const node::Catalog* control) {
-  for (Request& request : queue | std::views::drop(1)) {
-    if (request.awaits_feeds || !reads_known_feed(request, control)) continue;
-    request.awaits_feeds = true;
-    request.is_plain = request.may_be_staged = request.may_be_joined = request.pops = false;
-  }
 }
 
 }  // namespace
@@ -237,6 +214,7 @@ void Lane::begin_round(Instant now) {
   }
   if (!first.shown.empty() && first.slot && !first.skip_to_shown_slot(routing_))
     return answer(first, end_of_scan());
+  notice_new_feeds();
   if (first.awaits_feeds) return await_feeds(first);
   if (first.reads_view) return read_view(first);
   if (first.awaits_writes && first.awaited != first.group(routing_)) return await_writes(first);
@@ -273,18 +251,22 @@ bool Lane::prepare_scripts(Request& request) {
   return false;
 }
 
+// This node may know more than when the requests arrived (state/sharding/feed_readers.h).
+void Lane::notice_new_feeds() {
+  const uint64_t version = routing_.feeds_version();
+  if (std::exchange(feeds_version_, version) == version) return;
+  for (Request& request : queue_) {
+    if (routing_.names_new_feed({&request.bytes, 1}, request.feeds_version)) {
+      request.awaits_feeds = true;
+      request.feeds_version = UINT64_MAX;
+      request.is_plain = request.may_be_staged = request.may_be_joined = request.pops = false;
+    }
+    request.feeds_version = std::max(request.feeds_version, version);
+  }
+}
+
 void Lane::await_feeds(Request& request) {
   request.awaits_feeds = false;
-  // An ordinary stream must not come to depend on all groups, as a collection does.
-  if (!request.command->has(state::trait_of_feeds) &&
-      !reads_known_feed(request, routing_.groups.catalog())) {
-    if (routing_.control_is_down()) return;
-    return routing_.catch_up(
-        routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
-          if (is_error(reply)) return answer(request, not_executed_because_of(reply));
-          request.awaits_feeds = reads_known_feed(request, routing_.groups.catalog());
-        })));
-  }
   owner_.collect_feeds(of_round([this, &request](const Response& reply) {
     if (is_error(reply)) answer(request, reply);
   }));
@@ -358,6 +340,7 @@ void Lane::begin_run(size_t count) {
     requests[i] = &queue_[i];
     plan.requests.push_back(queue_[i].bytes);
     plan.tickets.push_back(queue_[i].ticket);
+    plan.feeds_version = std::min(plan.feeds_version, queue_[i].feeds_version);
   }
   reach_ = count;
   ++open_;
@@ -370,10 +353,6 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
   obstacle_ = run_->obstacle();
   const bool with_control = run_->includes_control_group();
   run_.reset();
-  const state::CommandDefinition& first = *queue_.front().command;
-  if (with_control &&
-      (first.has(state::trait_of_feeds) || first.kind == state::CommandClass::internal))
-    mark_readers_of_feeds(queue_, routing_.groups.catalog());
   std::vector<std::pair<Request*, Response>> replies;
   for (size_t i = 0; i < count; ++i) {
     if (outcome.needs_rehearsal) {

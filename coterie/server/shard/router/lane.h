@@ -92,6 +92,7 @@ class Lane {
   void drop_finished();
   void begin_round(Instant now);
   bool prepare_scripts(Request& request);
+  void notice_new_feeds();
   void await_feeds(Request& request);
   void read_view(Request& request);
   void await_writes(Request& request);
@@ -138,14 +139,15 @@ class Lane {
   size_t streamed_ = 0;
   size_t open_ = 0;     // calls of this round
   Instant look_at_{0};  // during a round for requests that wait for a lock, else for the next round
-  Instant progress_{0};     // when a group has last executed something for it
-  Duration busy_before_;    // Groups::busy_time() then
-  bool has_moved_ = false;  // the next turn sets those two
-  bool abandoned_ = false;  // nothing more is sent for a client that has left
-  CallId probe_ = 0;        // of a group without a leader
-  unsigned refusals_ = 0;   // since then
-  GroupId obstacle_;        // the group that has last refused or failed
-  uint64_t catalog_ = 0;    // when the round began
+  Instant progress_{0};         // when a group has last executed something for it
+  Duration busy_before_;        // Groups::busy_time() then
+  bool has_moved_ = false;      // the next turn sets those two
+  bool abandoned_ = false;      // nothing more is sent for a client that has left
+  CallId probe_ = 0;            // of a group without a leader
+  unsigned refusals_ = 0;       // since then
+  GroupId obstacle_;            // the group that has last refused or failed
+  uint64_t catalog_ = 0;        // when the round began
+  uint64_t feeds_version_ = 0;  // likewise
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -106,8 +106,14 @@ void Lane::answer_after_catalog(uint64_t catalog_before,
     for (auto& [request, reply] : replies) answer(*request, std::move(reply));
     return;
   }
-  routing_.spread_catalog(of_round([this, replies = std::move(replies)](const Reply& /*reply*/) {
-    for (const auto& [request, reply] : replies) answer(*request, reply);
+  routing_.spread_catalog(of_round([this, replies = std::move(replies)](const Reply& spread) {
+    // A group without the new version would let a node that lags read a new feed's stream.
+    const bool is_partial = is_error(spread) && routing_.has(Feature::detailed_feeds);
+    for (const auto& [request, reply] : replies) {
+      const bool has_created_feed = request->command->has(state::trait_of_feeds) &&
+                                    request->command->has(state::trait_creates) && !is_error(reply);
+      answer(*request, is_partial && has_created_feed ? Response::unknown() : reply);
+    }
   }));
 }
 
@@ -148,6 +154,9 @@ void Lane::on_read(Batch& batch, size_t position, Response reply) {
     Request& request = *batch.requests[batch.answered];
     if (!request.early_reply) return;
     RoutedReply own(*std::exchange(request.early_reply, std::nullopt));
+    // A group may rely on what this node has learned meanwhile.
+    if (!own.answer && routing_.names_new_feed({&request.bytes, 1}, request.feeds_version))
+      own.answer.emplace();
     if (!own.answer) {
       ++routing_.counters.routed;
       if (is_timeout(own.failure)) obstacle_ = batch.group;

@@ -4,10 +4,10 @@
 #include <algorithm>
 
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -37,26 +37,14 @@ uint64_t large_waiting_bytes(const Request& request, const Routing& routing) {
                             state::small_waiting_bytes_max);
 }
 
-// FEED CREATE is acknowledged before all nodes have applied it. Their replicas of the control group still show its
-// lock then, unless they are far behind. To ask that group every time would slow down all streams.
-bool may_name_an_unknown_feed(const Request& request, const Groups& groups) {
-  return request.command->family == state::Family::stream &&
-         !request.command->has(state::flag_denyoom) &&
-         (!groups.has_caught_up() || groups.summary(state::control_group).has_transactions);
-}
-
 }  // namespace
 
 // This node may not have heard of a new feed yet, so the commands of FEED do not depend on that.
 bool Lanes::names_a_feed(const Request& request) const {
   if (request.stale || scope_.all_groups || scope_.keys.empty()) return false;
   if (request.command->has(state::trait_of_feeds)) return true;
-  if (may_name_an_unknown_feed(request, routing_.groups)) return true;
   const node::Catalog* control = routing_.groups.catalog();
-  return control != nullptr && control->data().feeds != nullptr &&
-         std::ranges::any_of(scope_.keys, [&](std::string_view key) {
-           return state::find_feed(control->data(), request.view().db(), key) != nullptr;
-         });
+  return control != nullptr && state::names_feed(control->data(), request.view().db(), scope_);
 }
 
 // Finds out where it goes. False: it has been answered with an error.
@@ -82,6 +70,7 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
   request.order_per_group = asker.order_per_group;
   request.awaits_feeds = names_a_feed(request);
+  if (!request.awaits_feeds && !request.stale) request.feeds_version = routing_.feeds_version();
   request.locate(scope_, routing_);
   if (asker.direct && !scope_.all_groups && (scope_.everything || scope_.cursor_slot)) {
     request.shown.assign(asker.shown.begin(), asker.shown.end());

@@ -256,6 +256,8 @@ void ReadDriver::conclude() {
   const bool is_behind = !stale_ && rounds_.newest_catalog() > routing_.coordinator.catalog();
   if (is_behind) obstacle_ = state::control_group;
   if (is_behind || (plan_.shown.empty() && !rounds_.covers_all_slots())) return plan_again();
+  if (routing_.names_new_feed(plan_.requests, plan_.feeds_version))
+    return perform(Outcome::with_locks());  // the lane has the feed collected first
   locks_.reset();
   if (stale_ || !rounds_.has_overdue_keys()) return follow(method_->join(rounds_.parts()));
   if (++overdue_rounds_ > overdue_rounds_max) return perform(Outcome::with_locks());

@@ -9,6 +9,7 @@
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -63,11 +64,25 @@ void Routing::spread_catalog(Done done) {
   std::erase(targets, state::control_group);
   if (targets.empty()) return catch_up(std::move(done));
   const auto missing = std::make_shared<size_t>(targets.size());
+  const auto worst = std::make_shared<Response>(reply_ok());
   for (const GroupId group : targets) {
-    coordinator.send_catalog(group, [missing, done](const Response& reply) {
-      if (--*missing == 0) done(reply);
+    coordinator.send_catalog(group, [missing, worst, done](const Response& reply) {
+      if (is_error(reply)) *worst = reply;
+      if (--*missing == 0) done(*worst);
     });
   }
+}
+
+uint64_t Routing::feeds_version() const {
+  const node::Catalog* known = groups.catalog();
+  return known != nullptr && known->data().shard != nullptr ? known->data().shard->feeds_version
+                                                            : 0;
+}
+
+bool Routing::names_new_feed(std::span<const Payload> requests, uint64_t version) const {
+  return version < feeds_version() && std::ranges::any_of(requests, [&](const Payload& request) {
+           return state::names_feed(control(), state::CommandView::trusted(request.view()));
+         });
 }
 
 std::string Routing::trouble_with(GroupId group) const {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -67,8 +68,12 @@ class Routing {
   const std::vector<GroupId>& leaderless();  // it looks once in a turn
   // The newest that is good for any keys of the group (read_rounds.h).
   state::ReadMark& mark_of(GroupId group);
-  // Calls `done` when each group with slots has this node's catalog, or cannot be reached.
+  // Calls `done` when each group with slots has this node's catalog, or with the error of one that
+  // cannot be reached.
   void spread_catalog(Done done);
+  uint64_t feeds_version() const;  // it rises when this node learns of a new feed
+  // Whether a request names the stream of a feed that this node may not have known at that version.
+  bool names_new_feed(std::span<const Payload> requests, uint64_t version) const;
   // Why a request that has last been held up by this group is given up. 0: no group is known.
   std::string trouble_with(GroupId group) const;
   // Calls `done` with the reply of a read of the control group that begins after this call. Unless that

@@ -50,6 +50,7 @@ class Run {
     std::shared_ptr<const node::ReadBounds> bounds = {};
     Instant too_stale_at = Instant::never();
     GroupId hot_group = {};  // has the key for which this node's clients contend most; 0: none
+    uint64_t feeds_version = UINT64_MAX;  // the lowest of its requests. See Routing::names_new_feed
   };
   struct Outcome {
     Response response(size_t request) const {

@@ -234,6 +234,7 @@ void WriteCombiner::begin_batch(Member& first) {
       plan.requests.insert(plan.requests.end(), own.requests.begin(), own.requests.end());
       plan.tickets.insert(plan.tickets.end(), own.tickets.begin(), own.tickets.end());
       plan.counted.insert(plan.counted.end(), own.counted.begin(), own.counted.end());
+      plan.feeds_version = std::min(plan.feeds_version, own.feeds_version);
     }
   }
   plan.deadline = Instant::never();

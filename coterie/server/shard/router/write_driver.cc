@@ -350,6 +350,7 @@ bool WriteDriver::join(const Plan& plan) {
   plan_.requests.push_back(plan.requests[0]);
   plan_.tickets.push_back(plan.tickets[0]);
   plan_.counted.insert(plan_.counted.end(), plan.counted.begin(), plan.counted.end());
+  plan_.feeds_version = std::min(plan_.feeds_version, plan.feeds_version);
   queries_.emplace(routing_, *attempt_, work_->known(), true);
   return true;
 }

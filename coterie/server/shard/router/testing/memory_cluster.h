@@ -15,6 +15,7 @@
 #include "coterie/server/shard/router/testing/groups_of_states.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::shard {
@@ -56,6 +57,7 @@ class MemoryCluster {
     bool has_lost(NodeId node) const override { return cluster_.closed_links.contains(node); }
     uint64_t links_lost() const override { return cluster_.closed_links.size(); }
     const state::State* state_of(GroupId group) const override {
+      if (group == state::control_group && old_control != nullptr) return old_control.get();
       return has_replicas || group == state::control_group ? &cluster_.state(group) : nullptr;
     }
     Duration busy_time(NodeId /*peer*/) const override { return cluster_.busy_for; }
@@ -77,7 +79,8 @@ class MemoryCluster {
     Now now() const override { return {cluster_.now_ - paused_for_, {}}; }
 
     std::unique_ptr<Lanes> lanes;
-    bool has_replicas = true;  // of the data groups. Node 1 must have them
+    bool has_replicas = true;         // of the data groups. Node 1 must have them
+    node::StateSnapshot old_control;  // its replica of the control group, until it asks that group
 
    private:
     friend class MemoryCluster;
@@ -276,6 +279,7 @@ class MemoryCluster {
     node.queues_[group].pop_front();
     if (group == down)
       return node.answer(call.id, reply_error(fmt::format("CLUSTERDOWN group {}", group)));
+    if (group == state::control_group) node.old_control = nullptr;
     if (call.is_read) return node.answer(call.id, serve_read(state(group), call));
     if (group == full) return node.answer(call.id, reply_error("DISKFULL make room"));
     state::LogDriver& log = groups_.at(group);
@@ -307,6 +311,8 @@ class MemoryCluster {
     view.args(args);
     if (state.data().shard == nullptr || state.data().shard->catalog_version < call.catalog)
       return state::refusal_answer(state::Refusal::behind);
+    if (state::may_skip_collection(state.data(), call.catalog, view))
+      return state::refusal_answer(state::Refusal::moved);
     const auto refusal =
         state::refuse_misrouted_read(state.data(), state::command_table(), command, view, args);
     return refusal ? *refusal : state.read(command, view.db(), args);
