@@ -7,9 +7,9 @@
 #include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/stage_dry_run.h"
 #include "coterie/server/state/time_reset.h"
 

@@ -63,7 +63,8 @@ struct ClusterOptions {
   std::function<void(const Transmitted&)> on_message = {};  // hears of each; changes nothing
   size_t spares = 0;  // so many of the nodes, the last ones, are no members until they are added
   bool early_commits = false;  // all followers count as distant
-  bool beats = false;  // with each hello, nodes also hear who is still in their term (Raft::hear_of)
+  bool beats =
+      false;  // with each hello, nodes also hear who is still in their term (Raft::hear_of)
 };
 
 class RaftCluster {

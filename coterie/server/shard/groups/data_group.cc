@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "coterie/base/features.h"
-#include "coterie/server/state/sharding/feed_readers.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/offers.h"
-#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/replies.h"

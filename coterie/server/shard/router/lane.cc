@@ -251,7 +251,7 @@ bool Lane::prepare_scripts(Request& request) {
   return false;
 }
 
-// This node may know more than when the requests arrived (state/sharding/feed_readers.h).
+// This node may know more than when the requests arrived (state/feed_readers.h).
 void Lane::notice_new_feeds() {
   const uint64_t version = routing_.feeds_version();
   if (std::exchange(feeds_version_, version) == version) return;

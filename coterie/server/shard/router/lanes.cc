@@ -7,7 +7,7 @@
 #include "coterie/server/state/data/group_budget.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/sharding/feed_readers.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/keywords.h"
 

@@ -9,7 +9,7 @@
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/sharding/feed_readers.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {

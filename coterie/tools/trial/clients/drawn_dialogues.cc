@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <numeric>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -245,8 +246,7 @@ class Corpus {
         scores[key] +=
             rarity * frequency * 2.2 / (frequency + 0.3 + 0.9 * length_of(all_[key]) / mean_length);
     }
-    std::vector<double> best;
-    for (const auto& [key, score] : scores) best.push_back(score);
+    auto best = std::ranges::to<std::vector>(std::views::values(scores));
     std::ranges::sort(best, std::greater());
     text_ += fmt::format("B FT.SEARCH ^ {} DIALECT 2 NOCONTENT WITHSCORES LIMIT 0 3 => [{}",
                          fmt::join(sought, "|"), best.size());

@@ -14,8 +14,8 @@
 #include "coterie/server/shard/router/lanes.h"
 #include "coterie/server/shard/router/testing/groups_of_states.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/sharding/admission.h"
-#include "coterie/server/state/sharding/feed_readers.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::shard {

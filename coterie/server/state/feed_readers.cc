@@ -1,5 +1,5 @@
 // See feed_readers.h.
-#include "coterie/server/state/sharding/feed_readers.h"
+#include "coterie/server/state/feed_readers.h"
 
 #include <algorithm>
 #include <string_view>
