@@ -47,6 +47,7 @@ A XADD {^}:x 2-1 f b => "2-1"
 A XADD {^}:x 3-1 f c => "3-1"
 A SETRANGE {^}:s 300 x => 301
 A RPUSH {^}:l a b b c => 4
+B LLEN {^}:l => 4
 A JSON.DEL {^}:d '$["a/~"][1:3]' => 2
 B XREVRANGE ^feed + - COUNT 1 => [[*"event", "json.del", "op", "patch", "end", "1", "key", "{^}:d", "type", "json", "-/a~1~0/2", "", "-/a~1~0/1", ""]]]
 A JSON.MERGE {^}:d $ '{"a/~":[1,9],"b":{"x":null,"z":3},"c":[]}' => OK
