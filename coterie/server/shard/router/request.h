@@ -47,7 +47,7 @@ struct Request {
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =
       false;  // it names the stream of a feed, which is to be brought up to date first
-  // Routing::feeds_version() when it was found to name none. The maximum: no new feed concerns it.
+  // The request names no feed of this Routing::feeds_version(). UINT64_MAX: new feeds do not concern it.
   uint64_t feeds_version = UINT64_MAX;
   bool stays_apart = false;    // a run with its neighbours has failed
   bool awaits_writes = false;  // no lock refuses it, so it needs earlier_writes.h

@@ -26,7 +26,7 @@ class LogModel {
   bool is_confirmed() const { return open_.empty(); }
 
   // A start has found these entries behind a snapshot. Returns the number of the first write that is lost, or
-  // UINT64_MAX. None: no crash explains them. What was found becomes certain with the next confirm().
+  // UINT64_MAX. None: no crash explains them. The next confirm() makes these entries certain.
   std::optional<uint64_t> restart(Index snapshot, Term term, const std::vector<Entry>& found);
 
  private:

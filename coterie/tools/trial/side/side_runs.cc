@@ -85,7 +85,7 @@ std::optional<std::string> run_side(uint64_t seed, uint64_t number,
 
 std::optional<std::string> run_sides(const Plan& plan,
                                      const std::function<void(const std::string&)>& narrate) {
-  // Side runs would hide that whole clusters no longer reach a path.
+  // The check of reach is about whole clusters, so the marks that side runs take must not count.
   std::vector<std::pair<CoverageMark, uint64_t>> counts_before;
   for (const CoverageMark& site : coverage_marks()) {
     if (!needs_side_run(site.name)) counts_before.emplace_back(site, site.count->load());

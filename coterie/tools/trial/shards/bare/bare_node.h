@@ -38,7 +38,7 @@ struct BareWorld {
   shard::ClusterFacts facts = {};
   shard::RouterOptions router = {};
   shard::BatchLimits batches = {};
-  std::string wrong = {};  // the first thing that was found
+  std::string wrong = {};  // the first failure; empty: there is none
 
   void fail(std::string reason) {
     if (wrong.empty()) wrong = std::move(reason);
