@@ -22,12 +22,18 @@ Range live_ranks(const Value& value, int64_t now_ms) {
 
 class ElementsReply final : public LargeReply {
  public:
-  ElementsReply(const Value& value, const Range& range, ReplyHeader header, WriteElements writer)
-      : value_(value), rest_(range), header_(header), write_elements_(writer) {}
+  ElementsReply(const Value& value, const Range& range, ReplyHeader header, WriteElements writer,
+                uint64_t omitted_bytes = 0)
+      : value_(value),
+        rest_(range),
+        header_(header),
+        write_elements_(writer),
+        omitted_bytes_(omitted_bytes) {}
 
   Cost cost() const override {
     if (rest_.count < 2) return {rest_.count, 0};
-    return {rest_.count, value_.content_bytes() / value_.elements() * rest_.count};
+    return {rest_.count,
+            (value_.content_bytes() - omitted_bytes_) / value_.elements() * rest_.count};
   }
   bool keeps_long_strings() const override { return true; }
 
@@ -45,6 +51,7 @@ class ElementsReply final : public LargeReply {
   Range rest_;
   ReplyHeader header_;  // nullptr: it is written
   WriteElements write_elements_;
+  uint64_t omitted_bytes_;
 };
 
 class PickedReply final : public LargeReply {
@@ -191,10 +198,10 @@ void reply_elements(Execution& execution, const Value& value, const Range& range
 }
 
 void reply_elements(Execution& execution, const Record* record, ReplyHeader header,
-                    WriteElements write) {
+                    WriteElements write, uint64_t omitted_bytes) {
   if (record == nullptr) return reply_elements(execution, Value(), {}, header, write);
-  reply_elements(execution, record->value, live_ranks(record->value, execution.now_ms()), header,
-                 write);
+  execution.reply_large<ElementsReply>(record->value, live_ranks(record->value, execution.now_ms()),
+                                       header, write, omitted_bytes);
 }
 
 std::optional<const Record*> find_typed(Execution& execution, std::string_view key,

@@ -48,9 +48,9 @@ using ReplyHeader = void (ReplyBuilder::*)(size_t elements);
 using WriteElements = void (*)(const Value& value, const Range& range, ReplyBuilder& reply);
 void reply_elements(Execution& execution, const Value& value, const Range& range,
                     ReplyHeader header, WriteElements write);
-// With all of them; with none when the key is absent (nullptr).
+// With all of them; with none when the key is absent (nullptr). `write` leaves out about `omitted_bytes` of the content.
 void reply_elements(Execution& execution, const Record* record, ReplyHeader header,
-                    WriteElements write);
+                    WriteElements write, uint64_t omitted_bytes = 0);
 
 // As many keys as an argument says, behind it: SINTERCARD, LMPOP. None: the error has been
 // answered.

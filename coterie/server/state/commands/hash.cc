@@ -137,14 +137,17 @@ void write_hash(const Value& value, const Range& range, ReplyBuilder& reply) {
 // The same for a hash that is_listed_by_place().
 class FieldsByPlace final : public LargeReply {
  public:
-  FieldsByPlace(Value hash, int64_t now_ms, bool with_fields, bool with_values)
+  FieldsByPlace(Value hash, int64_t now_ms, bool with_fields, bool with_values,
+                uint64_t omitted_bytes)
       : value_(std::move(hash)),
         now_ms_(now_ms),
         with_fields_(with_fields),
-        with_values_(with_values) {}
+        with_values_(with_values),
+        omitted_bytes_(omitted_bytes) {}
 
   Cost cost() const override {
-    return {value_.elements(), value_.content_bytes() / value_.elements() * live()};
+    return {value_.elements(),
+            (value_.content_bytes() - omitted_bytes_) / value_.elements() * live()};
   }
   bool keeps_long_strings() const override { return true; }
 
@@ -165,18 +168,40 @@ class FieldsByPlace final : public LargeReply {
   const Value value_;
   const int64_t now_ms_;
   const bool with_fields_, with_values_;
+  const uint64_t omitted_bytes_;
   uint64_t next_ = 0;
 };
+
+// What HKEYS or HVALS leaves out, judged by a sample of the fields. A long read reserves room for its estimate, and
+// the connection copies a reply that fills less than half of its room.
+uint64_t omitted_bytes_of_hash(Execution& x, const Value& value, bool sends_fields) {
+  constexpr uint64_t samples = 32;
+  if (x.context().large == nullptr || x.state().stored_values != nullptr ||
+      value.elements() < samples * samples)
+    return 0;
+  const uint64_t stride = value.elements() / samples;
+  uint64_t of_fields = 0;
+  for (uint64_t i = 0; i < samples; ++i) {
+    value.hash().visit(i * stride, 1, [&](const FieldText& one) {
+      of_fields += one.field.view().size() * stride;
+    });
+  }
+  of_fields = std::min<uint64_t>(of_fields, value.content_bytes());
+  return sends_fields ? value.content_bytes() - of_fields : of_fields;
+}
 
 template <bool fields, bool values>
 void reply_hash(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
+  const uint64_t omitted = *record == nullptr || fields == values
+                               ? 0
+                               : omitted_bytes_of_hash(x, (*record)->value, fields);
   if (*record != nullptr && (*record)->has_field_deadlines() && x.has(Feature::cold_collections) &&
       !(*record)->value.is_stored() && (*record)->value.hash().is_listed_by_place())
-    return x.reply_large<FieldsByPlace>((*record)->value, x.now_ms(), fields, values);
+    return x.reply_large<FieldsByPlace>((*record)->value, x.now_ms(), fields, values, omitted);
   reply_elements(x, *record, fields && values ? &ReplyBuilder::map : &ReplyBuilder::array,
-                 write_hash<fields, values>);
+                 write_hash<fields, values>, omitted);
 }
 void hgetall(Execution& x) { reply_hash<true, true>(x); }
 void hkeys(Execution& x) { reply_hash<true, false>(x); }
