@@ -82,7 +82,16 @@ class ShardedWitness(ClusterTest):
             self.do_without(cluster[1], writes)
             witness.kill()
             witness.wipe()
+            promotions = [f"group {group}: node 3 has caught up" for group in (2, 3)]
+
+            def logged(text: str) -> int:
+                return sum(node.log_text().count(text) for node in cluster.nodes[:2])
+
+            # The shard map still names the witness, although its new replicas do not vote yet.
+            before = {text: logged(text) for text in promotions}
             cluster.wait_joined(witness.start())
+            wait_until(lambda: all(logged(text) > before[text] for text in promotions), "the witness to vote in both groups")
+            writes.let_pass()
             self.do_without(cluster[2], writes)
         writes.check(self, cluster[2])
 
