@@ -202,6 +202,22 @@ TEST_F(OffersTest, StillLapseAfterLogTimeIsSetBack) {
   EXPECT_THAT(accept(b, 1), HasSubstr("job"));
 }
 
+TEST_F(OffersTest, GoToAClaimingConsumerInItsTurnAfterLogTimeIsSetBack) {
+  const int64_t present_ms = log.now_ms;
+  log.stamp(present_ms + 86'400'000);
+  log.run(producer, {"XGROUP", "CREATE", "s", "g", "0", "MKSTREAM"});
+  log.run(a,
+          {"XREADGROUP", "GROUP", "g", "a", "BLOCK", "9000", "CLAIM", "5000", "STREAMS", "s", ">"});
+  log.run(b, {"XREADGROUP", "GROUP", "g", "b", "BLOCK", "9000", "STREAMS", "s", ">"});
+  log.run(producer, {"#" + std::to_string(ask_time_reset_number)});
+  log.now_ms = present_ms;
+  log.apply(block_of({}, {encoded({"#" + std::to_string(reset_time_number), "1"})}));
+  ASSERT_EQ(log.state.now_ms(), present_ms);
+  log.run(producer, {"XADD", "s", "1", "f", "v"});
+  EXPECT_TRUE(is_offered(a, 1));
+  EXPECT_FALSE(is_offered(b, 1));
+}
+
 TEST_F(OffersTest, AWrongAcceptanceChangesNothing) {
   const std::string command = "#" + std::to_string(accept_offer_number);
   log.run(a, {"BLPOP", "k", "0"});

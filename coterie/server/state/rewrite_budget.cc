@@ -44,6 +44,13 @@ uint64_t bytes_of_elements(const Value& value, Footprint bytes, uint64_t element
   return std::min(bytes.storable, blocks * (has_two_orders ? 3 : 1) * block);
 }
 
+// PFCOUNT of one key keeps its estimate in the value, and PFDEBUG may make that dense. Both only declare that they
+// read the key, which is their last argument.
+bool changes_read_sketch(const CommandDefinition& command, std::span<const std::string_view> args) {
+  return command.family == Family::hyperloglog &&
+         (command.quota == QuotaUse::read_keys || (command.has(flag_readonly) && args.size() == 1));
+}
+
 constexpr CommandDefinition rewrite_definitions[] = {
     {.number = limit_rewrites_number,
      .name = "limit-rewrites",
@@ -98,6 +105,13 @@ struct RewriteBudget::Rewrites {
   void add_command(const CommandDefinition& command, uint8_t db, Args args) {
     may_grow |= command.has(flag_denyoom);
     const bool is_script = command.reach == Reach::script && !command.has(flag_readonly);
+    if (changes_read_sketch(command, args) && state.has(Feature::charged_work)) {
+      const KeyPlace place(args.back());
+      const Record* record = state.keyspace.find(db, place, state.now_ms);
+      if (record != nullptr && record->value.is(ValueType::string))
+        add(place.hash + db, record->footprint().storable);
+      return;
+    }
     if (!is_script && !(command.has(flag_write) && uses_contents(command, args))) return;
     if (is_script) ++bytes;  // it may change keys that it has not declared
     for (const ArgumentRun& run : keys_of_request(command, args).keys) {

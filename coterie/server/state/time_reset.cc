@@ -229,26 +229,27 @@ class TimeShift {
     });
   }
 
+  // Below level 19, those that wait to claim entries go to the end of their lines.
   void shift_waiters() {
-    std::vector<Waiter> timed;
-    state_.waiters.visit(0, [&](const Waiter& waiter) {
-      if (waiter.deadline_ms != no_deadline || waiter.offer) timed.push_back(waiter);
+    Waiters shifted;
+    std::vector<Waiter> last;
+    state_.waiters.visit(0, [&](Waiter waiter) {
+      const bool claims =
+          (waiter.deadline_ms != no_deadline || waiter.offer) && waits_to_claim(waiter);
+      if (waiter.offer) waiter.offer->until_ms = earlier(waiter.offer->until_ms);
+      waiter.deadline_ms = earlier(waiter.deadline_ms);
+      if (claims)
+        waiter.command = with_earlier_timeout(CommandView::trusted(waiter.command.view()));
+      if (claims && !state_.has(Feature::automatic_time_resets)) {
+        last.push_back(std::move(waiter));
+      } else {
+        shifted.restore(std::move(waiter));
+      }
       return true;
     });
-    for (Waiter& waiter : timed) {
-      if (waiter.offer) {
-        waiter.offer->until_ms = earlier(waiter.offer->until_ms);
-        state_.waiters.set_offer(waiter.id, waiter.offer);
-      }
-      waiter.deadline_ms = earlier(waiter.deadline_ms);
-      if (!waits_to_claim(waiter)) {
-        state_.waiters.set_deadline(waiter.id, waiter.deadline_ms);
-        continue;
-      }
-      state_.waiters.remove(waiter.id);
-      waiter.command = with_earlier_timeout(CommandView::trusted(waiter.command.view()));
-      state_.waiters.add(std::move(waiter));
-    }
+    shifted.restore_last_id(state_.waiters.last_id());
+    for (Waiter& waiter : last) shifted.add(std::move(waiter));
+    state_.waiters = std::move(shifted);
   }
 
   // A waiting XREADGROUP ... CLAIM has the end of its timeout as the argument of its last BLOCK.

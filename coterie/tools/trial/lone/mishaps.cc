@@ -93,7 +93,6 @@ std::vector<int64_t> time_left_to_wait(const state::State& state) {
     if (waiter.offer) all.push_back(waiter.offer->until_ms - state.now_ms());
     return true;
   });
-  std::ranges::sort(all);  // one that waits to claim entries goes to the end of the line
   return all;
 }
 

@@ -129,11 +129,8 @@ Wrong RestlessTwin::apply(const Entry& entry, std::string_view only_request,
   if (effects.replies.size() != 1) return {};  // it has served a waiter
   if (auto wrong = unforeseen_reads(only_request, had_blocks)) return wrong;
   const uint64_t rewritten = cold.rewritten_bytes(state_);
-  // These two may change how a HyperLogLog is kept, although they only declare that they read it.
   const std::string_view name = command_of_request(only_request).name;
-  if (rewritten <= budget.bytes() || is_listed_in("pfcount pfdebug", name) ||
-      is_listed_in(unforeseeable_commands, name))
-    return {};
+  if (rewritten <= budget.bytes() || is_listed_in(unforeseeable_commands, name)) return {};
   return fmt::format("{} rewrites {} bytes of stored values, but the budget counts {}",
                      describe_request(only_request), rewritten, budget.bytes());
 }
