@@ -16,6 +16,7 @@
 #include "coterie/server/state/format/offers.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/judged_state.h"
+#include "coterie/tools/trial/lone/crowded_tables.h"
 #include "coterie/tools/trial/lone/drawn_requests.h"
 #include "coterie/tools/trial/lone/mishaps.h"
 #include "coterie/tools/trial/lone/outside_copy.h"
@@ -197,6 +198,7 @@ std::optional<std::string> try_lone_state(const Plan& plan) {
   Random random(mix_seed(plan.seed, 4'950));
   lone::Wrong wrong = lone::LoneRun(random.next()).run(plan.knobs.lone_entries);
   if (!wrong) wrong = lone::wrong_transcript(random);
+  if (!wrong) wrong = lone::wrong_table(random);
   return wrong ? "in a lone state, " + *wrong : wrong;
 }
 
