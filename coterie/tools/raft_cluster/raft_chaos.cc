@@ -52,6 +52,10 @@ ClusterOptions draw_options(const ChaosOptions& chaos, Random& random) {
     options.raft.sync_time_max = seconds(2);
     options.hang = 0.1 + random.unit() * 0.4;
   }
+  if (chaos.has_witness) {
+    options.raft.witness = true;
+    options.nodes = std::max<size_t>(options.nodes, 3);
+  }
   options.beats = chaos.beats;
   options.promises = chaos.promises;
   options.keep_notes = chaos.keep_notes;
@@ -71,6 +75,7 @@ class Chaos {
   }
 
   Result<ChaosReport> run() {
+    if (options_.slow_disks) delay_first_votes();
     const Instant end = cluster_.now() + options_.length;
     Instant next_fault = cluster_.now() + seconds(1);
     Instant next_request = cluster_.now();
@@ -90,6 +95,7 @@ class Chaos {
       }
     }
     make_peace();
+    if (options_.has_witness) COTERIE_CHECK(serve_without_one());
     Result<ChaosReport> report = judge();
     if (report && options_.beats) COTERIE_CHECK(replace_silent_leader());
     return report;
@@ -194,6 +200,54 @@ class Chaos {
     if (cluster_.run_until(is_replaced, options_.peace_max)) return {};
     if (cluster_.failure()) return std::unexpected<Error>(*cluster_.failure());
     return fail(Fault::timed_out, "a leader that is cut off is not replaced: " + state());
+  }
+
+  // They reach their candidate after its timeout.
+  void delay_first_votes() {
+    const std::vector<NodeId> nodes = cluster_.nodes();
+    const auto stands = [this](NodeId node) {
+      return cluster_.machine(node).role() == Role::candidate;
+    };
+    cluster_.run_until([&] { return std::ranges::any_of(nodes, stands); }, seconds(2));
+    for (const NodeId node : nodes) cluster_.hold_disk(node, !stands(node));
+    cluster_.run_until([&] { return std::ranges::none_of(nodes, stands); }, seconds(5));
+    release_disks();
+  }
+
+  // Only the witness gets the leader's last entry, so it must lead. A further node may need more than it has kept.
+  void leave_last_entry_to_witness() {
+    cluster_.run_for(seconds(1));
+    const NodeId leader = cluster_.leader(), witness = cluster_.nodes().back(), behind = any();
+    if (!leader || leader == witness || !can_spare(leader)) return;
+    cluster_.compact(witness, 0);
+    if (cluster_.nodes().size() == 5 && behind != leader && behind != witness &&
+        can_spare(behind)) {
+      cluster_.damage(behind, Index(1));
+      cluster_.restart(behind);
+    }
+    cluster_.partition({{leader, witness}});
+    cluster_.propose(leader, "for the witness");
+    cluster_.run_for(milliseconds(50));
+    cluster_.heal();
+  }
+
+  // The witness must have kept what the node with data lacks, and must let that node lead.
+  Result<void> serve_without_one() {
+    if (random_.chance(0.7)) leave_last_entry_to_witness();
+    const NodeId absent = cluster_.leader() ? cluster_.leader() : any();
+    if (cluster_.failure() || !can_spare(absent)) return {};
+    cluster_.crash(absent);
+    const bool serves = cluster_.run_until(
+        [&] {
+          const NodeId leader = cluster_.leader();
+          return leader && !cluster_.machine(leader).is_witness() &&
+                 cluster_.machine(leader).committed_in_term();
+        },
+        options_.peace_max);
+    if (cluster_.failure()) return std::unexpected<Error>(*cluster_.failure());
+    cluster_.restart(absent);
+    if (serves) return {};
+    return fail(Fault::timed_out, "a majority with a witness does not serve: " + state());
   }
 
   // It crashes and restarts at once: others may not notice.

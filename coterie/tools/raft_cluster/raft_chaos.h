@@ -24,6 +24,8 @@ struct ChaosOptions {
   bool slow_disks = false;  // many syncs outlast an election timeout, and the timeouts adapt
   // Nodes vouch for each other as those of resting groups do. In the end the leader is cut off, and must be replaced.
   bool beats = false;
+  // The last node is a witness. In the end one node stays down, and the others must serve without it.
+  bool has_witness = false;
 };
 
 struct ChaosReport {

@@ -13,6 +13,21 @@
 
 namespace coterie::raft {
 
+namespace {
+
+// Of up to three voters, this one and the candidate are a majority, so nobody else has won that term.
+bool is_late_deciding_vote(const Raft& machine, const Message& message) {
+  const auto* vote = std::get_if<VoteReply>(&message.body);
+  if (vote == nullptr || vote->pre_vote || !vote->granted) return false;
+  const Member* voter = machine.membership().find(message.from);
+  return machine.role() == Role::pre_candidate && message.to == machine.replica() &&
+         message.term == machine.term() &&
+         machine.term_at(machine.last_index()) != machine.term() && voter != nullptr &&
+         voter->voter && machine.membership().voters() <= 3;
+}
+
+}  // namespace
+
 RaftCluster::RaftCluster(const ClusterOptions& options)
     : options_(options),
       random_(mix_seed(options.seed, 1)),
@@ -22,10 +37,12 @@ RaftCluster::RaftCluster(const ClusterOptions& options)
   for (size_t i = 0; i < nodes_.size(); ++i) {
     nodes_[i].options = options.raft;
     nodes_[i].options.node = NodeId(i + 1);
+    nodes_[i].options.witness &= i + 1 == options.nodes - options.spares;
     nodes_[i].options.replica = new_replica();
     if (i >= options.nodes - options.spares) continue;
     nodes_[i].has_been_member = true;
     bootstrap_.members.push_back({NodeId(i + 1), nodes_[i].options.replica, true});
+    bootstrap_.members.back().witness = nodes_[i].options.witness;
   }
   for (Node& node : nodes_) {
     node.disk.snapshot.membership = bootstrap_;
@@ -160,7 +177,7 @@ void RaftCluster::transmit(Message&& message) {
   event.number = messages_sent_++;
 }
 
-// A vote that is given, and entries that are acknowledged, are on the disk already.
+// A vote that is given, and entries that are acknowledged or announced as synced, are on the disk already.
 void RaftCluster::check_promise(const Message& message) {
   const Node& node = at(message.from_node);
   if (const auto* vote = std::get_if<VoteReply>(&message.body);
@@ -171,15 +188,18 @@ void RaftCluster::check_promise(const Message& message) {
                                               message.from_node, message.term)));
     }
   }
+  if (node.options.witness && std::holds_alternative<SnapshotChunk>(message.body))
+    expect(fail(Fault::corrupt, "the witness sends a snapshot, although it has no data"));
   const auto* reply = std::get_if<AppendReply>(&message.body);
-  if (reply == nullptr || !reply->accepted || reply->durable <= node.disk.snapshot.index) return;
+  const auto* append = std::get_if<Append>(&message.body);
+  Index durable = append != nullptr ? append->leader_synced : Index();
+  if (reply != nullptr && reply->accepted) durable = reply->durable;
+  if (durable <= node.disk.snapshot.index) return;
   const std::vector<Entry>& entries = node.disk.entries;
-  const uint64_t at_entry =
-      entries.empty() ? 0 : reply->durable.value - entries.front().index.value;
-  if (at_entry >= entries.size() ||
-      entries[at_entry].term != node.machine->term_at(reply->durable)) {
+  const uint64_t at_entry = entries.empty() ? 0 : durable.value - entries.front().index.value;
+  if (at_entry >= entries.size() || entries[at_entry].term != node.machine->term_at(durable)) {
     expect(fail(Fault::corrupt, fmt::format("node {} acknowledges entry {} that is not durable",
-                                            message.from_node, reply->durable)));
+                                            message.from_node, durable)));
   }
 }
 
@@ -305,7 +325,13 @@ void RaftCluster::happen(Event& event) {
     if (event.number < at(event.message.from_node).lost_before) return;
     const Instant until = now_ + options_.quantum;
     return turn(node, [&](Raft& machine) {
+      // After a restart, it has forgotten its election.
+      const bool must_win = options_.promises && node.incarnation == 0 &&
+                            node.options.sync_time_max.ns > 0 &&
+                            is_late_deciding_vote(machine, event.message);
       machine.step(ReceivedMessage{std::move(event.message)}, time(), out_);
+      if (must_win && machine.role() != Role::leader)
+        expect(fail(Fault::corrupt, "a vote that comes after the election's timeout is ignored"));
       while (options_.quantum.ns > 0 && !kernel_.idle() &&
              next_event().kind == Event::Kind::message && next_event().node == node.options.node &&
              kernel_.next_at() <= until) {

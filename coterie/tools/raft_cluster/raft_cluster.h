@@ -37,6 +37,7 @@ struct Transmitted {
 struct ClusterOptions {
   uint64_t seed = 1;
   size_t nodes = 3;
+  // With `witness`, the last founder is one.
   Options raft;  // group, node, replica and seed are set for each machine
   Duration delay_min = microseconds(200);
   Duration delay_max = milliseconds(2);

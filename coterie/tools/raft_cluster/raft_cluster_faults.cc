@@ -162,7 +162,8 @@ void RaftCluster::allow_early_commits(Raft& machine) const {
 
 bool RaftCluster::propose(NodeId id, std::string_view body, size_t entries) {
   Node& node = at(id);
-  if (!node.machine || failure_ || node.machine->role() != Role::leader) return false;
+  if (!node.machine || failure_ || node.machine->role() != Role::leader || node.options.witness)
+    return false;
   turn(node, [&](Raft& machine) {
     for (size_t i = 0; i < entries; ++i) {
       Entry header;
@@ -188,16 +189,17 @@ void RaftCluster::transfer(NodeId node, NodeId to) { input(node, TransferLeaders
 
 void RaftCluster::compact(NodeId id, uint64_t keep_entries) {
   Node& node = at(id);
-  if (!node.machine || failure_ || node.applied <= node.disk.snapshot.index) return;
+  if (!node.machine || failure_) return;
   const Raft& machine = *node.machine;
   SnapshotPoint point;
-  point.index = node.applied;
-  point.term = machine.term_at(node.applied);
-  point.membership = machine.membership_at(node.applied);
-  const Entry* entry = machine.entry_at(node.applied);
+  point.index = std::min(node.applied, machine.apply_limit());
+  if (point.index <= node.disk.snapshot.index) return;
+  point.term = machine.term_at(point.index);
+  point.membership = machine.membership_at(point.index);
+  const Entry* entry = machine.entry_at(point.index);
   point.stamp_ms = entry == nullptr ? 0 : entry->stamp_ms;
   node.disk.snapshot = point;
-  node.disk.snapshot_hash = node.applied_hash;
+  node.disk.snapshot_hash = hashes_[point.index.value - 1];
   const Index keep_from(
       std::max<uint64_t>(point.index.value - std::min(keep_entries, point.index.value), 1));
   node.disk.drop_before(keep_from);
@@ -207,7 +209,8 @@ void RaftCluster::compact(NodeId id, uint64_t keep_entries) {
 void RaftCluster::release(NodeId id) {
   const Node& node = at(id);
   if (!node.machine) return;
-  const Index keep_from = std::min(node.applied, node.machine->durable_index());
+  const Index keep_from =
+      std::min({node.applied, node.machine->apply_limit(), node.machine->durable_index()});
   if (keep_from > node.machine->first_index()) input(id, Release{keep_from});
 }
 
