@@ -208,7 +208,8 @@ void DrivenLog::make_snapshot(Index index, Term term, bool replaces_log) {
   is_installing_ = replaces_log;
   const Payload body = Payload::copy_of(body_of_snapshot_at(index));
   const size_t cut = random_.below(body.size());
-  writer_.emplace(*files_, store::SnapshotFile{index, term, "header"});
+  writer_.emplace(*files_, store::SnapshotFile{index, term, "header"},
+                  store::snapshot_body_bytes_max, options_.keys.get());
   writer_->append(body.slice(0, cut));
   writer_->append(body.slice(cut, body.size() - cut));
   writer_->finish([this, replaces_log](const Result<store::SnapshotFile>& file) {

@@ -16,6 +16,18 @@ void full_disks_incident(Stage& stage);
 // A state of many blocks, compressed or not, reaches a follower and survives a restart.
 void large_state_incident(Stage& stage);
 
+// file_incidents.cc
+// Increments and stored values outlast restarts, a failed snapshot, a late sync, a transfer and changes of keys.
+void saved_data_incident(Stage& stage);
+// A node returns after the loss of any of its files. A recovery leaves out one entry, and keeps the rest.
+void lost_files_incident(Stage& stage);
+
+// load_incidents.cc
+// A kill stops a script that has not begun. Long work causes no election and no timeout, up to its limit.
+void long_work_incident(Stage& stage);
+// Data that outgrow the disks can be read and deleted, which makes room again.
+void outgrown_disks_incident(Stage& stage);
+
 // member_incidents.cc
 // A replica with wrong data stops serving until it is replaced. Without a majority, both sides do.
 void divergence_incident(Stage& stage);

@@ -8,6 +8,7 @@
 #include "coterie/server/journal/journaled_disk.h"
 #include "coterie/tools/sim/disk.h"
 #include "coterie/tools/trial/side/driven_log.h"
+#include "coterie/tools/trial/side/toy_cryptography.h"
 
 namespace coterie::trial {
 
@@ -24,6 +25,7 @@ class BareLogs final : public world::World {
     if (random_.chance(0.25))
       options_.fsync = random_.chance(0.5) ? store::FsyncMode::interval : store::FsyncMode::never;
     const bool has_journal = options_.fsync == store::FsyncMode::always && random_.chance(0.7);
+    if (seed % 4 == 0) options_.keys = ToyCryptography::keyring("a", seed);
     const uint64_t count = has_journal ? 2 + random_.below(2) : 1;
     for (uint64_t i = 0; i < count; ++i)
       logs_.emplace_back(GroupId(2 + i), options_, random_.next(), wrong_);
@@ -69,6 +71,7 @@ class BareLogs final : public world::World {
   void start(void (DrivenLog::*how)(world::World&) = &DrivenLog::start) {
     if (const Result<void> opened = shared_.emplace(*this).disk().open(); !opened)
       return fails("the journal cannot be opened: " + opened.error().message);
+    if (options_.keys) shared_->disk().journal().set_key(options_.keys->current());
     if (logs_.size() > 1) shared_->disk().journal().allow(options_.segment_bytes);
     for (DrivenLog& one : logs_) (one.*how)(*shared_);
   }

@@ -37,6 +37,7 @@ std::optional<std::string> run_bare_raft(uint64_t seed) {
       options.length = seconds(20);
       break;
     default:
+      options.has_witness = random.chance(0.7);
       break;
   }
   const Result<raft::ChaosReport> report = raft::run_chaos(options);
@@ -50,6 +51,10 @@ std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
       {"a backlog of EVENTUAL", backlog_incident},
       {"a replica with wrong data", divergence_incident},
       {"changes of members", members_incident},
+      {"saved data", saved_data_incident},
+      {"lost files", lost_files_incident},
+      {"long work", long_work_incident},
+      {"outgrown disks", outgrown_disks_incident},
       {"a wrong directory", wrong_directory_incident},
       {"a claimed node", claim_incident},
       {"full disks", full_disks_incident},
