@@ -42,6 +42,18 @@ void upgrade_incident(Stage& stage);
 // The figures of a sharded cluster follow its keys, and the loss of one node and of a majority.
 void shard_figures_incident(Stage& stage);
 
+// shard_incidents.cc
+// Snapshots and points are one moment of the cluster, also while a coordinator hangs or a slot moves.
+void shard_backups_incident(Stage& stage);
+// Groups go on from old copies. Each slot stays with the group that has its newest keys.
+void old_copies_incident(Stage& stage);
+// A group is lost in the middle of a transaction. Only the locked keys wait, until it is given up.
+void lost_group_incident(Stage& stage);
+
+// twin_incident.cc
+// A cluster that is sharded and rearranged answers as one server does: searches, quotas, users and names.
+void unsharded_twin_incident(Stage& stage);
+
 // value_incidents.cc
 // A lone node refuses only what needs a damaged value, also if an acknowledged write has used it.
 void lost_value_incident(Stage& stage);

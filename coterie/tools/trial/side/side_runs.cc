@@ -60,6 +60,10 @@ std::optional<std::string> run_incident(uint64_t turn, uint64_t seed) {
       {"full disks", full_disks_incident},
       {"an upgrade", upgrade_incident},
       {"the figures of shards", shard_figures_incident},
+      {"backups of shards", shard_backups_incident},
+      {"old copies of groups", old_copies_incident},
+      {"a lost group", lost_group_incident},
+      {"an unsharded twin", unsharded_twin_incident},
       {"a lost value", lost_value_incident},
       {"little room for values", scarce_room_incident},
       {"a large state", large_state_incident}};

@@ -19,5 +19,6 @@ std::optional<std::string> play_scene(uint64_t seed,
 extern const std::string_view member_scenes;
 extern const std::string_view access_scenes, client_scenes, cluster_scenes, copy_scenes,
     limit_scenes, operator_scenes, start_scenes;
+extern const std::string_view shard_scenes;
 
 }  // namespace coterie::trial
