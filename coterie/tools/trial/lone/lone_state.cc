@@ -18,6 +18,8 @@
 #include "coterie/tools/trial/checks/judged_state.h"
 #include "coterie/tools/trial/lone/crowded_tables.h"
 #include "coterie/tools/trial/lone/drawn_requests.h"
+#include "coterie/tools/trial/lone/lone_feed.h"
+#include "coterie/tools/trial/lone/lone_index.h"
 #include "coterie/tools/trial/lone/mishaps.h"
 #include "coterie/tools/trial/lone/outside_copy.h"
 #include "coterie/tools/trial/lone/restless_twin.h"
@@ -199,6 +201,8 @@ std::optional<std::string> try_lone_state(const Plan& plan) {
   lone::Wrong wrong = lone::LoneRun(random.next()).run(plan.knobs.lone_entries);
   if (!wrong) wrong = lone::wrong_transcript(random);
   if (!wrong) wrong = lone::wrong_table(random);
+  if (!wrong) wrong = lone::wrong_index(random.next());
+  if (!wrong) wrong = lone::wrong_feed(random.next());
   return wrong ? "in a lone state, " + *wrong : wrong;
 }
 

@@ -1,6 +1,7 @@
 // See transcript_client.h.
 #include "coterie/tools/trial/lone/transcript_client.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -33,7 +34,6 @@ std::string shown_reply(std::string_view reply) {
 }
 
 std::string with_events(std::string text, const state::ApplyEffects& effects) {
-  std::string shown;
   std::string_view separator = " / ";
   for (const state::Published& one : effects.published) {
     const std::string_view channel = one.channel.view(), start = "__keyevent@";
@@ -43,6 +43,13 @@ std::string with_events(std::string text, const state::ApplyEffects& effects) {
     text += fmt::format("{}{}{}{} {}", std::exchange(separator, ", "), channel.substr(end + 3),
                         db == "0" ? "" : "@", db == "0" ? "" : db, one.message.view());
   }
+  return in_printable_bytes(text);
+}
+
+}  // namespace
+
+std::string in_printable_bytes(std::string_view text) {
+  std::string shown;
   for (const char byte : text) {
     if (byte >= ' ' && byte <= '~') {
       shown += byte;
@@ -53,7 +60,24 @@ std::string with_events(std::string text, const state::ApplyEffects& effects) {
   return shown;
 }
 
-}  // namespace
+TranscriptClient::TranscriptClient(uint64_t seed, bool hears_events)
+    : random_(seed), twin_(std::in_place, random_.next()) {
+  if (hears_events) ask(NodeId(1), {"CONFIG", "SET", "notify-keyspace-events", "EA"});
+}
+
+Wrong TranscriptClient::stir() {
+  if (!twin_ || wrong_) return wrong_;
+  if (random_.chance(0.3)) shared_ = random_.chance(0.5) ? twin_->state() : state::State();
+  if (std::exchange(stirred_at_, state_.applied()) != state_.applied()) wrong_ = twin_->stir(state_);
+  constexpr uint64_t quickly_copied_bytes = 8 << 20;
+  const bool is_large = state_.nominal_bytes() > quickly_copied_bytes;
+  return wrong_ || !random_.chance(is_large ? 0.025 : 0.1) ? wrong_ : copy_outside();
+}
+
+Wrong TranscriptClient::copy_outside() {
+  if (outside_ && random_.chance(0.7)) return outside_->follow(twin_->state(), state_);
+  return outside_.emplace(random_.next()).load(twin_->state(), state_);
+}
 
 std::string TranscriptClient::ask(NodeId node, const Words& words) {
   node_ = node;
@@ -94,7 +118,13 @@ bool TranscriptClient::prepare(const Words& words) {
   } else if (step == "ANEW" || step == "LEVEL") {
     level_ =
         words.size() > 1 ? static_cast<uint16_t>(number_in_step(words[1])) : feature_level_known;
-    if (step == "ANEW") primary_ = std::exchange(state_, {}), logins_ = {};
+    if (step == "ANEW") {
+      primary_ = std::exchange(state_, {});
+      logins_ = {};
+      outside_.reset();
+      shared_ = {};
+      twin_.reset();
+    }
   } else if (step == "AS") {
     const state::SharedAccount account =
         state_.users() != nullptr ? state_.users()->named(words[1]) : nullptr;
@@ -166,7 +196,15 @@ std::string TranscriptClient::send(const std::vector<std::string>& requests) {
 
 std::string TranscriptClient::apply(const std::string& blocks) {
   state::ApplyEffects effects;
-  state_.apply(entry_of_blocks(state_, now_ms_, blocks, level_), effects);
+  const Entry entry = entry_of_blocks(state_, now_ms_, blocks, level_);
+  state_.apply(entry, effects);
+  if (twin_) {
+    state::ApplyEffects of_twin;
+    twin_->apply(entry, {}, of_twin);
+    const auto bytes = [](const state::SessionReply& one) { return one.reply.view(); };
+    if (!std::ranges::equal(effects.replies, of_twin.replies, {}, bytes, bytes))
+      wrong_ = "the twin gives another reply";
+  }
   std::string text;
   for (const state::SessionReply& one : effects.replies) {
     const NodeId node = state_.session(one.session).value_or(state::SessionView()).node;

@@ -19,6 +19,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,15 +27,22 @@
 #include "coterie/server/state/long_read.h"
 #include "coterie/server/state/scripting/long_scripts.h"
 #include "coterie/tools/trial/lone/lone_log.h"
+#include "coterie/tools/trial/lone/outside_copy.h"
+#include "coterie/tools/trial/lone/restless_twin.h"
 
 namespace coterie::trial::lone {
 
+// As replies are shown.
+std::string in_printable_bytes(std::string_view text);
+
 class TranscriptClient {
  public:
-  TranscriptClient() { ask(NodeId(1), {"CONFIG", "SET", "notify-keyspace-events", "EA"}); }
+  TranscriptClient(uint64_t seed, bool hears_events);
 
   std::string ask(NodeId node, const Words& words);
   Wrong restart() { return state_.data().activity != nullptr ? Wrong() : lone::restart(state_); }
+  // Between two steps. Until a step ANEW, a twin (restless_twin.h) must answer alike, and an outside copy must follow.
+  Wrong stir();
 
  private:
   struct Login {
@@ -51,9 +59,16 @@ class TranscriptClient {
   std::string apply(const std::string& blocks);
   std::string evict();
   std::string finish_reads();
+  Wrong copy_outside();
 
+  Random random_;
   state::Activity activity_;
-  state::State state_, primary_;
+  state::State state_ = opened_state(first_ms), primary_;
+  std::optional<RestlessTwin> twin_;
+  state::State shared_;  // a copy of the twin, so that its next change meets shared parts
+  std::optional<OutsideCopy> outside_;
+  Index stirred_at_;  // no two snapshots have the same index
+  Wrong wrong_;
   uint16_t level_ = feature_level_known;
   int64_t now_ms_ = first_ms;
   NodeId node_;  // whose step it is
