@@ -16,9 +16,7 @@ std::optional<std::string> play_scene(uint64_t seed,
                                       const std::function<void(const std::string&)>& narrate);
 
 // Each scene begins with a line "# name".
-extern const std::string_view member_scenes;
 extern const std::string_view access_scenes, client_scenes, cluster_scenes, copy_scenes,
-    limit_scenes, operator_scenes, start_scenes;
-extern const std::string_view shard_scenes;
+    limit_scenes, member_scenes, operator_scenes, pipeline_scenes, shard_scenes, start_scenes;
 
 }  // namespace coterie::trial
