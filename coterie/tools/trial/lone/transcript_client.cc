@@ -68,7 +68,8 @@ TranscriptClient::TranscriptClient(uint64_t seed, bool hears_events)
 Wrong TranscriptClient::stir() {
   if (!twin_ || wrong_) return wrong_;
   if (random_.chance(0.3)) shared_ = random_.chance(0.5) ? twin_->state() : state::State();
-  if (std::exchange(stirred_at_, state_.applied()) != state_.applied()) wrong_ = twin_->stir(state_);
+  if (std::exchange(stirred_at_, state_.applied()) != state_.applied())
+    wrong_ = twin_->stir(state_);
   constexpr uint64_t quickly_copied_bytes = 8 << 20;
   const bool is_large = state_.nominal_bytes() > quickly_copied_bytes;
   return wrong_ || !random_.chance(is_large ? 0.025 : 0.1) ? wrong_ : copy_outside();

@@ -31,7 +31,8 @@ Wrong hold_transcript(const Dialogue& transcript, Random& random) {
   const bool is_of_visitors = transcript.keeps_data || transcript.only_on_tours;
   TranscriptClient client(random.next(), !is_of_visitors);
   for (const DialogueStep& step : transcript.steps) {
-    const std::string got = client.ask(NodeId(is_of_visitors ? 1 : step.connection + 1), step.words);
+    const std::string got =
+        client.ask(NodeId(is_of_visitors ? 1 : step.connection + 1), step.words);
     Wrong wrong = client.stir();
     if (!wrong && random.chance(restarts)) wrong = client.restart();
     if (wrong)

@@ -20,6 +20,7 @@ Wrong wrong_transcript(Random& random);
 
 extern const std::string_view string_transcripts, key_transcripts, collection_transcripts,
     sorted_set_transcripts, stream_transcripts, script_transcripts, payload_transcripts,
-    setting_transcripts, timed_transcripts, rare_transcripts, operator_transcripts, limit_transcripts;
+    setting_transcripts, timed_transcripts, rare_transcripts, operator_transcripts,
+    limit_transcripts;
 
 }  // namespace coterie::trial::lone

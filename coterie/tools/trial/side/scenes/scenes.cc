@@ -13,8 +13,9 @@ namespace coterie::trial {
 std::optional<std::string> play_scene(uint64_t seed,
                                       const std::function<void(const std::string&)>& narrate) {
   std::vector<std::string_view> all;
-  for (const std::string_view text : {access_scenes, client_scenes, cluster_scenes, copy_scenes,
-                                      limit_scenes, member_scenes, operator_scenes, pipeline_scenes, shard_scenes, start_scenes}) {
+  for (const std::string_view text :
+       {access_scenes, client_scenes, cluster_scenes, copy_scenes, limit_scenes, member_scenes,
+        operator_scenes, pipeline_scenes, shard_scenes, start_scenes}) {
     for (const auto scene : std::views::split(text, std::string_view("\n# ")) | std::views::drop(1))
       all.emplace_back(scene);
   }
