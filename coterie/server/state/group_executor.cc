@@ -11,6 +11,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/feed_readers.h"
+#include "coterie/server/state/script_copies.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/budget_report.h"
 #include "coterie/server/state/sharding/pop_terms.h"
@@ -123,6 +124,9 @@ Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
                             const CommandDefinition& command, const CommandView& request,
                             const Scope& scope) {
   if (may_skip_collection(state, header.catalog, request)) return {Refusal::moved};
+  if (may_lack_script_flushes(state, header.catalog) && !header.scripts_complete &&
+      names_new_source(state, scope))
+    return {Refusal::moved};
   // Only keys have a line to wait in, so a transaction must wait for the view.
   if (scope.describes_views && state.has(Feature::detailed_feeds) && obstacle_to_views(state, {}))
     return {Refusal::spans};
@@ -247,6 +251,8 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   if (!header) return reply_error(malformed_routed);
   if (state_.shard == nullptr || state_.shard->catalog_version < header->catalog)
     return refusal_answer(Refusal::behind);
+  if (!header->scripts.empty() && may_lack_script_flushes(state_, header->catalog))
+    return refusal_answer(Refusal::moved);
   load_scripts(*header);
   hear_told_time(state_, header->told);
   const int64_t told_before_us = state_.told_us;

@@ -9,6 +9,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/script_copies.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/stage_dry_run.h"
 #include "coterie/server/state/time_reset.h"
@@ -73,6 +74,8 @@ StageOutcome read_stage(const StateData& state, const Executor& executor, const 
     scope.assign(command_table(), *command, args, shard.keeps_names);
     const Refusal refusal = obstacle_to(state, scope, false).refusal;
     if (refusal != Refusal::none && refusal != Refusal::locked)
+      return StageOutcome::needs_rehearsal;
+    if (may_lack_script_flushes(state, stage.catalog) && names_new_source(state, scope))
       return StageOutcome::needs_rehearsal;
     // A node that knows the feed does not stage such a command.
     if (state.has(Feature::detailed_feeds) && names_feed(state, view->db(), scope))

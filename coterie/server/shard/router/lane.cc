@@ -218,7 +218,7 @@ void Lane::begin_round(Instant now) {
   if (first.awaits_feeds) return await_feeds(first);
   if (first.reads_view) return read_view(first);
   if (first.awaits_writes && first.awaited != first.group(routing_)) return await_writes(first);
-  if (first.has_scripts && !first.scripts_known && !prepare_scripts(first)) return;
+  if (!first.knows_scripts(routing_) && !prepare_scripts(first)) return;
   if (const size_t count = requests_for_one_run(queue_, routing_); count > 0)
     return begin_run(count);
   gather_batches();
@@ -231,15 +231,15 @@ void Lane::begin_round(Instant now) {
 // A script that one group has run must be known to EVALSHA in all. So the control group learns of it first.
 // False: the round is taken up by that.
 bool Lane::prepare_scripts(Request& request) {
-  ScriptSources sources = script_sources(request, routing_.groups.catalog());
-  request.scripts_known = sources.new_ones.empty() && !sources.some_unknown;
-  if (request.scripts_known) return true;
   // The answer may then be NOSCRIPT, unless the control group is back for a later round.
   if (routing_.control_is_down()) return true;
-  Done done = routing_.unless_control_is_down(of_round([this, &request](const Response& reply) {
-    request.scripts_known = !routing_.control_is_down();
-    if (is_error(reply)) answer(request, not_executed_because_of(reply));
-  }));
+  ScriptSources sources = script_sources(request, routing_.groups.catalog());
+  const uint64_t flushes = routing_.script_flushes();
+  Done done =
+      routing_.unless_control_is_down(of_round([this, &request, flushes](const Response& reply) {
+        if (!routing_.control_is_down()) request.scripts_known_at = flushes;
+        if (is_error(reply)) answer(request, not_executed_because_of(reply));
+      }));
   if (sources.new_ones.empty()) {
     routing_.catch_up(std::move(done));
     return false;
@@ -341,6 +341,7 @@ void Lane::begin_run(size_t count) {
     plan.requests.push_back(queue_[i].bytes);
     plan.tickets.push_back(queue_[i].ticket);
     plan.feeds_version = std::min(plan.feeds_version, queue_[i].feeds_version);
+    if (queue_[i].has_scripts) plan.script_flushes = routing_.script_flushes();
   }
   reach_ = count;
   ++open_;

@@ -15,7 +15,7 @@ void Lane::gather_batches() {
   const Request& first = queue_.front();
   const auto stands_alone = [](const Request& request) {
     return request.blocking || request.sends_scripts || !request.shown.empty() ||
-           request.awaits_writes || request.is_scan();
+           request.awaits_writes || request.is_scan() || request.cannot_catch_up;
   };
   size_t count = 0, bytes = 0;
   for (Request& request : queue_) {
@@ -46,7 +46,9 @@ void Lane::send_through_log(size_t number) {
   state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
   header.surveyed = first.surveyed;
   header.told = routing_.coordinator.told_time();
-  if (first.sends_scripts) {
+  if (first.cannot_catch_up && routing_.control_is_down()) {
+    header.scripts_complete = true;  // so EVAL runs all the same, and EVALSHA may get NOSCRIPT
+  } else if (first.sends_scripts) {
     header.scripts = script_sources(first, routing_.groups.catalog()).found;
     header.scripts_complete = true;
   }
@@ -179,6 +181,7 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
     case Refusal::moved:
       COTERIE_COVERAGE_MARK("move: a request is sent again because its slot has left");
       ++routing_.counters.redirected;
+      request.cannot_catch_up = request.has_scripts && routing_.control_is_down();
       if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
       return;
     case Refusal::locked:

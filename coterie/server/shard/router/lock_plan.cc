@@ -190,8 +190,9 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
       (with_all_ && prefix_rules > routing_.prefix_rules_version() + 1) ||
       feeds_version > routing_.control().shard->feeds_version)
     return WriteStep{write_step::AwaitGroup{state::control_group}};
-  // The lane has the feed collected first.
-  if (routing_.names_new_feed(plan_.requests, plan_.feeds_version))
+  // The lane has the feed collected first, or prepares the scripts again.
+  if (routing_.names_new_feed(plan_.requests, plan_.feeds_version) ||
+      plan_.script_flushes < routing_.script_flushes())
     return WriteStep{plan_.requests.size() > 1 ? Run::Outcome::one_by_one()
                                                : Run::Outcome::with_locks()};
   return std::nullopt;

@@ -146,9 +146,11 @@ bool Request::reads_without_locks(const Routing& routing) const {
 }
 
 bool Request::knows_scripts(const Routing& routing) {
-  if (!has_scripts || scripts_known) return true;
+  if (!has_scripts || scripts_known_at == routing.script_flushes()) return true;
   const ScriptSources sources = script_sources(*this, routing.groups.catalog());
-  return scripts_known = sources.new_ones.empty() && !sources.some_unknown;
+  if (!sources.new_ones.empty() || sources.some_unknown) return false;
+  scripts_known_at = routing.script_flushes();
+  return true;
 }
 
 void Request::list_reads(state::Activity& tracking) const {

@@ -55,8 +55,11 @@ struct Request {
   bool reads_view = false;     // view_route.h
   bool view_sought = false;    // this node has caught up with the control group for it
   bool has_scripts = false;
-  bool scripts_known = false;  // the control group has been told of its sources, or asked for them
+  // At this Routing::script_flushes(), the control group has been told of its sources, or asked for them.
+  std::optional<uint64_t> scripts_known_at = {};
   bool sends_scripts = false;
+  // A group has refused it, maybe for its scripts, while the control group was down.
+  bool cannot_catch_up = false;
   bool surveyed = false;                    // as in RoutedHeader
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
 

@@ -73,6 +73,12 @@ void Routing::spread_catalog(Done done) {
   }
 }
 
+uint64_t Routing::script_flushes() const {
+  const node::Catalog* known = groups.catalog();
+  return known != nullptr && known->data().shard != nullptr ? known->data().shard->script_flushes
+                                                            : 0;
+}
+
 uint64_t Routing::feeds_version() const {
   const node::Catalog* known = groups.catalog();
   return known != nullptr && known->data().shard != nullptr ? known->data().shard->feeds_version

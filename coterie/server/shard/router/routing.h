@@ -71,7 +71,8 @@ class Routing {
   // Calls `done` when each group with slots has this node's catalog, or with the error of one that
   // cannot be reached.
   void spread_catalog(Done done);
-  uint64_t feeds_version() const;  // it rises when this node learns of a new feed
+  uint64_t script_flushes() const;  // that this node has learned of (state/script_copies.h)
+  uint64_t feeds_version() const;   // it rises when this node learns of a new feed
   // Whether a request names the stream of a feed that this node may not have known at that version.
   bool names_new_feed(std::span<const Payload> requests, uint64_t version) const;
   // Why a request that has last been held up by this group is given up. 0: no group is known.

@@ -51,6 +51,8 @@ class Run {
     Instant too_stale_at = Instant::never();
     GroupId hot_group = {};  // has the key for which this node's clients contend most; 0: none
     uint64_t feeds_version = UINT64_MAX;  // the lowest of its requests. See Routing::names_new_feed
+    // If it has scripts: the lane has prepared them at this Routing::script_flushes().
+    uint64_t script_flushes = UINT64_MAX;
   };
   struct Outcome {
     Response response(size_t request) const {

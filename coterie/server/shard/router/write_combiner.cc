@@ -235,6 +235,7 @@ void WriteCombiner::begin_batch(Member& first) {
       plan.tickets.insert(plan.tickets.end(), own.tickets.begin(), own.tickets.end());
       plan.counted.insert(plan.counted.end(), own.counted.begin(), own.counted.end());
       plan.feeds_version = std::min(plan.feeds_version, own.feeds_version);
+      plan.script_flushes = std::min(plan.script_flushes, own.script_flushes);
     }
   }
   plan.deadline = Instant::never();

@@ -103,6 +103,8 @@ void WriteDriver::turn(Instant now) {
 
 void WriteDriver::begin_attempt(Instant now) {
   COTERIE_ASSERT(phase_ == Phase::pausing || phase_ == Phase::sealing);
+  if (stages_ && plan_.script_flushes < routing_.script_flushes())
+    return perform(Outcome::with_locks());  // the lane prepares the scripts again
   if (stages_) return stage(now);
   if (seals_ != nullptr) return seal(now);
   if (work_->locks().has_too_many_keys()) return perform(too_many_keys(routing_));
