@@ -16,7 +16,6 @@ namespace {
 
 // A line with a colon is only for the cluster: a change of its shards, a restart from snapshots, time for the groups
 // to share their limits anew, or the beginning of moves at random.
-// SCRIPT FLUSH needs that time too: a node that has not applied it yet still hands out the old scripts.
 // The tags b and c begin in group 2, and a and d in group 3.
 constexpr std::string_view twin_pipelines = R"text(
 ONCE early 1 INCR {a}n ; ONCE early 2 INCR {b}n ; FENCE {a}r 5 INCR {a}n ; FENCE {b}r 7 INCR {b}n
@@ -52,7 +51,6 @@ SELECT 2 ; SET {d}1 x ; SELECT 0 ; SET {d}1 x ; MOVE {d}1 2 ; COPY {d}1 {c}1 DB 
 : moves
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 {a} ; EVALSHA E0E1F9FABFC9D4800C877A703B823AC0578FF8DB 1 {b}
 SCRIPT FLUSH
-: wait
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 {a} ; EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 2 {a} {b}
 EVAL "return 1" 1 {a}
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 {b} ; SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db
