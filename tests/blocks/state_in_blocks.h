@@ -17,6 +17,7 @@ namespace coterie::state::blocks {
 
 struct CountingStorage : ValueStorage {
   bool write(StoredValue& value, std::string_view content) override {
+    if (!value.is_missing) return true;
     contents[value.name] = content;
     written_bytes += content.size();
     value.is_missing = false;

@@ -29,6 +29,7 @@ class StorageInFile final : public ValueStorage {
   ~StorageInFile() override { std::fclose(file_); }
 
   bool write(StoredValue& value, std::string_view content) override {
+    if (!value.is_missing) return true;
     if (is_full) return false;
     EXPECT_EQ(pwrite(fileno(file_), content.data(), content.size(), end), std::ssize(content));
     value.place = {1, end, static_cast<uint32_t>(content.size())};

@@ -35,6 +35,7 @@ uint64_t room_for_record(uint32_t bytes) {
 class ScratchFile final : public state::ValueStorage {
  public:
   bool write(state::StoredValue& value, std::string_view content) override {
+    if (!value.is_missing) return true;
     if (!file_.is_open()) create();
     const auto bytes = static_cast<uint32_t>(overhead_bytes_ + content.size());
     uint64_t offset = take_room(room_for_record(bytes));

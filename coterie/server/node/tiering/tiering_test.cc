@@ -310,6 +310,18 @@ TEST(Tiering, ASingleNodeRefusesOnlyWhatNeedsALostValue) {
   EXPECT_TRUE(cluster.run_until([&] { return cluster.status(1).damaged_values == 0; }));
 }
 
+TEST(Tiering, WritingTheSameContentAgainReplacesADamagedRecord) {
+  TieredCluster cluster(1);
+  cluster.fill(0, 40);
+  cluster.damage(1, 7);
+  cluster.restart(1);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  cluster.fill(7, 8);
+  EXPECT_EQ(cluster.status(1).blocking_reads, 0u);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.get(1, 7), TieredCluster::reply(7));
+}
+
 TEST(Tiering, ItIsSwitchedOffAndOnNodeByNode) {
   TieredCluster cluster(3);
   cluster.fill(0, 40);

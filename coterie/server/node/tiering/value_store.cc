@@ -219,8 +219,13 @@ bool ValueStore::append(state::StoredValue& value, std::string_view content,
 }
 
 // New values leave room for moving those of one file, without which deletions would free nothing.
+// An older record may be damaged, and only an earlier process may have known. Writing the content
+// again makes nobody wait for the disk, so that record is read only if there is no room.
 bool ValueStore::write(state::StoredValue& value, std::string_view content) {
-  return append(value, content, reserve_bytes_ + options_.file_bytes);
+  const bool has_record = !value.is_missing;
+  if (has_record && files_.is_open(files_.all().at(value.place.file))) return true;
+  return append(value, content, reserve_bytes_ + options_.file_bytes) ||
+         (has_record && try_load(value));
 }
 
 uint64_t ValueStore::room_bytes() const {

@@ -214,7 +214,9 @@ StoredRef StoredValues::store(ValueSummary summary, std::string_view content) {
   if (storage_ == nullptr) return {};
   summary.name = name_of_content(content);
   StoredRef stored = adopt(summary, 0);
-  if (!stored || (stored->is_missing && !storage_->write(*stored, content))) return {};
+  if (!stored) return {};
+  // The caller gives up a good content, and a copy that nobody has read lately may be damaged.
+  if ((stored->is_missing || !stored->is_cached()) && !storage_->write(*stored, content)) return {};
   stored->keep_for(doubted_below_);
   return stored;
 }
