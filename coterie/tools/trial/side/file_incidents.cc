@@ -146,6 +146,26 @@ void catch_up_by_snapshot(Stage& stage, SavedData& data, NodeId absent) {
   data.save_and_restart(absent);
 }
 
+// The peers have no stored values to supply. Their snapshot brings the content of the damaged record.
+void rejoin_for_a_lost_value(Stage& stage, SavedData& data) {
+  stage.options(data.cold).replica.tiering.repair_patience = milliseconds(500);
+  data.save_and_restart(data.cold);  // its value files get their indexes
+  sim::SimDisk& disk = stage.simulation().disk(data.cold);
+  for (const std::string& name : disk.names()) {
+    const std::string content = name.ends_with(".values") ? disk.content(name) : "";
+    constexpr std::string_view text = "text-0001-t";
+    for (size_t at = content.find(text); at != text.npos; at = content.find(text, at + 1))
+      disk.flip_bit(name, at, 0);
+  }
+  stage.send(data.cold, "GET key1");
+  stage.await_stop(data.cold, "no peer has the values");
+  if (stage.broken()) return;
+  stage.simulation().start(data.cold);
+  stage.await_whole();
+  data.expect_at(data.cold);
+  data.save_and_restart(data.cold);
+}
+
 void change_master_keys(Stage& stage, SavedData& data, NodeId node) {
   const auto start_with = [&](std::string_view letters) {
     stage.simulation().crash(node, {.kind = sim::CrashKind::process});
@@ -288,6 +308,7 @@ void saved_data_incident(Stage& stage) {
   store_values_during_a_sync(stage, data);
   find_damage_in_background(stage, data, warm);
   catch_up_by_snapshot(stage, data, stage.any());
+  rejoin_for_a_lost_value(stage, data);
   change_master_keys(stage, data, stage.random().chance(0.5) ? warm : data.cold);
 }
 

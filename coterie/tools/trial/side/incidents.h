@@ -17,7 +17,8 @@ void full_disks_incident(Stage& stage);
 void large_state_incident(Stage& stage);
 
 // file_incidents.cc
-// Increments and stored values outlast restarts, a failed snapshot, a late sync, a transfer and changes of keys.
+// Increments and stored values outlast restarts, a failed snapshot, a late sync, a transfer, a lost value and
+// changes of keys.
 void saved_data_incident(Stage& stage);
 // A node returns after the loss of any of its files. A recovery leaves out one entry, and keeps the rest.
 void lost_files_incident(Stage& stage);

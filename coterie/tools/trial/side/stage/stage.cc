@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/node/testing/inspect.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/side/stage/reply_patterns.h"
@@ -27,6 +28,7 @@ Stage::Stage(uint64_t seed, Duration patience)
     : patience_(patience),
       random_(seed),
       simulation_({.seed = seed, .link = {}, .disk = {}, .clock = {}, .turn = {}}) {
+  state::reclaim_all();  // what earlier runs have left to be freed would give the nodes turns
   for (NodeId id(1); id.value <= 4; ++id.value) {
     node::NodeOptions& own = machines_[id].options;
     own.node = id;
