@@ -19,7 +19,9 @@ bool needs_only_state(const DialogueStep& step) {
   const std::vector<std::string_view> words(step.words.begin(), step.words.end());
   const state::CommandDefinition* command = state::command_table().find(words);
   return command != nullptr && command->run != nullptr &&
-         command->family <= state::Family::scripting && !std::ranges::contains(words, "WITHCURSOR");
+         command->family <= state::Family::scripting &&
+         !std::ranges::contains(words, "WITHCURSOR") &&
+         !std::ranges::contains(words, ";");  // it would divide the request
 }
 
 Wrong hold_transcript(const Dialogue& transcript, Random& random) {
