@@ -211,6 +211,14 @@ TEST(Allowances, OfTieringThatLasts) {
   });
 }
 
+TEST(Allowances, OfUnforeseenBlocks) {
+  expect_found("tiering-blocks-not-prefetched", "was not fetched for it", [](uint64_t seed) {
+    Plan plan = run_of(Kind::strings, seed, {}, 1);
+    plan.knobs.lone_entries = 400;
+    return plan;
+  });
+}
+
 TEST(Allowances, OfCopiesOfHealedDisks) {
   expect_found("snapshot-not-synced", "lost power now", [](uint64_t seed) {
     Plan plan = run_of(Kind::strings, seed, {FaultKind::rot});

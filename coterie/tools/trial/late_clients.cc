@@ -62,12 +62,18 @@ auto LateClients::await_timeout(const Nodes& healed) -> Obstacle {
   wait.words = {"BLPOP", "nobody-pushes", "0.05"};
   wait.patience = most;
   waiter_ = setting_.connect(probing, healed, setting_.plan.seed);
-  // An election may come between.
+  const auto has_committed_all = [this](NodeId node) {
+    const raft::Raft* raft = raft_of(setting_.simulation, node);
+    return raft != nullptr && raft->committed_in_term() && raft->commit() == raft->last_index();
+  };
+  // An election may come between, or a follower that the majority needs may still be catching up.
   for (int attempt = 0; attempt < 3; ++attempt) {
     std::optional<workload::Answer> came;
     waiter_->command(wait, [&](workload::Answer answer) { came = std::move(answer); });
     if (!setting_.run_until([&] { return came.has_value(); }, most + seconds(1))) break;
     if (came->value && !came->value->is_error()) return {};
+    if (!setting_.run_until([&] { return std::ranges::any_of(healed, has_committed_all); }, most))
+      break;
   }
   return fmt::format("a BLPOP of 50 ms is not answered within {} ms in an idle cluster{}",
                      most.ms(), standing(setting_.simulation, setting_.members));

@@ -309,7 +309,9 @@ void JudgedState::end(state::ObservedCall& call, std::string_view reply) {
   // A script has come upon a key that it cannot have here, and will run again as a transaction.
   if (reply.starts_with('@')) return undo(frame);
   const resp::Value value = as_received(reply);
-  if (call.command.number == state::number::exec) {
+  if (frame.is_set_aside && !runs_script(frame.command)) {
+    undo(frame);  // the whole request runs again with its script
+  } else if (call.command.number == state::number::exec) {
     judge_transaction(frame, value);
   } else if (call.command.number == state::number::once) {
     judge_once(frame, value);
@@ -375,7 +377,9 @@ void JudgedState::judge_transaction(Frame& frame, const resp::Value& reply) {
   for (const resp::Value& inner : frame.inner) {
     answered = std::find(answered, reply.elements.end(), inner);
     if (answered++ == reply.elements.end())
-      return fail("the reply of a transaction is not made of the replies of its commands");
+      return fail(
+          fmt::format("the reply of a transaction, {:.300}, lacks that of a command: {:.300}",
+                      resp::describe(reply), resp::describe(inner)));
   }
 }
 

@@ -105,7 +105,9 @@ class JudgedState final : private state::Observer {
 
   void begin(state::ObservedCall& call) override;
   void end(state::ObservedCall& call, std::string_view reply) override;
-  void set_aside() override { frames_.back().is_set_aside = true; }
+  void set_aside() override {
+    for (Frame& frame : frames_) frame.is_set_aside = true;
+  }
   void begin_dry_run() override;
   void end_dry_run() override;
   void decided(const state::Verdict& verdict) override;

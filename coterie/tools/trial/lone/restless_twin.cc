@@ -37,6 +37,15 @@ const state::CommandDefinition& command_of_request(std::string_view request) {
   return *state::command_by_number(state::CommandView::trusted(request).command());
 }
 
+// Among equal scores, only a search through the blocks finds a member whose name a stored leaf cannot hold.
+bool has_foreseen_blocks(std::string_view request) {
+  const std::string_view name = command_of_request(request).name;
+  std::vector<std::string_view> args;
+  state::CommandView::trusted(request).args(args);
+  return is_listed_in(commands_with_foreseen_blocks, name) &&
+         !(name.ends_with("rank") && args[1].size() >= state::tree::StoredLeaf::prefix_bytes_max);
+}
+
 // It moves every piece, and overwrites what was vacated, so that a stale pointer shows.
 class MovingHeap final : public Heap {
  public:
@@ -147,7 +156,7 @@ void RestlessTwin::fetch_for(std::string_view request, state::WantedValues& want
 Wrong RestlessTwin::unforeseen_reads(std::string_view request, bool had_blocks) const {
   const std::string_view name = command_of_request(request).name;
   if (disk_.reads == 0 || is_listed_in(unforeseeable_commands, name) ||
-      (had_blocks && !is_listed_in(commands_with_foreseen_blocks, name)))
+      (had_blocks && !has_foreseen_blocks(request)))
     return {};
   return fmt::format("{} waits for a stored value that was not fetched for it",
                      describe_request(request));

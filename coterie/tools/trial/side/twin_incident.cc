@@ -48,6 +48,7 @@ SET q:{b}3 x ; SET {a}l x ; COTERIE SETQUOTA q 20000 DB 2
 SET {a}l x ; SWAPDB 0 2 ; DEL q:{d} {a}large ; SWAPDB 0 2 ; SELECT 2 ; DBSIZE ; SET {b}large <x*30000>
 : wait
 SELECT 2 ; SET {d}1 x ; SELECT 0 ; SET {d}1 x ; MOVE {d}1 2 ; COPY {d}1 {c}1 DB 2 ; COTERIE DELQUOTA q ; SWAPDB 0 2
+SELECT 9 ; SET {b}only 1 ; SCAN 0 ; DEL {b}only
 : moves
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 {a} ; EVALSHA E0E1F9FABFC9D4800C877A703B823AC0578FF8DB 1 {b}
 SCRIPT FLUSH
@@ -70,7 +71,7 @@ ONCE me 2 FCALL coterie_no_such_function 0 ; ONCE me 4 FCALL coterie_no_such_fun
 ONCE me 1 MSET {a}o 1 {b}o 1 ; ONCE me 2 DECR {b}o ; ONCE me 04 INCR {a}o ; ONCE me 5 INCR {b}o ; FENCE {c}r 8 INCR {b}o
 ONCE early 2 INCR {b}n ; FENCE {b}r 6 INCR {a}n ; FCALL g 1 {c} ; MGET {a}o {b}o {a}n {b}n q:{b}1 ; DBSIZE
 SET {a}huge <0123456789*27000> ; COPY {a}huge {b}huge ; GETRANGE {b}huge 269990 -1 ; MGET {b}huge {a}huge
-MULTI ; FLUSHALL ; RANDOMKEY ; SET {b}only 1 ; RANDOMKEY ; SCAN 0 ; KEYS * ; EXEC ; RANDOMKEY ; SCAN 0
+MULTI ; FLUSHALL ; RANDOMKEY ; SET {b}only 1 ; RANDOMKEY ; SCAN 0 ; KEYS * ; EXEC ; RANDOMKEY ; KEYS *
 )text";
 
 std::vector<std::string> replies_to_pipeline(Stage& stage, NodeId node, std::string_view line) {
