@@ -211,6 +211,17 @@ TEST(Allowances, OfTieringThatLasts) {
   });
 }
 
+TEST(Allowances, OfSubscribersAtLaggingNodes) {
+  expect_found("messages-in-reverse", "waits at step", [](uint64_t seed) {
+    Plan plan = run_of(Kind::strings, seed, {}, 1);
+    plan.calm = true;
+    plan.knobs.visits = 100;
+    plan.knobs.snapshot_log_kib = 4;
+    plan.knobs.keep_log_kib = 1;
+    return plan;
+  });
+}
+
 TEST(Allowances, OfUnforeseenBlocks) {
   expect_found("tiering-blocks-not-prefetched", "was not fetched for it", [](uint64_t seed) {
     Plan plan = run_of(Kind::strings, seed, {}, 1);

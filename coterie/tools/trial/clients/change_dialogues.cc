@@ -4,7 +4,7 @@
 namespace coterie::trial {
 
 const std::string_view change_dialogues = R"text(
-# managing a feed (tour)
+# managing a feed (tour) (singly)
 A FEED CREATE ^feed PREFIX {^}:b PREFIX {^}:a PREFIX {^}:ab MAXBYTES 1mb WHOLE 100 => ^^
 A SET {^}:a 1 => OK
 A SET {^}:c 1 => OK
@@ -39,7 +39,7 @@ A XLEN ^feed => 1
 A FEED DROP ^feed => 1
 A DEL {^}:a => 1
 
-# patches in a feed (tour)
+# patches in a feed (tour) (singly)
 A FEED CREATE ^feed PREFIX {^}: WHOLE 0 => "*"
 A JSON.SET {^}:d $ '{"a/~":[1,2,3,4,5],"b":{"x":1,"y":2},"c":1}' => OK
 A XADD {^}:x 1-1 f a => "1-1"
@@ -47,7 +47,6 @@ A XADD {^}:x 2-1 f b => "2-1"
 A XADD {^}:x 3-1 f c => "3-1"
 A SETRANGE {^}:s 300 x => 301
 A RPUSH {^}:l a b b c => 4
-B LLEN {^}:l => 4
 A JSON.DEL {^}:d '$["a/~"][1:3]' => 2
 B XREVRANGE ^feed + - COUNT 1 => [[*"event", "json.del", "op", "patch", "end", "1", "key", "{^}:d", "type", "json", "-/a~1~0/2", "", "-/a~1~0/1", ""]]]
 A JSON.MERGE {^}:d $ '{"a/~":[1,9],"b":{"x":null,"z":3},"c":[]}' => OK

@@ -54,7 +54,7 @@ std::vector<Dialogue> read_dialogues(std::string_view text) {
     if (line.starts_with("# ")) {
       const auto has = [&](std::string_view flag) { return line.find(flag) != line.npos; };
       all.push_back({line.substr(2, line.find(" (") - 2), has(" (data)"), has(" (calm)"),
-                     has(" (tour)") || has(" (alone)"), has(" (alone)")});
+                     has(" (tour)") || has(" (alone)"), has(" (alone)"), has(" (singly)")});
     } else if (!line.empty()) {
       all.back().steps.push_back(read_dialogue_step(line));
     }

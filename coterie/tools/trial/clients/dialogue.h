@@ -44,11 +44,13 @@ struct Dialogue {
   bool only_on_tours = false;  // (tour.h) it is long, and faults would add little to it
   // It changes what all clients share. So only a tour holds it, by itself, and without shards or tiering.
   bool is_alone = false;
+  // It counts the entries of a feed. With shards, a pipeline may be one transaction, with one entry for each key.
+  bool goes_singly = false;
   std::vector<DialogueStep> steps = {};
 };
 
-// Each begins with a line "# name", in which " (data)", " (calm)", " (tour)" and " (alone)" set the flags. The text
-// outlives the result.
+// Each begins with a line "# name", in which " (data)", " (calm)", " (tour)", " (alone)" and " (singly)" set the
+// flags. The text outlives the result.
 // REQUIRES: it is well-formed
 std::vector<Dialogue> read_dialogues(std::string_view text);
 bool matches_pattern(std::string_view pattern, std::string_view text);

@@ -45,6 +45,11 @@ std::string_view kept_part(std::string_view reply) {
   return reply.starts_with('"') ? reply.substr(1, reply.size() - 2) : reply;
 }
 
+// The reply to CLUSTER MYID while a node has given up its replica.
+bool names_no_cluster(std::string_view reply) {
+  return reply.ends_with(std::string(32, '0') + '"');
+}
+
 bool drops_whole_cache(std::string_view pushed) {
   return pushed.find("invalidate\", nil]") != pushed.npos;
 }
@@ -128,7 +133,7 @@ void Visitors::begin_visit(const std::function<bool(const Dialogue&)>& suits) {
 auto Visitors::add_visit(const Dialogue& dialogue) -> Visit& {
   return visits_.emplace_back(
       Visit{dialogue, fmt::format("{}{}_", workload::model::free_form_prefix, visits_.size()),
-            reply_patience, random_.chance(0.5)});
+            reply_patience, random_.chance(0.5) && !dialogue.goes_singly});
 }
 
 void Visitors::go_on(Visit& visit) {
@@ -188,13 +193,16 @@ void Visitors::ask(Visit& visit, const DialogueStep& step) {
       return visit.awaited == 0 ? end(visit) : void();
     }
     if (step.pattern == kept_reply && !reply.starts_with(error_mark) && reply != lost_connection) {
+      if (names_no_cluster(reply) && !is_calm(visit)) return end(visit);
       visit.kept = kept_part(reply);
     } else if (const bool is_fault = comes_of_a_fault(reply);
                (is_fault && step.pattern.starts_with('*')) ||
                !matches_pattern(filled(visit, step.pattern), reply)) {
       if (step.kind == StepKind::tries) return end(visit);
       const bool has_hung_up = reply == lost_connection && visit.patience < reply_patience;
-      if (!is_fault || (is_calm(visit) && !has_hung_up)) return fail(visit, step, reply);
+      if (!is_fault ||
+          (is_calm(visit) && !has_hung_up && !has_missed_messages(visit, step.connection, reply)))
+        return fail(visit, step, reply);
       visit.has_failed_watch = step.words[0] == "WATCH";
       if (!visit.has_failed_watch || visit.awaited == 0) end(visit);
       return;
@@ -211,7 +219,9 @@ void Visitors::repeat(Visit& visit, const DialogueStep& step) {
     std::string& pushed = visit.lines.at(connection).pushed;
     const bool is_awaited = connection == step.connection && step.kind == StepKind::repeats;
     if (comes_of_a_fault(reply) && !(is_awaited && reply == step.pattern))
-      return is_calm(visit) ? fail(visit, step, reply) : end(visit);
+      return is_calm(visit) && !has_missed_messages(visit, connection, reply)
+                 ? fail(visit, step, reply)
+                 : end(visit);
     if (drops_whole_cache(pushed)) return end(visit);
     if (connection == step.connection) visit.shown = is_awaited ? reply : pushed;
     if (--visit.awaited > 0) return;
@@ -253,6 +263,21 @@ void Visitors::send(Visit& visit, size_t connection, Words words, Duration patie
                         if (visit.is_over || line.has_left) return;
                         then(answer.value ? describe(*answer.value) : std::string(lost_connection));
                       });
+}
+
+// Also without a fault, a node that lags can be sent a snapshot. It then closes its subscribers.
+bool Visitors::has_missed_messages(const Visit& visit, size_t connection,
+                                   std::string_view reply) const {
+  const auto listens = [&](const DialogueStep& step) {
+    return step.connection == connection && !step.words.empty() &&
+           (step.words[0].ends_with("SUBSCRIBE") || step.words[0] == "MONITOR");
+  };
+  const auto tells_of_snapshot = [&](const sim::LogLine& line) {
+    return line.node == visit.lines.at(connection).client.at() &&
+           line.text.ends_with("is installed") && simulation_.now() - line.when < seconds(1);
+  };
+  return reply == lost_connection && std::ranges::any_of(visit.dialogue.steps, listens) &&
+         std::ranges::any_of(simulation_.log_lines(), tells_of_snapshot);
 }
 
 bool Visitors::has_waiter(const std::string& key) const {

@@ -70,6 +70,7 @@ class Visitors {
   void repeat(Visit& visit, const DialogueStep& step);
   void send(Visit& visit, size_t connection, Words words, Duration patience,
             std::function<void(const std::string& reply)> then);
+  bool has_missed_messages(const Visit& visit, size_t connection, std::string_view reply) const;
   bool has_waiter(const std::string& key) const;
   bool is_calm(const Visit& visit) const { return plan_.calm && !visit.has_seen_restart; }
   void end(Visit& visit, Tour::Ending ending = Tour::Ending::early);

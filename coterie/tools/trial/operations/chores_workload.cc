@@ -85,15 +85,17 @@ class ChoresWorkload final : public Workload {
       each_replica(node, [&](const node::Replica& one) {
         before[one.raft().replica()] = one.state().applied();
       });
-    talk.ask({{"SAVE"}}, {.may_fail = {not_saved_error}}, [this, &talk, before](const Told& told) {
-      if (!told.ok()) return;
-      each_replica(talk.asked(), [&](const node::Replica& one) {
-        const auto applied = before.find(one.raft().replica());
-        if (applied != before.end() && one.raft().snapshot().index < applied->second)
-          talk.wrong(fmt::format("SAVE is answered, and no snapshot of node {} has entry {}",
-                                 talk.asked(), applied->second));
-      });
-    });
+    talk.ask(
+        {{"SAVE"}}, {.may_fail = errors_of_save(talk.plan())},
+        [this, &talk, before](const Told& told) {
+          if (!told.ok()) return;
+          each_replica(talk.asked(), [&](const node::Replica& one) {
+            const auto applied = before.find(one.raft().replica());
+            if (applied != before.end() && one.raft().snapshot().index < applied->second)
+              talk.wrong(fmt::format("SAVE is answered, and no snapshot of node {} has entry {}",
+                                     talk.asked(), applied->second));
+          });
+        });
   }
 
   // The write is behind the entry that was committed last. With shards its group may change meanwhile.

@@ -47,7 +47,7 @@ class ErasuresWorkload final : public Workload {
                              marker + std::string(talk.random().below(2) * 300, 's'));
     if (talk.random().chance(0.3)) usage.writes.push_back({"SAVE"});
     const Duration pause = milliseconds(talk.random().between(0, 150));
-    talk.ask_all(usage.writes, {.may_fail = {not_saved_error}},
+    talk.ask_all(usage.writes, {.may_fail = errors_of_save(talk.plan())},
                  [=, this, &talk](const std::vector<Told>& all) {
                    if (!std::ranges::all_of(all, &Told::ok)) return;
                    talk.after(pause, [=, this, &talk] {

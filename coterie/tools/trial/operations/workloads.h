@@ -10,7 +10,12 @@
 namespace coterie::trial {
 
 // What SAVE may answer on a failing disk.
-inline constexpr std::string_view not_saved_error = "ERR the snapshot was not written";
+inline std::vector<std::string_view> errors_of_save(const Plan& plan) {
+  constexpr std::string_view not_written = "ERR the snapshot was not written";
+  if (!plan.value_damage) return {not_written};
+  return {not_written, "ERR the file ",
+          "ERR the disk damages its files"};  // faster than they are replaced
+}
 
 // Reads snapshots, points and the log for backups. `watched` outlives it.
 std::unique_ptr<Workload> backups_workload(WatchedGroups& watched);
