@@ -52,7 +52,7 @@ constexpr SurveyBug survey_bugs[] = {
     {"survey-groups-evict-regardless-of-age", "log", 31},
     {"survey-hello-spins-for-the-disk", "elections", 3},
     {"survey-increment-on-other-base", "snapshots", 4},
-    {"survey-interrupted-xread-starts-anew", "visitors", 60},
+    {"survey-interrupted-xread-starts-anew", "visitors", 134},
     {"survey-kill-before-dry-run-stops-nothing", "elections", 6},
     {"survey-large-element-not-stored", "snapshots", 4},
     {"survey-large-segment-forgets-opening", "snapshots", 1},

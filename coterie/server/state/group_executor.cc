@@ -120,6 +120,15 @@ bool can_be_routed(const CommandDefinition& command) {
   return command.number < number::routed || command.number == number::keys_in_slot;
 }
 
+// The group's catalog may be older than the node's, or newer.
+Refusal refusal_for_catalog(const StateData& state, const RoutedHeader& header) {
+  if (state.shard == nullptr || state.shard->catalog_version < header.catalog)
+    return Refusal::behind;
+  const bool may_be_flushed =
+      !header.scripts.empty() && may_lack_script_flushes(state, header.catalog);
+  return may_be_flushed ? Refusal::moved : Refusal::none;
+}
+
 Obstacle obstacle_to_routed(const StateData& state, const RoutedHeader& header,
                             const CommandDefinition& command, const CommandView& request,
                             const Scope& scope) {
@@ -249,10 +258,8 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   auto& [encoded, header, scope, args] = *scratch;
   scratch->decode_header(origin.request.arg(0));
   if (!header) return reply_error(malformed_routed);
-  if (state_.shard == nullptr || state_.shard->catalog_version < header->catalog)
-    return refusal_answer(Refusal::behind);
-  if (!header->scripts.empty() && may_lack_script_flushes(state_, header->catalog))
-    return refusal_answer(Refusal::moved);
+  if (const Refusal refusal = refusal_for_catalog(state_, *header); refusal != Refusal::none)
+    return refusal_answer(refusal);
   load_scripts(*header);
   hear_told_time(state_, header->told);
   const int64_t told_before_us = state_.told_us;

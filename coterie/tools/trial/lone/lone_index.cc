@@ -74,6 +74,7 @@ class IndexRun {
     const uint64_t created_at = random_.below(3), altered_at = 3 + random_.below(5);
     for (uint64_t round = 0; round < 9 && !wrong_; ++round) {
       std::vector<std::string> requests;
+      requests.reserve(keys_);
       for (uint64_t i = 0; i < (round % 5 == 0 ? keys_ : 0); ++i)
         requests.push_back(drawn(whole_indexed_hash));
       // So many keys end at once that they leave the lists in one pass.

@@ -29,7 +29,7 @@ Words words_from(const Words& words, ptrdiff_t first) {
   return {words.begin() + first, words.end()};
 }
 
-std::string shown_reply(std::string_view reply) {
+std::string reply_in_transcript(std::string_view reply) {
   return reply == state::offer_notice ? "offer" : resp::describe(as_received(reply));
 }
 
@@ -211,7 +211,7 @@ std::string TranscriptClient::apply(const std::string& blocks) {
     const NodeId node = state_.session(one.session).value_or(state::SessionView()).node;
     if (!text.empty()) text += " + ";
     if (node != node_) text += {static_cast<char>('A' + node.value - 1), ' '};
-    text += shown_reply(one.reply.view());
+    text += reply_in_transcript(one.reply.view());
   }
   return with_events(text.empty() ? "with no reply" : text, effects);
 }
@@ -230,7 +230,7 @@ std::string TranscriptClient::finish_reads() {
     const auto read = reads_.begin() + static_cast<ptrdiff_t>(turn % reads_.size());
     const std::optional<Reply> reply = read->advance(100);
     if (!reply) continue;
-    text += (text.empty() ? "" : " + ") + shown_reply(reply->view());
+    text += (text.empty() ? "" : " + ") + reply_in_transcript(reply->view());
     reads_.erase(read);
   }
   return text;
