@@ -44,11 +44,12 @@ TEST(Plan, ASwarmHasEverythingNowAndThen) {
   }
   EXPECT_EQ(kinds.size(), fault_kinds);
   for (const auto& [kind, count] : kinds) EXPECT_LT(count, seeds) << fault_kind_name(kind);
-  // By focuses, and for search, shards and the check of progress.
+  // By focuses and features, and for search, shards and the check of progress.
   const std::set<std::string> drawn_elsewhere{
       "ceiling-kib",   "cold-keys", "distant-us",     "healing-ms", "large-kib",
       "link-delay-us", "link-kib",  "local-delay-us", "queues",     "round-trip-ms",
-      "sync-delay-us", "more-ms",   "turn-delay-us",  "visits",     "bare-rounds"};
+      "sync-delay-us", "more-ms",   "turn-delay-us",  "visits",     "bare-rounds",
+      "lone-entries",  "side-runs"};
   for (const auto& [name, count] : knobs) {
     EXPECT_EQ(count > 0, !drawn_elsewhere.contains(name)) << name;
     EXPECT_LT(count, seeds) << name;
