@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "cli/common/redis_files.h"
-#include "coterie/os/utc_text.h"
+#include "coterie/base/text/date_time.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/group/history_format.h"
@@ -111,7 +111,8 @@ Result<std::string> set_aside(const std::filesystem::path& folder) {
   std::error_code error;
   std::filesystem::path from = std::filesystem::absolute(folder, error).lexically_normal();
   if (!from.has_filename()) from = from.parent_path();
-  std::string to = from.string() + os::utc_text(std::time(nullptr), ".removed-%Y%m%dT%H%M%SZ");
+  std::string to =
+      from.string() + ".removed-" + utc_text({std::time(nullptr) * 1'000}, without_separators);
   // This replaces nothing but an empty folder. If a crash undoes it, the node learns of its removal
   // again.
   if (::rename(from.c_str(), to.c_str()) == 0) return to;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -22,8 +21,10 @@
 #include "cli/common/login_flags.h"
 #include "cli/common/terminal.h"
 #include "cli/subcommands.h"
+#include "coterie/base/text/date_time.h"
 #include "coterie/os/own_files.h"
 #include "coterie/os/process.h"
+#include "coterie/server/tls/certificate.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/checker/list_append/list_append.h"
@@ -101,17 +102,6 @@ class Interruptions {
   bool come_ = false;
 };
 
-// As the nodes write it into their logs.
-std::string now_utc() {
-  timespec time{};
-  clock_gettime(CLOCK_REALTIME, &time);
-  tm parts{};
-  gmtime_r(&time.tv_sec, &parts);
-  char text[32];
-  strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  return fmt::format("{}.{:03}Z", text, time.tv_nsec / 1'000'000);
-}
-
 // What the run says: a line for each event, and on a terminal one that changes.
 class Narration {
  public:
@@ -120,7 +110,7 @@ class Narration {
   ~Narration() { wipe(); }
 
   void note(const std::string& line) {
-    lines_ += now_utc() + " " + line + "\n";
+    lines_ += utc_text(tls::wall_clock()) + " " + line + "\n";
     if (quiet_) return;
     wipe();
     fmt::print("{}\n", line);

@@ -62,7 +62,7 @@ void check_line(const SourceFile& file, size_t i, bool test, std::vector<Finding
   }
   if (line == "#include <fmt/chrono.h>") {
     findings.push_back(
-        {file.path, i + 1, "Debian 13's clang cannot compile this header: use os::utc_text"});
+        {file.path, i + 1, "Debian 13's clang cannot compile this header: use utc_text"});
   }
   if (!test) return;
   const std::string& code = file.is_cpp() ? file.code[i] : line;

@@ -6,10 +6,10 @@
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/reply_shape.h"
@@ -164,26 +164,19 @@ Result<std::vector<std::string>> queues_with_schedules(const client::Client& cli
 std::optional<ScheduledRun> scheduled_run(std::string_view job_id) {
   const size_t at = job_id.rfind('@');
   if (at == 0 || at == job_id.npos) return std::nullopt;
-  const std::string text(job_id.substr(at + 1));
-  std::tm parts{};
-  if (strptime(text.c_str(), "%Y-%m-%dT%H:%M:%SZ", &parts) == nullptr) return std::nullopt;
-  const WallTime planned{timegm(&parts) * 1'000};
-  if (planned_time_text(planned) != text) return std::nullopt;
-  return ScheduledRun{std::string(job_id.substr(0, at)), planned};
+  const std::string_view text = job_id.substr(at + 1);
+  const std::optional<WrittenTime> planned = read_date_time(text);
+  if (!planned || planned_time_text(planned->time) != text) return std::nullopt;
+  return ScheduledRun{std::string(job_id.substr(0, at)), planned->time};
 }
 
 std::string planned_time_text(WallTime time, Duration utc_offset) {
-  const std::time_t local = (time.ms + utc_offset.ms()) / 1'000;
-  std::tm parts{};
-  gmtime_r(&local, &parts);
   const int64_t minutes = std::abs(utc_offset.ms()) / 60'000;
   const std::string zone =
       minutes == 0
           ? "Z"
           : fmt::format("{}{:02}:{:02}", utc_offset.ns < 0 ? '-' : '+', minutes / 60, minutes % 60);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}", parts.tm_year + 1900,
-                     parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                     zone);
+  return utc_text({time.ms + utc_offset.ms()}, to_the_second) + zone;
 }
 
 }  // namespace coterie::recipes

@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/escaping.h"
 #include "coterie/base/text/host.h"
 #include "coterie/operate/object_store/s3_credential_process.h"
@@ -23,15 +24,9 @@ using Fields = std::map<std::string, std::string>;
 constexpr Duration metadata_patience = seconds(2), container_patience = seconds(10),
                    process_patience = seconds(60);
 
-// RFC 3339, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00.5+01:00.
-std::optional<std::time_t> time_of_expiration(const std::string& text) {
-  std::tm parts{};
-  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (rest == nullptr) return std::nullopt;
-  while (*rest == '.' || (*rest >= '0' && *rest <= '9')) ++rest;
-  std::tm zone{};
-  if (*rest != '\0' && strptime(rest, "%z", &zone) == nullptr) return std::nullopt;
-  return timegm(&parts) - zone.tm_gmtoff;
+std::optional<std::time_t> time_of_expiration(std::string_view text) {
+  return read_date_time(text).transform(
+      [](WrittenTime written) { return written.time.ms / 1'000; });
 }
 
 bool fits_a_header(std::string_view text) {

@@ -12,8 +12,8 @@
 #include <openssl/hmac.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/escaping.h"
-#include "coterie/os/utc_text.h"
 #include "coterie/server/hashing/sha256.h"
 
 namespace coterie::object_store {
@@ -33,7 +33,7 @@ std::string hmac_sha256(std::string_view key, std::string_view text) {
 
 void sign_request(HttpRequest& request, const AwsCredentials& credentials, std::string_view region,
                   std::string_view service, std::time_t now) {
-  const std::string moment = os::utc_text(now, "%Y%m%dT%H%M%SZ");
+  const std::string moment = utc_text({now * 1'000}, without_separators);
   const std::string day = moment.substr(0, moment.find('T'));
   const std::string body_hash = hashing::sha256(request.body);
   request.headers.push_back(fmt::format("Host: {}", authority_of(request.url)));

@@ -10,9 +10,9 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/operate/object_store/s3_client.h"
 #include "coterie/operate/object_store/s3_xml.h"
-#include "coterie/os/utc_text.h"
 
 namespace coterie::object_store {
 
@@ -252,7 +252,7 @@ class S3Store final : public ObjectStore {
     COTERIE_CHECK(response);
     COTERIE_TRY(uploads, parse_s3_uploads(response->body));
     const std::string too_old =
-        os::utc_text(std::time(nullptr) - upload_seconds_max, "%Y-%m-%dT%H:%M:%S");
+        utc_text({(std::time(nullptr) - upload_seconds_max) * 1'000}, to_the_second);
     for (const S3Upload& upload : uploads) {
       // Some servers state no time, or the year 1.
       if (!is_ours(upload.key) || upload.initiated < "2000" || upload.initiated >= too_old)

@@ -1,10 +1,9 @@
 // See record.h.
 #include "coterie/server/audit/record.h"
 
-#include <ctime>
-
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 
@@ -47,16 +46,11 @@ bool Fields::add_element(std::string& elements, std::string_view value, size_t l
 }
 
 std::string unchained_line(const Record& record, WallTime time, NodeId node) {
-  const time_t whole_seconds = time.ms / 1'000;
-  tm utc{};
-  ::gmtime_r(&whole_seconds, &utc);
   Fields common;
   common.number("node", node.value).text("event", record.event);
   common.text("outcome", outcome_name(record.outcome));
   common.text("user", record.user).text("address", record.address);
-  return fmt::format("{}{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z\"{}{}", line_begin,
-                     utc.tm_year + 1'900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min,
-                     utc.tm_sec, time.ms % 1'000, common.json(), record.fields.json());
+  return fmt::format("{}{}\"{}{}", line_begin, utc_text(time), common.json(), record.fields.json());
 }
 
 }  // namespace coterie::audit

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/os/files.h"
-#include "coterie/os/utc_text.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/net/peers/awaited.h"
 #include "coterie/server/node/group/force_new_cluster.h"
@@ -76,7 +76,8 @@ void ClaimWatch::look() {
 // The identity goes first: what a crash leaves without it is never taken for a cluster.
 Result<std::string> set_files_aside(const std::string& data) {
   namespace fs = std::filesystem;
-  const fs::path aside = data + os::utc_text(std::time(nullptr), "/set-aside-%Y%m%dT%H%M%SZ");
+  const fs::path aside =
+      data + "/set-aside-" + utc_text({std::time(nullptr) * 1'000}, without_separators);
   std::error_code error;
   std::vector<fs::path> files;
   for (fs::directory_iterator entry(data, error), end; !error && entry != end;

@@ -9,6 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/readable.h"
 
 namespace coterie::tls {
@@ -129,11 +130,7 @@ std::string Certificate::hosts() const {
 }
 
 std::string date_text(WallTime time) {
-  const std::time_t whole_seconds = time.ms / 1'000;
-  std::tm parts{};
-  ::gmtime_r(&whole_seconds, &parts);
-  char text[40] = "";
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts)};
+  return utc_text(time, "{}-{:02}-{:02} {:02}:{:02}:{:02} UTC");
 }
 
 WallTime wall_clock() {

@@ -23,8 +23,8 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${root}/coterie/*.cc)
 set(modules base "client/(balance|guard)" "server/(connection|host|journal|log|log_time|node|raft|resp|shard|state|turn|world)"
             "course/(algorithms|lab_runner|labs/[0-9][^/]*)" "tools/(checker|encoding|picture|raft_cluster|sim|trial|workload)")
 list(JOIN modules | modules)
-# What needs files, processes, sockets, iconv, JSON, Lua or RE2. A call into it ends the run, with the name of the function.
-set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" "base/(crc32c|text/text_decoder)" "checker/(json_|read_history)" course/lab_runner/export
+# What needs files, processes, sockets, iconv, strptime, JSON, Lua or RE2. A call into it ends the run, with the name of the function.
+set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" "base/(crc32c|text/date_time|text/text_decoder)" "checker/(json_|read_history)" course/lab_runner/export
              status_json tools/trial/campaign tools/trial/lone tools/trial/operations tools/trial/recipe tools/trial/shards tools/trial/side pattern_re2)
 list(JOIN left_out | left_out)
 add_library(modules STATIC ${NATIVE}/modules/course/labs/all.cc ${NATIVE}/modules/tools/picture/page_parts.cc)

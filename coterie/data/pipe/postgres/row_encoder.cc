@@ -2,10 +2,10 @@
 #include "coterie/data/pipe/postgres/row_encoder.h"
 
 #include <algorithm>
-#include <ctime>
 
 #include <fmt/format.h>
 
+#include "coterie/base/text/date_time.h"
 #include "coterie/base/text/escaping.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/data/pipe/json_parts.h"
@@ -28,12 +28,7 @@ std::unexpected<Error> refuse_cell(const TableColumn& column, std::string_view w
 std::string timestamp_of_unix_ms(int64_t ms) {
   constexpr int64_t year_10000_ms = 253'402'300'800'000;
   if (ms >= year_10000_ms) return "infinity";
-  ms = std::max<int64_t>(ms, 0);
-  const std::time_t seconds = ms / 1000;
-  std::tm utc = {};
-  gmtime_r(&seconds, &utc);
-  return fmt::format("{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}+00", utc.tm_year + 1900,
-                     utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec, ms % 1000);
+  return utc_text({std::max<int64_t>(ms, 0)}, "{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}+00");
 }
 
 // PostgreSQL would read 01/02/2024 by its setting DateStyle, which knows nothing about the data.
