@@ -40,12 +40,6 @@ void append_header(std::string& bytes, char type, size_t count) {
   bytes += "\r\n";
 }
 
-void append_word(std::string& bytes, std::string_view word) {
-  append_header(bytes, '$', word.size());
-  bytes += word;
-  bytes += "\r\n";
-}
-
 // The error behind an EXECABORT, which quotes it after a colon.
 std::string_view cause_of(std::string_view error) {
   const size_t colon = error.starts_with("EXECABORT ") ? error.find(": ") : std::string_view::npos;
@@ -53,6 +47,12 @@ std::string_view cause_of(std::string_view error) {
 }
 
 }  // namespace
+
+void append_word(std::string& bytes, std::string_view word) {
+  append_header(bytes, '$', word.size());
+  bytes += word;
+  bytes += "\r\n";
+}
 
 void append_request(std::string& bytes, std::span<const std::string_view> first,
                     std::span<const std::string> rest) {

@@ -13,6 +13,7 @@ namespace coterie::client {
 
 using Command = std::vector<std::string>;
 
+void append_word(std::string& bytes, std::string_view word);
 // Appends one request in RESP: the words of `first`, and then those of `rest`.
 void append_request(std::string& bytes, std::span<const std::string_view> first,
                     std::span<const std::string> rest = {});

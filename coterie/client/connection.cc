@@ -29,6 +29,11 @@ Connection::Connection(const RedisUrl& url, std::optional<tls::Context> context,
                        Duration dial_timeout)
     : dialer_(std::in_place, url, std::move(context)), dial_timeout_(dial_timeout), login_(url) {}
 
+Connection::Connection(const RedisUrl& url, Stream stream, const resp::ReplyLimits& limits)
+    : stream_(std::move(stream)), login_(url), parser_(limits) {
+  send_login();
+}
+
 // A child process may have a copy of the socket. A blocked command must end all the same, or it would
 // take an element that nobody reads.
 Connection::~Connection() {
@@ -61,12 +66,22 @@ Result<bool> Connection::advance(Instant now) {
   COTERIE_TRY(moved, move_bytes());
   if (login_.command().empty() || !is_answered()) return moved;
   const resp::Value reply = std::move(take_replies().front());
-  if (outcome_of(reply) == guard::Outcome::failed) return fail(Fault::io, readable(reply.text));
   login_.take(reply);
+  if (outcome_of(reply) == guard::Outcome::failed) return fail(Fault::io, readable(reply.text));
   if (login_.command().empty() && !login_.refusal().empty())
     return fail(Fault::refused, readable(login_.refusal()));
   send_login();
   return true;
+}
+
+Result<void> Connection::await(Instant deadline) {
+  while (true) {
+    COTERIE_TRY(moved, advance(Stream::now()));
+    if (moved || is_ready()) return {};
+    if (!wait_for(awaited(), deadline))
+      return fail(Fault::timed_out,
+                  unsent_.empty() ? "no reply in time" : "the node takes no more requests");
+  }
 }
 
 Result<bool> Connection::move_bytes() {
@@ -74,17 +89,25 @@ Result<bool> Connection::move_bytes() {
   if (!unsent_.empty()) {
     // A node that refuses a request may close before it has read it. Its reason is still there to read.
     const Result<size_t> count = stream_->send_some(unsent_);
+    if (!count && expected_ == 0) return std::unexpected(count.error());
     sent = count ? *count : unsent_.size();
     unsent_.remove_prefix(sent);
     if (count && unsent_.empty()) return true;
   }
-  if (replies_.size() == expected_) return sent > 0;
+  COTERIE_TRY(has_all, read_replies());
+  if (has_all) return sent > 0;
   char buffer[Stream::buffer_bytes_min];
   COTERIE_TRY(received, stream_->receive_some(buffer));
   parser_.feed({buffer, received});
+  COTERIE_CHECK(read_replies());
+  return sent + received > 0;
+}
+
+// From the bytes that have been received. True: all are there.
+Result<bool> Connection::read_replies() {
   while (replies_.size() < expected_) {
     COTERIE_TRY(reply, parser_.next());
-    if (!reply) break;
+    if (!reply) return false;
     replies_.push_back(*std::move(reply));
     // An argument is too long, for instance. The node reads no further, so this answers the rest too.
     if (is_error_with(replies_.back(), "ERR Protocol error")) {
@@ -93,7 +116,7 @@ Result<bool> Connection::move_bytes() {
       is_out_of_step_ = true;
     }
   }
-  return sent + received > 0;
+  return true;
 }
 
 pollfd Connection::awaited() const {

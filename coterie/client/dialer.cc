@@ -11,7 +11,6 @@
 
 #include "coterie/client/threads.h"
 #include "coterie/os/unix_address.h"
-#include "coterie/server/tls/session.h"
 
 namespace coterie::client {
 
@@ -62,7 +61,7 @@ Result<bool> Dialer::connect() {
   awaited_ = race_->awaited();
   if (!socket) return false;
   race_.reset();
-  stream_ = Stream(*socket);
+  stream_.emplace(*socket, lookup_->socket ? std::nullopt : context_, host_);
   awaited_.fd = *socket;
   return true;
 }
@@ -74,14 +73,10 @@ Result<std::optional<Stream>> Dialer::advance() {
   if (!stream_) {
     COTERIE_TRY(connected, connect());
     if (!connected) return std::nullopt;
-    if (!context_ || lookup_->socket) return std::move(stream_);
-    stream_->session_ = tls::Session::connect(*context_, stream_->socket(), host_);
   }
-  using enum tls::Session::Handshake;
-  const tls::Session::Handshake step = stream_->session_->handshake();
-  if (step == done) return std::move(stream_);
-  if (step == failed) return std::unexpected(tls_error(stream_->session_->failure()));
-  awaited_.events = step == wants_read ? POLLIN : POLLOUT;
+  COTERIE_TRY(events, stream_->shake_hands());
+  if (events == 0) return std::move(stream_);
+  awaited_.events = events;
   return std::nullopt;
 }
 

@@ -1,12 +1,10 @@
 // See redis_link.h.
 #include "coterie/client/redis_link.h"
 
-#include <optional>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
-
-#include "coterie/client/login.h"
 
 namespace coterie::client {
 
@@ -16,31 +14,30 @@ Result<RedisLink> RedisLink::connect(const RedisUrl& url, LinkTimeouts timeouts)
   };
   Result<Stream> stream = Stream::connect(url, timeouts.connect);
   if (!stream) return failure(stream.error().fault, stream.error().message);
-  RedisLink link(*std::move(stream), timeouts);
-  Login login(url);
-  while (!login.command().empty()) {
-    const Command& words = login.command();
-    COTERIE_CHECK(link.send(std::vector<std::string_view>(words.begin(), words.end())));
-    const Result<resp::Value> reply = link.receive(timeouts.reply);
-    if (!reply && !login.refusal().empty()) break;
-    // TLS refuses a client's certificate only after the handshake.
-    if (!reply && reply.error().fault == Fault::refused)
-      return failure(Fault::refused, reply.error().message);
-    if (!reply) return fail(Fault::outcome_unknown, reply.error().message);
-    login.take(*reply);
-  }
-  if (!login.refusal().empty()) return failure(Fault::refused, login.refusal());
-  link.user_was_ignored_ = login.user_was_ignored();
-  link.password_was_ignored_ = login.password_was_ignored();
-  return link;
+  RedisLink link;
+  link.connection_ = std::make_unique<Connection>(url, *std::move(stream));
+  link.timeouts_ = timeouts;
+  const Result<void> done = link.finish(Stream::now() + timeouts.reply);
+  if (done) return link;
+  const std::string& refusal = link.connection_->login().refusal();
+  if (!refusal.empty()) return failure(Fault::refused, refusal);
+  // TLS refuses a client's certificate only after the handshake.
+  if (done.error().fault == Fault::refused) return failure(Fault::refused, done.error().message);
+  return fail(Fault::outcome_unknown, done.error().message);
+}
+
+Result<void> RedisLink::finish(Instant deadline) {
+  while (!connection_->is_ready()) COTERIE_CHECK(connection_->await(deadline));
+  return {};
 }
 
 Result<void> RedisLink::send(std::span<const std::string_view> words) {
   if (broken()) return fail(Fault::io, "the connection is closed");
   std::string bytes;
   append_request(bytes, words);
-  if (const Result<void> sent = stream_.send(bytes, Stream::now() + timeouts_.reply); !sent) {
-    stream_.close();
+  connection_->send(bytes, 0);
+  if (const Result<void> sent = finish(Stream::now() + timeouts_.reply); !sent) {
+    connection_->stream().close();
     return fail(Fault::outcome_unknown, sent.error().message);
   }
   return {};
@@ -51,7 +48,7 @@ Result<resp::Value> RedisLink::command(std::span<const std::string_view> words) 
   COTERIE_CHECK(send(words));
   Result<resp::Value> reply = receive(deadline - Stream::now());
   if (!reply) {
-    stream_.close();  // a late reply would be taken for that of the next command
+    connection_->stream().close();  // a late reply would be taken for that of the next command
     return fail(Fault::outcome_unknown, reply.error().message);
   }
   return reply;
@@ -67,22 +64,12 @@ Result<resp::Value> RedisLink::command_within(Duration patience,
 
 Result<resp::Value> RedisLink::receive(Duration patience) {
   if (broken()) return fail(Fault::io, "the connection is closed");
-  const Instant deadline = Stream::now() + patience;
-  char buffer[Stream::buffer_bytes_min];
-  while (true) {
-    Result<std::optional<resp::Value>> next = parser_.next();
-    if (!next) {
-      stream_.close();
-      return std::unexpected(next.error());
-    }
-    if (*next) return std::move(**next);
-    const Result<std::string_view> bytes = stream_.receive(buffer, deadline);
-    if (!bytes) {
-      if (bytes.error().fault != Fault::timed_out) stream_.close();
-      return std::unexpected(bytes.error());
-    }
-    parser_.feed(*bytes);
-  }
+  connection_->send({}, 1);
+  const Result<void> done = finish(Stream::now() + patience);
+  std::vector<resp::Value> replies = connection_->take_replies();
+  if (done) return std::move(replies.front());
+  if (done.error().fault != Fault::timed_out) connection_->stream().close();
+  return std::unexpected(done.error());
 }
 
 }  // namespace coterie::client

@@ -1,4 +1,4 @@
-// A blocking client connection to one node, with a time limit on every wait.
+// A Connection to one node that blocks, with a time limit on every wait.
 // What failed before anything was sent did not happen; what failed later may
 // have, and the error says so.
 //
@@ -6,12 +6,14 @@
 #pragma once
 
 #include <initializer_list>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/client/connection.h"
 #include "coterie/client/redis_url.h"
 #include "coterie/client/stream.h"
 #include "coterie/server/resp/value.h"
@@ -48,20 +50,18 @@ class RedisLink {
   // The next reply or pushed message, for subscribers. Fault::timed_out leaves the link whole.
   Result<resp::Value> receive(Duration patience);
 
-  bool broken() const { return !stream_.is_open(); }
+  bool broken() const { return !connection_ || !connection_->stream().is_open(); }
   // The url names a user, but the server has none, and the link is logged in without the name.
-  bool user_was_ignored() const { return user_was_ignored_; }
+  bool user_was_ignored() const { return connection_->login().user_was_ignored(); }
   // The url has a password, but the server asks for none.
-  bool password_was_ignored() const { return password_was_ignored_; }
+  bool password_was_ignored() const { return connection_->login().password_was_ignored(); }
 
  private:
-  RedisLink(Stream stream, LinkTimeouts timeouts)
-      : stream_(std::move(stream)), timeouts_(timeouts) {}
+  RedisLink() = default;
+  Result<void> finish(Instant deadline);
 
-  Stream stream_;
+  std::unique_ptr<Connection> connection_;
   LinkTimeouts timeouts_;
-  resp::ReplyParser parser_;
-  bool user_was_ignored_ = false, password_was_ignored_ = false;
 };
 
 }  // namespace coterie::client

@@ -158,6 +158,14 @@ TEST(RedisLink, WaitingForAMessageInVainKeepsTheLink) {
   EXPECT_EQ(link->command({"PING"})->text, "PONG");
 }
 
+TEST(RedisLink, MessagesThatCameTogetherOutliveTheConnection) {
+  const OneConnection server([](int socket) { write_text(socket, ":1\r\n:2\r\n"); });
+  RedisLink link = RedisLink::connect(server.url).value();
+  EXPECT_EQ(link.receive(seconds(30)).value().integer, 1);
+  EXPECT_EQ(link.receive(seconds(30)).value().integer, 2);
+  EXPECT_EQ(link.receive(seconds(30)).error().fault, Fault::io);
+}
+
 TEST(RedisLink, BytesThatAreNoReplyBreakIt) {
   OneConnection server([](int socket) {
     read_until(socket, "PING\r\n");

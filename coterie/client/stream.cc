@@ -18,22 +18,16 @@
 
 namespace coterie::client {
 
-namespace {
-
 static_assert(Stream::buffer_bytes_min >= tls::Session::ample_buffer_bytes);
 
-// Waits for `events`; false when the deadline has come first.
-bool wait_for(int socket, int16_t events, Instant deadline) {
+bool wait_for(pollfd awaited, Instant deadline) {
   while (true) {
     const Duration left = deadline - Stream::now();
     if (left <= Duration{}) return false;
-    pollfd one{.fd = socket, .events = events, .revents = 0};
-    const int count = poll(&one, 1, static_cast<int>(left.ms() + 1));
+    const int count = poll(&awaited, 1, static_cast<int>(left.ms() + 1));
     if (count > 0 || (count < 0 && errno != EINTR)) return true;
   }
 }
-
-}  // namespace
 
 Result<tls::Context> tls_context_for(const RedisUrl& url) {
   if (url.cert_file.empty() && !url.key_file.empty())
@@ -71,12 +65,13 @@ Result<Stream> Stream::connect(const RedisUrl& url, Duration patience) {
   while (true) {
     COTERIE_TRY(stream, dialer.advance());
     if (stream) return *std::move(stream);
-    const pollfd awaited = dialer.awaited();
-    if (!wait_for(awaited.fd, awaited.events, deadline)) return std::unexpected(dialer.timed_out());
+    if (!wait_for(dialer.awaited(), deadline)) return std::unexpected(dialer.timed_out());
   }
 }
 
-Stream::Stream(int socket) : socket_(socket) {}
+Stream::Stream(int socket, const std::optional<tls::Context>& context, const std::string& host)
+    : socket_(socket),
+      session_(context ? tls::Session::connect(*context, socket, host) : nullptr) {}
 
 Stream::Stream(Stream&& other) noexcept
     : socket_(std::exchange(other.socket_, -1)),
@@ -95,6 +90,14 @@ Stream::~Stream() { close(); }
 void Stream::close() {
   if (session_) std::exchange(session_, nullptr)->shut_down();
   if (socket_ >= 0) ::close(std::exchange(socket_, -1));
+}
+
+Result<int16_t> Stream::shake_hands() {
+  using enum tls::Session::Handshake;
+  const tls::Session::Handshake step = session_ ? session_->handshake() : done;
+  if (step == failed) return std::unexpected(tls_error(session_->failure()));
+  if (step == done) return 0;
+  return step == wants_read ? POLLIN : POLLOUT;
 }
 
 Result<size_t> Stream::send_some(std::string_view bytes) {
@@ -121,16 +124,17 @@ Result<size_t> Stream::receive_some(std::span<char> buffer) {
       system_call([&] { return ::recv(socket_, buffer.data(), buffer.size(), 0); });
   has_received_ |= count > 0;
   if (count > 0 || count == -EAGAIN) return static_cast<size_t>(std::max<ssize_t>(count, 0));
+  const bool has_hung_up_at_once = !has_received_ && (count == 0 || count == -ECONNRESET);
   return fail(Fault::io,
               fmt::format("{}{}", count == 0 ? closed : std::strerror(static_cast<int>(-count)),
-                          has_received_ ? "" : maybe_tls));
+                          has_hung_up_at_once ? maybe_tls : ""));
 }
 
 Result<void> Stream::send(std::string_view bytes, Instant deadline) {
   while (!bytes.empty()) {
     COTERIE_TRY(count, send_some(bytes));
     bytes.remove_prefix(count);
-    if (count == 0 && !wait_for(socket_, POLLOUT, deadline))
+    if (count == 0 && !wait_for({socket_, POLLOUT, 0}, deadline))
       return fail(Fault::timed_out, "the node takes no more requests");
   }
   return {};
@@ -140,7 +144,8 @@ Result<std::string_view> Stream::receive(std::span<char> buffer, Instant deadlin
   while (true) {
     COTERIE_TRY(count, receive_some(buffer));
     if (count > 0) return std::string_view(buffer.data(), count);
-    if (!wait_for(socket_, POLLIN, deadline)) return fail(Fault::timed_out, "no reply in time");
+    if (!wait_for({socket_, POLLIN, 0}, deadline))
+      return fail(Fault::timed_out, "no reply in time");
   }
 }
 

@@ -2,16 +2,21 @@
 // One thread uses a stream at a time.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+
+#include <poll.h>
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/client/redis_url.h"
+#include "coterie/server/tls/context.h"
 
 namespace coterie::tls {
-class Context;
 class Session;
 struct Failure;
 }  // namespace coterie::tls
@@ -26,6 +31,9 @@ Error tls_error(const tls::Failure& failure);
 inline constexpr std::string_view maybe_plaintext = " (for a port without TLS, write redis://)";
 inline constexpr std::string_view maybe_tls = " (for a port with TLS, write rediss://)";
 
+// False: the deadline, on the clock of Stream::now(), has come first.
+bool wait_for(pollfd awaited, Instant deadline);
+
 class Stream {
  public:
   static constexpr size_t buffer_bytes_min = 32u << 10;
@@ -38,6 +46,8 @@ class Stream {
   // above. A Dialer does the same without blocking.
   static Result<Stream> connect(const RedisUrl& url, Duration patience);
 
+  // Takes over a non-blocking socket. With a context, shake_hands() must finish first.
+  Stream(int socket, const std::optional<tls::Context>& context, const std::string& host);
   Stream(Stream&& other) noexcept;
   Stream& operator=(Stream&& other) noexcept;
   ~Stream();
@@ -52,15 +62,14 @@ class Stream {
   // send_some() must then be offered the same bytes again. REQUIRES: as above
   Result<size_t> send_some(std::string_view bytes);
   Result<size_t> receive_some(std::span<char> buffer);
+  // The events of poll() to wait for before the next call. 0: it has finished.
+  Result<int16_t> shake_hands();
   int socket() const { return socket_; }
 
   bool is_open() const { return socket_ >= 0; }
   void close();
 
  private:
-  friend class Dialer;
-  explicit Stream(int socket);
-
   int socket_;
   std::unique_ptr<tls::Session> session_;  // null: plaintext
   bool has_received_ = false;

@@ -1,21 +1,22 @@
-// A connection for long pipelines, for replies of any size, and for the replication protocol, which
-// is not RESP. Fault::io: it is broken or has been silent for too long, and a new one may work.
+// A client::Connection for long pipelines, for replies of any size, and for the replication protocol,
+// which is not RESP. Fault::io: it is broken or has been silent for too long, and a new one may work.
 #pragma once
 
 #include <cstdint>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "coterie/client/stream.h"
+#include "coterie/client/connection.h"
 #include "coterie/operate/import/values.h"
 #include "coterie/server/resp/value.h"
 
 namespace coterie::importer {
 
-void append_word(std::string& request, std::string_view word);
 // Requests that are sent together.
 struct Requests {
   void add(Words words);
@@ -35,9 +36,8 @@ class Connection {
   Result<std::vector<resp::Value>> ask(const Requests& requests);
   Result<resp::Value> ask(std::initializer_list<std::string_view> words);
 
-  // These three may not follow reply() or ask().
+  // These two bypass the parser, so all replies must have been read before the server sends more.
   Result<std::string> line();  // the next one that is not empty, without its end
-  Result<std::string> ask_line(std::initializer_list<std::string_view> words);
   // Valid until the next call. Empty: nothing has come within `wait`.
   Result<std::string_view> bytes(Duration wait);
 
@@ -45,15 +45,16 @@ class Connection {
   const std::string& address() const { return address_; }
 
  private:
-  Connection(client::Stream stream, std::string address, Duration patience);
-  Result<std::string_view> receive();
+  Connection(std::string address, Duration patience)
+      : address_(std::move(address)), patience_(patience) {}
+  Result<void> finish();
+  Error explained(const Error& error) const;
 
-  client::Stream stream_;
+  std::unique_ptr<client::Connection> connection_;
   std::string address_;
   Duration patience_;
   std::vector<char> buffer_;
   std::string unread_;  // behind the last line
-  resp::ReplyParser parser_;
 };
 
 // Whether an error reply says "not now".

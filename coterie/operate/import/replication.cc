@@ -29,8 +29,8 @@ Replication::~Replication() {
 Result<void> Replication::request(const std::optional<StreamPlace>& behind) {
   COTERIE_TRY(connection, Connection::open(url_, options_.patience));
   connection_.emplace(std::move(connection));
-  COTERIE_CHECK(connection_->ask_line({"REPLCONF", "capa", "eof", "capa", "psync2"}));
-  COTERIE_CHECK(connection_->ask_line({"REPLCONF", "version", "9.0.0"}));
+  COTERIE_CHECK(connection_->ask({"REPLCONF", "capa", "eof", "capa", "psync2"}));
+  COTERIE_CHECK(connection_->ask({"REPLCONF", "version", "9.0.0"}));
   Requests psync;
   if (behind) {
     psync.add({"PSYNC", behind->history, std::to_string(behind->offset + 1)});

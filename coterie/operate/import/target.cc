@@ -8,12 +8,14 @@
 #include <unistd.h>
 
 #include "coterie/base/text/readable.h"
+#include "coterie/client/command.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::importer {
 
 namespace {
 
+using client::append_word;
 using client::Stream;
 
 // A step is one command to the nodes, and their other clients wait while it is applied.

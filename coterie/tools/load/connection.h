@@ -1,4 +1,4 @@
-// A socket that does not block, and its codec. The poller is told of it once, and again only when
+// A client::Stream in an event loop, and its codec. The poller is told of it once, and again only when
 // output does not fit: a request costs one send and one recv.
 #pragma once
 
@@ -8,8 +8,9 @@
 
 #include <netdb.h>
 
+#include "coterie/client/stream.h"
 #include "coterie/server/net/loop/poller.h"
-#include "coterie/server/tls/session.h"
+#include "coterie/server/tls/context.h"
 #include "coterie/tools/load/codec.h"
 
 namespace coterie::load {
@@ -28,12 +29,12 @@ class Connection {
       : socket_(poller, std::move(on_ready)), codec_(std::move(codec)) {}
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
-  ~Connection();
+  ~Connection() { socket_.release().release(); }  // the stream closes it
 
   // Begins to connect and to greet. Once, before all else.
   Result<void> open(const Endpoint& endpoint);
   // Reads once, into `buffer`. Empty: nothing was there.
-  // REQUIRES: buffer.size() >= tls::Session::ample_buffer_bytes
+  // REQUIRES: buffer.size() >= client::Stream::buffer_bytes_min
   Result<std::string_view> read(std::span<char> buffer);
   // Sends the codec's output, if there is any. Call it again when the poller reports the connection.
   Result<void> flush();
@@ -41,14 +42,12 @@ class Connection {
   Codec& codec() const { return *codec_; }
 
  private:
-  Result<void> shake_hands();
-  Result<size_t> send_some(std::string_view bytes);
   void wait_for_room(bool wanted) { socket_.await({.read = true, .write = wanted}); }
 
   world::Watch socket_;
   std::unique_ptr<Codec> codec_;
-  std::unique_ptr<tls::Session> session_;  // null: plaintext
-  bool shakes_hands_ = false;
+  std::optional<client::Stream> stream_;
+  bool shakes_hands_ = true;
   size_t bytes_sent_ = 0;  // of the codec's output
 };
 
