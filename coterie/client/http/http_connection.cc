@@ -1,11 +1,12 @@
-// See http_connection.h. RFC 9112.
+// See http_connection.h. Answers are parsed by Boost.Beast.
 #include "coterie/client/http/http_connection.h"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <utility>
 
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <fmt/format.h>
 
 namespace coterie::client {
@@ -16,102 +17,40 @@ constexpr Duration http_connect_patience = seconds(1);
 constexpr Duration http_look_interval = milliseconds(100);  // how soon it is noticed that we stop
 constexpr std::string_view line_end = "\r\n";
 
-std::string lower(std::string_view text) {
-  std::string result(text);
-  std::transform(result.begin(), result.end(), result.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return result;
-}
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
-
-bool parse_size(std::string_view text, int base, size_t& size) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), size, base);
-  return !text.empty() && error == std::errc{} && end == text.data() + text.size();
-}
-
 std::unexpected<Error> corrupt(std::string_view what) {
   return fail(Fault::corrupt, fmt::format("this is no HTTP answer: {}", what));
 }
 
 }  // namespace
 
-Result<bool> HttpAnswerParser::complete() {
-  if (!head_read_) {
-    const Result<bool> head = read_head();
-    if (!head || !*head) return head;
+Result<std::optional<HttpAnswer>> parse_http_answer(std::string_view bytes) {
+  namespace wire = boost::beast::http;
+  wire::response_parser<wire::string_body> parser;
+  parser.header_limit(http_head_bytes_max);
+  parser.body_limit(http_body_bytes_max);
+  for (size_t parsed = 0; !parser.is_done();) {
+    if (parsed > http_head_bytes_max + http_body_bytes_max) return corrupt("it is too long");
+    // Beast has no limit for the line before a chunk, or for the fields behind the last.
+    const std::string_view piece = bytes.substr(parsed, http_head_bytes_max);
+    if (piece.empty()) return std::nullopt;
+    boost::beast::error_code error;
+    const size_t used = parser.put(boost::asio::const_buffer(piece.data(), piece.size()), error);
+    if (error && error != wire::error::need_more) return corrupt(error.message());
+    if (error && used == 0 && piece.size() < http_head_bytes_max) return std::nullopt;
+    if (error && used == 0) return corrupt("a line does not end");
+    if (parser.is_header_done() && parser.need_eof())
+      return corrupt("it does not say how long it is");
+    parsed += used;
   }
-  if (chunked_) return read_chunks();
-  if (bytes_.size() < length_) return false;
-  answer_.body = bytes_.substr(0, length_);
-  return true;
-}
-
-Result<bool> HttpAnswerParser::read_head() {
-  const size_t end = bytes_.find("\r\n\r\n");
-  if (end == std::string::npos) {
-    if (bytes_.size() > head_bytes_max) return corrupt("its head does not end");
-    return false;
-  }
-  std::string_view head = std::string_view(bytes_).substr(0, end);
-  const std::string_view first = head.substr(0, head.find(line_end));
-  size_t status = 0;
-  if (!first.starts_with("HTTP/1.1 ") || !parse_size(first.substr(9, 3), 10, status))
-    return corrupt("it begins otherwise");
-  answer_.status = static_cast<int>(status);
-  bool told = false;
-  head.remove_prefix(first.size());
-  while (!head.empty()) {
-    head.remove_prefix(line_end.size());
-    const std::string_view line = head.substr(0, head.find(line_end));
-    head.remove_prefix(line.size());
-    const size_t colon = line.find(':');
-    if (colon == std::string_view::npos) return corrupt("a line of its head has no colon");
-    const std::string name = lower(line.substr(0, colon));
-    const std::string value = lower(trimmed(line.substr(colon + 1)));
-    if (name == "content-length") {
-      told = parse_size(value, 10, length_) && length_ <= body_bytes_max;
-    } else if (name == "transfer-encoding") {
-      told = chunked_ = value == "chunked";
-    } else if (name == "connection" && value == "close") {
-      keeps_alive_ = false;
-    }
-  }
-  if (!told) return corrupt("it does not say how long it is, or is too long");
-  bytes_.erase(0, end + 4);
-  head_read_ = true;
-  return true;
-}
-
-// Each chunk is its size in hexadecimal digits, and its bytes; one of size 0 is the last.
-Result<bool> HttpAnswerParser::read_chunks() {
-  while (true) {
-    const size_t end = bytes_.find(line_end);
-    if (end == std::string::npos) {
-      if (bytes_.size() > head_bytes_max) return corrupt("the size of a chunk does not end");
-      return false;
-    }
-    size_t size = 0;
-    const std::string_view line = std::string_view(bytes_).substr(0, end);
-    if (!parse_size(line.substr(0, line.find(';')), 16, size))
-      return corrupt("the size of a chunk");
-    if (size > body_bytes_max - answer_.body.size()) return corrupt("it is too long");
-    const size_t whole = end + line_end.size() + size + line_end.size();
-    if (bytes_.size() < whole) return false;
-    answer_.body += bytes_.substr(end + line_end.size(), size);
-    bytes_.erase(0, whole);
-    if (size == 0) return true;
-  }
+  return HttpAnswer{static_cast<int>(parser.get().result_int()), std::move(parser.get().body()),
+                    parser.keep_alive()};
 }
 
 Result<void> HttpConnection::connect(Duration patience) {
   if (stream_) return {};
   COTERIE_TRY(stream, Stream::connect(server_, patience));
   stream_ = std::move(stream);
+  unparsed_.clear();
   return {};
 }
 
@@ -134,26 +73,28 @@ Result<HttpStatus> HttpConnection::receive_status(Instant deadline) {
   while (unparsed_.size() < std::string_view("HTTP/1.1 200").size()) {
     COTERIE_CHECK(read_more(deadline));
   }
-  size_t code = 0;
-  const bool is_http =
-      unparsed_.starts_with("HTTP/1.") && parse_size(unparsed_.substr(9, 3), 10, code);
+  unsigned code = 0;
+  const char* const digits_end = unparsed_.data() + 12;
+  const bool is_http = unparsed_.starts_with("HTTP/1.") &&
+                       std::from_chars(digits_end - 3, digits_end, code).ptr == digits_end;
   return HttpStatus{is_http ? static_cast<int>(code) : 0,
                     unparsed_.substr(0, unparsed_.find_first_of(line_end))};
 }
 
 Result<HttpAnswer> HttpConnection::receive(Instant deadline, const Stopping& stopping) {
-  HttpAnswerParser parser;
   while (true) {
-    parser.feed(std::exchange(unparsed_, {}));
-    COTERIE_TRY(complete, parser.complete());
-    if (complete) break;
+    // From its beginning whenever more has come: answers are short.
+    COTERIE_TRY(answer, parse_http_answer(unparsed_));
+    if (answer) {
+      unparsed_.clear();
+      if (!answer->keeps_alive) stream_.reset();
+      return *std::move(answer);
+    }
     if (stopping && stopping()) return fail(Fault::timed_out, "stopped");
     if (Stream::now() >= deadline) return fail(Fault::timed_out, "no answer in time");
     const Result<void> read = read_more(std::min(deadline, Stream::now() + http_look_interval));
     if (!read && read.error().fault != Fault::timed_out) return std::unexpected(read.error());
   }
-  if (!parser.keeps_alive()) stream_.reset();
-  return parser.answer();
 }
 
 void HttpConnection::drain(Instant deadline) {

@@ -31,29 +31,14 @@ struct HttpStatus {
 struct HttpAnswer {
   int status = 0;
   std::string body;
+  bool keeps_alive = false;  // the connection can be used for another request
 };
 
-// The bytes of an answer, as they come. Fault::corrupt: they are none, or beyond a limit.
-class HttpAnswerParser {
- public:
-  static constexpr size_t head_bytes_max = 16u << 10, body_bytes_max = 4u << 20;
+inline constexpr size_t http_head_bytes_max = 16u << 10, http_body_bytes_max = 4u << 20;
 
-  void feed(std::string_view bytes) { bytes_ += bytes; }
-  // True when answer() is complete. The server must say how long a body is, or send it in chunks.
-  Result<bool> complete();
-  const HttpAnswer& answer() const { return answer_; }
-  // The connection can be used for another request.
-  bool keeps_alive() const { return keeps_alive_; }
-
- private:
-  Result<bool> read_head();
-  Result<bool> read_chunks();
-
-  std::string bytes_;
-  HttpAnswer answer_;
-  bool head_read_ = false, chunked_ = false, keeps_alive_ = true;
-  size_t length_ = 0;
-};
+// The answer with which `bytes` begin. None: more must come. The server must say how long a body is,
+// or send it in chunks. Fault::corrupt: they are no such answer, or beyond a limit.
+Result<std::optional<HttpAnswer>> parse_http_answer(std::string_view bytes);
 
 // Deadlines are on the clock of Stream::now(). Errors are those of a Stream, unless stated otherwise.
 class HttpConnection {
@@ -73,7 +58,7 @@ class HttpConnection {
   Result<void> send(const HttpRequest& request, Instant deadline);
   // Waits only for the code, so it works with any server. receive() or drain() may follow.
   Result<HttpStatus> receive_status(Instant deadline);
-  // Fault::corrupt as from the parser. Call connect() again before the next request.
+  // Fault::corrupt as from parse_http_answer(). Call connect() again before the next request.
   Result<HttpAnswer> receive(Instant deadline, const Stopping& stopping = {});
   // Reads until the server closes the connection, which spares it a reset in its log.
   void drain(Instant deadline);

@@ -17,13 +17,9 @@ const auto never = [] { return false; };
 
 // The answer in these bytes, fed in pieces of `size`.
 Result<HttpAnswer> parse(std::string_view bytes, size_t size = 1) {
-  HttpAnswerParser parser;
-  while (!bytes.empty()) {
-    parser.feed(bytes.substr(0, size));
-    bytes.remove_prefix(std::min(size, bytes.size()));
-    const Result<bool> complete = parser.complete();
-    if (!complete) return std::unexpected(complete.error());
-    if (*complete) return parser.answer();
+  for (size_t end = size; end < bytes.size() + size; end += size) {
+    COTERIE_TRY(answer, parse_http_answer(bytes.substr(0, end)));
+    if (answer) return *answer;
   }
   return fail(Fault::timed_out, "incomplete");
 }
@@ -61,6 +57,14 @@ TEST(HttpAnswerParser, RefusesWhatIsNoAnswerOrHasNoBound) {
         ok + "Transfer-Encoding: chunked\r\n\r\nfffffff\r\n",
         ok + "Transfer-Encoding: chunked\r\n\r\n" + std::string(20'000, '1')})
     EXPECT_EQ(parse(bytes, 512).error().fault, Fault::corrupt) << bytes.substr(0, 60);
+}
+
+TEST(HttpAnswerParser, ReadsBodiesAndChunksThatAreLongerThanAHead) {
+  const std::string ok = "HTTP/1.1 200 OK\r\n", body(0x10000, 'x');
+  std::string chunks = ok + "Transfer-Encoding: chunked\r\n\r\n8000\r\n" + body.substr(0x8000);
+  for (int i = 0; i < 0x8000; ++i) chunks += "\r\n1\r\nx";
+  EXPECT_EQ(parse(chunks + "\r\n0\r\n\r\n", 50'000).value().body, body);
+  EXPECT_EQ(parse(ok + "Content-Length: 65536\r\n\r\n" + body, 50'000).value().body, body);
 }
 
 HttpRequest post(std::string_view path, std::string_view body) {

@@ -1,4 +1,4 @@
-// See http_server.h. Requests are parsed by Boost.Beast, which no other source uses.
+// See http_server.h. Requests are parsed by Boost.Beast.
 #include "coterie/server/http/http_server.h"
 
 #include <algorithm>

@@ -11,17 +11,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   using namespace coterie::torture;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  client::HttpAnswerParser whole, parts;
-  whole.feed(bytes);
-  const Result<bool> complete = whole.complete();
-  Result<bool> in_parts = false;
-  for (size_t at = 0; in_parts && !*in_parts && at < size; ++at) {
-    parts.feed(bytes.substr(at, 1));
-    in_parts = parts.complete();
-  }
-  if (complete && *complete) {
-    COTERIE_ASSERT(in_parts && *in_parts && parts.answer().body == whole.answer().body);
-    COTERIE_ASSERT(whole.answer().body.size() <= client::HttpAnswerParser::body_bytes_max);
+  if (const auto whole = client::parse_http_answer(bytes).value_or(std::nullopt)) {
+    COTERIE_ASSERT(whole->body.size() <= client::http_body_bytes_max);
+    for (size_t end = 0; end < size; ++end) {
+      const auto part = client::parse_http_answer(bytes.substr(0, end));
+      COTERIE_ASSERT(part && (!*part || (*part)->body == whole->body));
+    }
   }
   for (const int status : {200, 400, 503}) {
     for (const std::vector<std::string>& words :
