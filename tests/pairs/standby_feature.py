@@ -31,6 +31,7 @@ class Standby(Feature):
         self.cluster.wait_ready([stage.start(self.cluster[1])])
         if user:
             self.cluster[1].client().execute_command("ACL", "SETUSER", user, "on", f">{password}", "~*", "&*", "+@all")
+            self.cluster[1].client().execute_command("ACL", "SETUSER", "default", "off")  # a standby needs the primary's safeguards
         self.cluster.client_options = primary.client_options
         self.made_for = self._settings()
         stage.coterie("standby", "create", *self._direction(stage.nodes[0], self.cluster[1]))
