@@ -9,7 +9,6 @@
 #include <fmt/ranges.h>
 
 #include "cli/operate/diagnosis.h"
-#include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 
 namespace coterie::cli {
@@ -330,7 +329,7 @@ class ClusterJudge {
           lacking.push_back(other->id);
       }
       warn(node.id, "has tiering, but all data must still fit into memory",
-           "Start every voter with `--tiering yes`, and without a feature-level-max below 14" +
+           "Start every voter with `--tiering yes`" +
                (lacking.empty()
                     ? ""
                     : fmt::format(". The flag is missing on node {}", fmt::join(lacking, ", "))));
@@ -393,21 +392,16 @@ class ClusterJudge {
   // `clocks`: their median, minus this machine's clock.
   void log_time(Duration clocks, bool clocks_agree) {
     Duration ahead{};
-    uint64_t level = 0;
     for (const NodeReport* node : answered_) {
       if (node->log_time_offset) ahead = std::max(ahead, *node->log_time_offset - clocks);
-      level = std::max(level, node->level_in_force);
     }
     if (ahead <= milliseconds(node::log_time_ahead_ms_tolerated)) return;
-    alarm(
-        0,
-        fmt::format("log time is {} ahead of the clocks, so keys with EXAT expire early, and "
-                    "those with EX late",
-                    time_in_words(ahead)),
-        fmt::format(
-            "{}end COTERIE RESETTIME to any node{}",
-            clocks_agree ? "S" : "Set the clocks right first. If it lasts, s",
-            !level_has(level, Feature::time_resets) ? ", when feature level 10 is in force" : ""));
+    alarm(0,
+          fmt::format("log time is {} ahead of the clocks, so keys with EXAT expire early, and "
+                      "those with EX late",
+                      time_in_words(ahead)),
+          fmt::format("{}end COTERIE RESETTIME to any node",
+                      clocks_agree ? "S" : "Set the clocks right first. If it lasts, s"));
   }
 
   std::string descriptors() {
@@ -465,9 +459,8 @@ class ClusterJudge {
     std::map<std::string, std::vector<uint64_t>> nodes_with;
     uint64_t in_force = 0, known_to_all = UINT64_MAX, held_at = 0;
     for (const NodeReport* node : answered_) {
-      const std::string level =
-          node->level_known == 0 ? "6 or lower" : std::to_string(node->level_known);
-      nodes_with[fmt::format("{} (feature level {})", node->version, level)].push_back(node->id);
+      nodes_with[fmt::format("{} (feature level {})", node->version, node->level_known)].push_back(
+          node->id);
       in_force = std::max(in_force, node->level_in_force);
       known_to_all = std::min(known_to_all, node->level_known);
       held_at = std::max(held_at, node->level_held_at);

@@ -191,7 +191,7 @@ TEST_F(ClusterDiagnosis, LogTimeIsComparedWithTheClocksOfTheCluster) {
   EXPECT_THAT(found(), IsEmpty());
   node(2).log_time_offset = seconds(86'400);
   EXPECT_THAT(found(), ElementsAre("problem clock"));
-  EXPECT_THAT(said(), HasSubstr("Send COTERIE RESETTIME to any node, when feature level 10"));
+  EXPECT_THAT(said(), HasSubstr("Send COTERIE RESETTIME to any node"));
   for (NodeReport& one : cluster.nodes) one.clock_offset = seconds(86'400);
   EXPECT_THAT(found(), ElementsAre("warning clock"));
   for (NodeReport& one : cluster.nodes) one.clock_offset = seconds(-3'600);
@@ -391,8 +391,8 @@ TEST_F(ClusterDiagnosis, UnfinishedUpgrades) {
   for (NodeReport& one : cluster.nodes) one.level_in_force = one.level_held_at = 6;
   EXPECT_THAT(found(), ElementsAre("warning versions"));
   EXPECT_THAT(said(), HasSubstr("Remove feature-level-max"));
-  node(2).level_known = 0;
-  EXPECT_THAT(said(), HasSubstr("1.0 (feature level 6 or lower) on node 2;"));
+  node(2).level_known = 6;
+  EXPECT_THAT(said(), HasSubstr("1.0 (feature level 6) on node 2;"));
 }
 
 TEST_F(ClusterDiagnosis, Certificates) {

@@ -51,7 +51,6 @@ struct ShardOrder {
   std::string copies, zones, rate, replace_after, timeout;
   std::string prefixes = "propose";
   bool pinned_only = false, all_keys = false, total = false, dry_run = false, no_wait = false;
-  bool end_backup = false;
   bool accept_loss = false;
   // What follows from those.
   std::vector<std::string> options;
@@ -84,8 +83,6 @@ Result<void> take_shard_options(ShardOrder& order) {
   if (order.pinned_only && order.all_keys)
     return wrong("give --pinned-only or --all-keys, not both");
   if (order.total && order.action != "add") return wrong("--total is only for add");
-  if (order.end_backup && order.action != "add") return wrong("--end-backup is only for add");
-  if (order.end_backup) order.options.emplace_back("ENDBACKUP");
   if (order.accept_loss && order.action != "remove")
     return wrong("--accept-loss is only for remove");
   if (order.accept_loss) order.options.emplace_back("ACCEPTLOSS");
@@ -395,8 +392,6 @@ int manage_shards(Arguments arguments) {
            "add: only as many as are missing from COUNT; for deployment tools");
   flags.choice("--prefixes", {"propose", "add", "ignore"}, order.prefixes,
                "add: what to do about the prefix rules for keys that are used together");
-  flags.on("--end-backup", order.end_backup,
-           "add: below feature level 13, shard although that ends a continuous backup");
   flags.on("--accept-loss", order.accept_loss,
            "remove: the group has no copy left; its keys are lost, and its slots begin empty");
   flags.text("--rate", "BYTES", order.rate,

@@ -46,7 +46,7 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"read-leases", &ServeSettings::read_leases, "ROLES",
      "off, leader or all: where reads save their round trip by relying on the clocks [off]"},
     {"feature-level-max", &ServeSettings::feature_level_max, "N",
-     "keep the cluster from going above this feature level, so that an upgrade can be rolled back"},
+     "18 keeps the cluster at the feature level of 0.5, so that an upgrade can be rolled back"},
 
     {"peer-listen", &ServeSettings::peer_listen, "HOST[:PORT]",
      "the address on which this node listens for its peers [the address at which they reach it]",

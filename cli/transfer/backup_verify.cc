@@ -179,7 +179,7 @@ int verify_backup(Arguments arguments) {
   }
   if (!ok) return exit_data;
   // Whoever names a cluster wants to know that this is a backup of it.
-  if (recorded || backup::is_below_feature_level(recorded.error())) return exit_done;
+  if (recorded) return exit_done;
   return exit_code_for(recorded.error().fault);
 }
 

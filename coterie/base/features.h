@@ -11,27 +11,19 @@ namespace coterie {
 enum class Feature : uint16_t {
   creations = 2,  // WATCH notices a key that was created and deleted again
   chance_in_reads = 2,
-  many_arguments = 2,
   short_cursors = 2,
   stored_level = 2,  // snapshots and digests include the level
 
   chance_in_writes = 3,
 
-  cluster_settings = 4,
-  database_swaps = 4,
-  field_expiry = 4,
   hscan_novalues = 4,
-  questions = 4,  // between nodes, also those of WAIT
   rounding_to_even = 4,
-  scripts = 4,
-  set_digests = 4,  // SET with IFNE, IFDEQ or IFDNE
-  streams = 4,
+  set_digests = 4,     // SET with IFNE, IFDEQ or IFDNE
   unchanged_bits = 4,  // writing the bits that a string already has is no change
 
   aggregate_count = 5,
   bitcount_without_end = 5,
-  bitfield_bounds = 5,  // fields that overflow get room, and a read may begin at the last bit
-  busy_messages = 5,
+  bitfield_bounds = 5,       // fields that overflow get room, and a read may begin at the last bit
   capped_stream_counts = 5,  // of entries read, and of deliveries
   cjson_array_metatable = 5,
   faster_expiry = 5,  // an entry that writes much removes more expired keys
@@ -44,7 +36,6 @@ enum class Feature : uint16_t {
   memory_limits = 5,
   newer_dumps = 5,  // the payloads of Redis 8.8 and Valkey 9
   noted_work = 5,   // a script is charged for the work that a command has done
-  redirects = 5,
   revision_skips = 5,
   script_eviction = 5,
   scripts_of_redis_7_4 = 5,
@@ -59,10 +50,8 @@ enum class Feature : uint16_t {
   users = 6,
 
   backup_times = 7,
-  compressed_snapshots = 7,
   eventual = 7,
   imports = 7,
-  rosters = 7,
   unblocking = 7,
   zones = 7,
 
@@ -71,7 +60,6 @@ enum class Feature : uint16_t {
   views = 8,
 
   empty_feed_epochs = 9,  // a new epoch does not overtake the readers of an empty feed
-  leases = 9,
   shards = 9,
 
   missing_categories = 10,  // rules may name categories that only Redis has
@@ -83,7 +71,6 @@ enum class Feature : uint16_t {
 
   more_json = 11,  // JSON.NUMPOWBY, the option FORMAT and the wide grammar of paths
   quota_of_read_keys = 11,
-  removal_notices = 11,
   time_resets_of_messages = 11,  // those that XADD IDMP remembers
 
   true_estimate = 12,     // of memory, and the larger ceiling that it allows
@@ -91,10 +78,8 @@ enum class Feature : uint16_t {
 
   // All of these concern sharded clusters.
   channels_in_slots = 13,
-  few_control_voters = 13,
   group_recovery = 13,
   kept_trials = 13,  // a script across groups goes on where it has stopped
-  limits_in_transactions = 13,
   memory_by_need = 13,
   names_in_slots = 13,  // the records of ONCE and FENCE
   prefix_rules = 13,
@@ -107,20 +92,19 @@ enum class Feature : uint16_t {
 
   tiering = 14,
 
-  increments = 15,  // snapshots that hold only the keys that have changed
-
   bloom_filters = 16,
   search = 16,
   vector_sets = 16,
 
-  reused_segments = 17,
-  witnesses = 17,
+  // The level of version 0.5. A node talks only to peers that know it, and raises older data to it
+  // before it serves them. So only the code that reads or replays stored data asks for the other
+  // features up to here.
+  baseline = 18,
 
   bounded_loads = 18,
   cold_collections = 18,  // large ones are stored in blocks
   cold_field_deadlines = 18,
   compact_indexes = 18,  // the second edition of indexes, and how they are built
-  compressed_values = 18,
   erasure = 18,
   eviction_at_ceiling = 18,
   feeds_on_disk = 18,
@@ -133,19 +117,11 @@ enum class Feature : uint16_t {
   script_kills = 18,
   scripts_of_valkey = 18,
   strict_queries = 18,
-  lasting_tiering = 18,
   lost_values = 18,
   whole_scans = 18,
-  wide_sectors = 18,
-  detours = 18,
-  early_commits = 18,
   backlog_pops = 18,
   ranked_locks = 18,
   delegated_verdicts = 18,
-  bundled_frames = 18,
-  resting_groups = 18,
-  shared_journal = 18,
-  sharded_witnesses = 18,
   standbys = 18,
   ordered_vector_sets =
       18,  // a script pays for what VRANGE and VINFO answer, not for the whole set

@@ -107,7 +107,7 @@ class _Write:
         return (yield from self._one(self.pending[0], command))
 
     def repeatable(self, command: Command, on_doubt: Callable[[], object]) -> Steps[Any]:
-        """ONCE is left out when calls overlap. It stores each reply, and a sharded cluster below feature level 13 makes a transaction of it."""
+        """ONCE is left out when calls overlap. It stores each reply."""
         if self._process.lanes.in_use == 1:
             return (yield from self.single(command))
         try:

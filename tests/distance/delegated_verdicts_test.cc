@@ -8,8 +8,7 @@ namespace {
 
 // Node 2 holds the key {a}hits and cannot get its other vote. Behind it waits a transaction of node 3.
 struct HotKeyLine : MemoryCluster {
-  explicit HotKeyLine(uint64_t seed = 1, uint16_t level = feature_level_known)
-      : MemoryCluster(seed, 4, 3, nullptr, level) {
+  explicit HotKeyLine(uint64_t seed = 1) : MemoryCluster(seed, 4, 3) {
     for (uint64_t at = 1; at <= 3; ++at)
       await(submit({"mset", "a", "", "b", "", "c", "", "d", ""}, at, at));
     run({"set", "{b}brief", "5", "px", "4050"});
@@ -33,17 +32,15 @@ struct HotKeyLine : MemoryCluster {
   }
 };
 
-TEST(DelegatedVerdicts, FreeTheHotKeyWithoutTheCoordinatorFromLevel18On) {
-  for (const uint16_t level : {uint16_t{17}, feature_level_known}) {
-    HotKeyLine cluster(1, level);
-    cluster.count("{b}own", 3);
-    cluster.kill(3);
-    cluster.release_first();
-    EXPECT_EQ(cluster.is_locked("a"), level == 17);
-    EXPECT_TRUE(cluster.is_locked("b"));
-    cluster.expect_clean();
-    EXPECT_EQ(cluster.run({"mget", "{a}hits", "{b}own"}), "*2\r\n$1\r\n2\r\n$1\r\n1\r\n");
-  }
+TEST(DelegatedVerdicts, FreeTheHotKeyWithoutTheCoordinator) {
+  HotKeyLine cluster;
+  cluster.count("{b}own", 3);
+  cluster.kill(3);
+  cluster.release_first();
+  EXPECT_FALSE(cluster.is_locked("a"));
+  EXPECT_TRUE(cluster.is_locked("b"));
+  cluster.expect_clean();
+  EXPECT_EQ(cluster.run({"mget", "{a}hits", "{b}own"}), "*2\r\n$1\r\n2\r\n$1\r\n1\r\n");
 }
 
 TEST(DelegatedVerdicts, AbortIfAKeyOfAnotherGroupHasExpiredMeanwhile) {

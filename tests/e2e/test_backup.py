@@ -292,39 +292,6 @@ class Backups(ClusterTest):
         self.assertIn("WRONGPASS", backup.log.read_text())
         self.assertEqual(self.verify("--key-file", key)["chains"][-1]["keys"], 21)
 
-    @long_test
-    def test_sharding_does_not_end_a_continuous_backup_unasked_at_level_12(self):
-        self.begin(3, ["--feature-level-max", "12"])
-        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
-        backup = self.continuous()
-        for node in self.node, self.old[2]:
-            refused = self.old.shard("add", at=node)
-            self.assertEqual(refused.returncode, 1)
-            self.assertRegex(refused.stderr, "continuous backup .* at node 1.*--end-backup")
-        pipeline = self.old[3].client().pipeline(transaction=False).execute_command("COTERIE", "SHARD", "ADD").ping()
-        refused, pong = pipeline.execute(raise_on_error=False)
-        self.assertIn("ENDBACKUP", str(refused))
-        self.assertTrue(pong)
-        backup.send_signal(signal.SIGTERM)
-        self.assertEqual(backup.wait(PATIENCE_S), 0)
-        self.back_up()
-        wait_until(lambda: self.old.shard("add", "--dry-run", at=self.old[2]).returncode == 0, "finished backups not to count")
-        backup = self.continuous()
-        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 1, "the second backup to count")
-        self.assertEqual(self.old.shard("add", "--end-backup", at=self.old[2]).returncode, 0)
-        self.assertEqual(backup.wait(PATIENCE_S), 1)
-
-    @long_test
-    def test_sharding_does_not_end_a_continuous_backup_that_has_lost_its_node_at_level_12(self):
-        self.begin(5, ["--feature-level-max", "12"])
-        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
-        self.old.make_leader(self.old[2])
-        self.continuous().send_signal(signal.SIGSTOP)
-        self.node.kill()
-        refused = self.old.shard("add", "--dry-run", at=self.old[2])
-        self.assertRegex(refused.stderr, "continuous backup .* does not answer.*--end-backup")
-        self.assertEqual(self.old.shard("add", "--dry-run", "--end-backup", at=self.old[2]).returncode, 0)
-
     def test_a_chain_that_is_being_removed_does_not_fail_a_search(self):
         self.begin()
         for key in "key1", "key2":

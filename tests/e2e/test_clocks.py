@@ -131,11 +131,6 @@ class Clocks(ClusterTest):
             client.expireat(key, int(time.time()) + HOUR)
             self.assertAlmostEqual(client.ttl(key), HOUR, delta=30)
 
-    def test_a_reset_needs_feature_level_10(self):
-        node = self.cluster(1, ["--feature-level-max", "9"])[1]
-        with self.assertRaisesRegex(redis.ResponseError, "from feature level 10 on"):
-            node.client().execute_command("COTERIE", "RESETTIME")
-
     @long_test
     def test_a_restore_to_a_moment_after_a_reset_goes_past_the_wrong_times(self):
         node = self.cluster_with_clocks(1)[1]

@@ -155,10 +155,6 @@ class Witness(ClusterTest):
             cluster.wait_joined(node.start())
         self.assertEqual(roles(cluster)[3], "witness")
 
-    def test_it_waits_for_the_upgrade(self):
-        cluster = self.cluster(2, flags=["--feature-level-max", "16"])
-        self.assertIn("needs feature level 17", cluster.member("add", 3, cluster.new_node().peer_address(), "--witness").stderr)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -42,7 +42,7 @@ set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "
 # Their first runs build the earlier releases from the git history, which takes minutes.
 add_test(NAME engines.upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)
 add_test(NAME engines.sharded_upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_sharded_upgrade.py)
-add_test(NAME engines.journal_upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_journal_upgrade.py)
+add_test(NAME engines.stopped_upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_stopped_upgrade.py)
 add_test(NAME engines.secured_upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_secured_upgrade.py)
-set_tests_properties(engines.upgrade engines.secured_upgrade engines.journal_upgrade engines.sharded_upgrade PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+set_tests_properties(engines.upgrade engines.secured_upgrade engines.stopped_upgrade engines.sharded_upgrade PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONDONTWRITEBYTECODE=1")

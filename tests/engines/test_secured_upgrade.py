@@ -6,11 +6,10 @@ COTERIE_RELEASED_0_5 names that version's program. Without it, the program is bu
 import os
 import unittest
 
-from test_upgrade import BINARY, Background, ClusterTest, Upgrade, released_program, wait_until
+from test_upgrade import BINARY, RELEASE_LEVEL, Background, ClusterTest, Upgrade, released_program, wait_until
 
 from peer_port import WRONG_SECRET, answer_to_stranger, wait_secret_demanded  # test_upgrade has set the path
 
-RELEASE, RELEASE_LEVEL = "1101848f", 18
 HELD = ("--feature-level-max", str(RELEASE_LEVEL))
 
 
@@ -18,7 +17,7 @@ class SecuredUpgrade(ClusterTest):
     write, let_writes_pass, install, lead = Upgrade.write, Upgrade.let_writes_pass, Upgrade.install, Upgrade.lead
 
     def setUp(self):
-        self.old = released_program(RELEASE, "COTERIE_RELEASED_0_5")
+        self.old = released_program()
         self.acknowledged = []
 
     def start_old(self, count):

@@ -1,6 +1,6 @@
-"""A sharded cluster of the release 1be5b37b is upgraded node by node under load, while its groups gain and lose members.
+"""A sharded cluster of version 0.5 is upgraded node by node under load, while its groups gain and lose members.
 
-COTERIE_RELEASED_SHARDED names that release's program. Without it, the program is built as in test_upgrade.py.
+COTERIE_RELEASED_0_5 names that version's program. Without it, the program is built as in test_upgrade.py.
 """
 
 import contextlib
@@ -9,19 +9,18 @@ import pathlib
 import re
 import sys
 import unittest
-from unittest import mock
 
 import redis
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from harness import BINARY, Background, ClusterTest, wait_until  # noqa: E402
-from test_upgrade import released_program  # noqa: E402
+from test_upgrade import RELEASE_LEVEL, released_program  # noqa: E402
 
 
 class ShardedUpgrade(ClusterTest):
     def setUp(self):
         self.nodes = self.cluster(4, start=False, shards=2)
-        self.old = self.nodes.binary = released_program("1be5b37b", "COTERIE_RELEASED_SHARDED")
+        self.nodes.binary = released_program()
         self.nodes.start()
         self.nodes.binary = BINARY
         self.acknowledged = []
@@ -73,7 +72,7 @@ class ShardedUpgrade(ClusterTest):
         first = self.nodes[1]
         self.assertEqual(self.insist(0, "ONCE", "early", 1, "INCR", "early"), 1)
         with Background(self.write), Background(self.use_names_and_scripts):
-            first.flags = ["--feature-level-max", str(first.status()["feature_level"])]
+            first.flags = ["--feature-level-max", str(RELEASE_LEVEL)]
             for node in self.nodes.nodes:
                 self.assertEqual(node.terminate(), 0)
                 self.nodes.wait_ready([node.start()])
@@ -84,14 +83,13 @@ class ShardedUpgrade(ClusterTest):
             with Background(lambda stop: self.listen(subscriber, stop)):
                 self.change("pin", "a", 3)
                 first.client().config_set("feature-level-max", 0)
-                wait_until(lambda: "standby" in self.nodes.member("list").stdout, "the new level")
+                wait_until(lambda: first.status()["feature_level"] > RELEASE_LEVEL, "the new level")
                 self.change("pin", "b", 3)
         self.assertEqual(self.insist(0, "ONCE", "early", 1, "INCR", "early"), 1)
         self.nodes.wait_same_state()
 
     def change(self, *words):
-        with mock.patch.object(self.nodes, "binary", self.old):  # today's subcommand cannot read the old nodes' replies
-            done = self.nodes.shard(*words)
+        done = self.nodes.shard(*words)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         enough = len(self.acknowledged) + 30
         wait_until(lambda: len(self.acknowledged) >= enough, "writes to be acknowledged")

@@ -1,6 +1,6 @@
-"""A cluster of the release 18bf11b is upgraded node by node under load, rolled back, and upgraded for good (docs/operate/upgrades.md).
+"""A cluster of version 0.5 is upgraded node by node under load, rolled back, and upgraded for good (docs/operate/upgrades.md).
 
-COTERIE_RELEASED names that release's program. Without it, the program is built from the git history into COTERIE_ENGINES, once.
+COTERIE_RELEASED_0_5 names that version's program. Without it, the program is built from the git history into COTERIE_ENGINES, once.
 """
 
 import contextlib
@@ -17,11 +17,11 @@ import redis
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from harness import BINARY, Background, ClusterTest, wait_until  # noqa: E402
 
-RELEASE, RELEASE_LEVEL = "18bf11b", 4
+RELEASE, RELEASE_LEVEL = "1101848f", 18
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
 
-def released_program(release=RELEASE, variable="COTERIE_RELEASED"):
+def released_program(release=RELEASE, variable="COTERIE_RELEASED_0_5"):
     if os.environ.get(variable):
         return os.environ[variable]
     if not os.environ.get("COTERIE_ENGINES"):
@@ -100,8 +100,8 @@ class Upgrade(ClusterTest):
             self.let_writes_pass()
             self.save_all()
             self.upgrade_all()
-            with self.assertRaisesRegex(redis.ResponseError, "feature-level-max"):
-                nodes[0].client().execute_command("EVENTUAL", "INCR", "later")
+            with self.assertRaisesRegex(redis.ResponseError, "when all nodes run this version"):
+                nodes[0].client().client_pause(1)
             # The new version makes a whole directory, from a snapshot that the new version has made.
             nodes[0].client().set("filler", bytes(9 << 20))
             nodes[0].client().delete("filler")
@@ -130,11 +130,10 @@ class Upgrade(ClusterTest):
             nodes[-1].client().config_set("feature-level-max", 0)
             known = nodes[0].status()["feature_level_known"]
             wait_until(lambda: all(self.levels(node) == (known, 0) for node in nodes), "the new level to be in force")
-            nodes[0].client().execute_command("EVENTUAL", "INCR", "later")
+            nodes[0].client().client_pause(1)
             self.let_writes_pass()
-            nodes[2].client().save()
 
-            for node in nodes[1:]:  # the first has the new level in its log, the second also in its snapshot
+            for node in nodes[1:]:
                 self.assertEqual(node.terminate(), 0)
                 before = {path.name: path.read_bytes() for path in node.data.iterdir() if path.suffix in (".log", ".snap")}
                 self.nodes.binary = self.old
@@ -151,25 +150,6 @@ class Upgrade(ClusterTest):
         self.assertEqual(len(stored), len(set(stored)))
         acknowledged = set(self.acknowledged)
         self.assertEqual([number for number in stored if number in acknowledged], self.acknowledged)
-        self.assertEqual(nodes[1].client().get("later"), "1")
-
-    def test_it_becomes_sharded_without_a_stop(self):
-        nodes = self.nodes.nodes
-        keys = {f"key:{i}": str(i) for i in range(500)}
-        nodes[0].client().mset(keys)
-        with Background(self.write):
-            for node in nodes[:-1]:
-                self.install(node, BINARY)
-            self.assertIn("from feature level 9 on", self.nodes.shard("add", 2).stderr)
-            self.install(nodes[-1], BINARY)
-            wait_until(lambda: self.levels(nodes[0])[0] >= 9, "the new level to be in force")
-            added = self.nodes.shard("add", 2)
-            self.assertEqual(added.returncode, 0, added.stderr)
-            self.let_writes_pass()
-        self.assertEqual([group["slot_count"] for group in self.nodes.wait_settled()["groups"]], [8192, 8192])
-        self.assertEqual(nodes[1].client().mget(keys), list(keys.values()))
-        acknowledged = set(self.acknowledged)
-        self.assertEqual([number for number in map(int, nodes[1].client().lrange("numbers", 0, -1)) if number in acknowledged], self.acknowledged)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ class Upgrade(Feature):
         self.held_at = RELEASE_LEVEL
 
     def set_up(self):
-        """begins with version 0.2, upgrades two nodes, and lets the third lead"""
+        """begins with version 0.5, upgrades two nodes, and lets the third lead"""
         self.stage.cluster.binary = BINARY
         self.stage.restart_in_turn(self.stage.nodes[:2])
         self.stage.cluster.make_leader(self.stage.nodes[2])
@@ -23,7 +23,12 @@ class Upgrade(Feature):
 
     def exercise(self):
         """finishes the upgrade, and lets the feature level rise"""
-        self._hold_at(0)
+        self.held_at = 0
+        for node in self.stage.members:
+            if not self._is_upgraded(node):
+                self.stage.restart_in_turn([node])
+            node.client().config_set("feature-level-max", 0)
+        self.check()
 
     def check(self):
         """each upgraded node is at the expected level, and no node has got a message that it cannot read"""
@@ -33,28 +38,14 @@ class Upgrade(Feature):
         for node in filter(self._is_upgraded, self.stage.members):
             wait_until(lambda: node.status()["feature_level"] == level, f"node {node.number} to be at level {level}")
 
-    def give_way(self):
-        least = 18 if {Witness, Shards} <= set(self.test.features) else 0
-        self._hold_at(max(least, self.newest - 1, *(kind.level for kind in self.test.features)))  # so that the other feature still sees the level rise
-
     def node_flags(self, node):
         return ["--feature-level-max", self.held_at] if self.held_at else []
 
     def _is_upgraded(self, node):
         return node.process.args[0] == BINARY
 
-    def _hold_at(self, level):
-        self.held_at = level
-        for node in self.stage.members:
-            if not self._is_upgraded(node):
-                self.stage.restart_in_turn([node])
-            node.client().config_set("feature-level-max", level)
-        self.check()
-
 
 class Members(Feature):
-    level = 7
-
     def set_up(self):
         """replaces the oldest node"""
         self._replace_oldest()
@@ -87,8 +78,6 @@ class Members(Feature):
 
 
 class Witness(Feature):
-    level = 17
-
     def __init__(self, stage):
         super().__init__(stage)
         self.number_in = collections.defaultdict(lambda: 3)  # by cluster; a restored one begins with its third node as the witness
@@ -138,8 +127,6 @@ class Witness(Feature):
 
 
 class Shards(Feature):
-    level = 9
-
     def set_up(self):
         """spreads the keys over two groups"""
         self._shard("add", 2)

@@ -13,7 +13,6 @@ def as_dict(words):
 
 
 class Quotas(Feature):
-    level = 6
     UPLOADS = "shop:{uploads}:"  # with a hash tag, because each group allows the whole quota
 
     def set_up(self):
@@ -50,7 +49,6 @@ class Quotas(Feature):
 
 
 class Eviction(Feature):
-    level = 4
     LIMIT_BYTES, VALUE_BYTES = 2 << 20, 15_000
 
     def set_up(self):
@@ -82,7 +80,6 @@ class Eviction(Feature):
 
 
 class Feeds(Feature):
-    level = 8
     FEED = "feeds:shop"
 
     def set_up(self):
@@ -130,8 +127,6 @@ class Feeds(Feature):
 
 
 class Search(Feature):
-    level = 16
-
     def set_up(self):
         """creates an index over existing hashes"""
         self.prices = {}
@@ -173,11 +168,10 @@ class Tiering(Feature):
             self.stage.restart_in_turn([node])
 
     def check(self):
-        """from level 14 on, it is in force, and each node has stored values and no damaged ones"""
+        """it is in force, and each node has stored values and no damaged ones"""
         for node in self.stage.nodes:
-            if node.status()["feature_level"] >= 14:
-                wait_until(lambda: all(node.client().info("tiering")[f"tiering_{name}"] for name in ("in_force", "stored_values")), "values to be stored")
-                self.test.assertEqual(node.client().info("tiering")["tiering_damaged_values"], 0)
+            wait_until(lambda: all(node.client().info("tiering")[f"tiering_{name}"] for name in ("in_force", "stored_values")), "values to be stored")
+            self.test.assertEqual(node.client().info("tiering")["tiering_damaged_values"], 0)
 
     def node_flags(self, node):
         return [] if node is self.without else ["--tiering", "yes", "--tiering-cache", 0]

@@ -8,7 +8,6 @@ class Refused(Exception):
 class Feature:
     """The docstrings of set_up(), exercise() and check() become the feature's row on the generated page."""
 
-    level = 1  # the feature level that it needs
     under_load = True  # whether the application keeps writing during exercise()
 
     def __init__(self, stage):
@@ -31,10 +30,6 @@ class Feature:
 
     def check(self):
         """Fails unless the feature keeps its promises. Called after the exercise of any feature, and after a crash."""
-        raise NotImplementedError
-
-    def give_way(self):
-        """Does what an operator would do after a refusal that matrix.py expects."""
         raise NotImplementedError
 
     def node_flags(self, node):

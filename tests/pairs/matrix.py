@@ -3,7 +3,7 @@
 import dataclasses
 
 from backup_features import Backup, Restore
-from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade, Witness
+from cluster_features import Members, Shards, Upgrade, Witness
 from data_features import Eviction, Feeds, Quotas, Search, Tiering
 from security_features import Encryption, Tls, Users
 from standby_feature import Standby
@@ -19,13 +19,6 @@ class Gap:
     explanation: str
 
 
-# The cluster must refuse a step with this message. Then `feature` gives way, and the step must succeed.
-REFUSALS = [
-    *(Gap(Upgrade, feature, "run this version|unknown command number|needs feature level",
-          "The feature is refused while a node is too old. The test then upgrades to the last level but one, if that has the feature.")
-      for feature in FEATURES if feature.level > RELEASE_LEVEL),
-]
-
 # The check of `feature` fails with this message. The test fails if that check passes.
 KNOWN_FAULTS: list[Gap] = []
 
@@ -40,13 +33,13 @@ def _table(head, rows):
 
 
 def as_markdown():
-    gaps = REFUSALS + KNOWN_FAULTS
+    gaps = KNOWN_FAULTS
     notes = list(dict.fromkeys(gap.explanation for gap in gaps))
 
     def cell(one, other):
         return "" if one is other else ", ".join(f"({notes.index(gap.explanation) + 1})" for gap in among(gaps, [one, other])) or "yes"
 
-    return "\n\n".join([
+    return "\n\n".join(filter(None, [
         _table(["works with", *(one.name() for one in FEATURES)], [[one.name(), *(cell(one, other) for other in FEATURES)] for one in FEATURES]),
         "\n".join(f"{number}. {note}" for number, note in enumerate(notes, 1)),
-        _table(["feature", "set-up", "exercise", "check"], [[one.name(), one.set_up.__doc__, one.exercise.__doc__, one.check.__doc__] for one in FEATURES])])
+        _table(["feature", "set-up", "exercise", "check"], [[one.name(), one.set_up.__doc__, one.exercise.__doc__, one.check.__doc__] for one in FEATURES])]))

@@ -14,8 +14,6 @@ from security.test_encryption import new_key, up_to_date
 
 
 class Users(Feature):
-    level = 6
-
     def set_up(self):
         """restricts the application to its prefix, and switches the default user off"""
         self.revoked = []

@@ -9,8 +9,6 @@ from harness import PATIENCE_S, wait_until
 
 
 class Standby(Feature):
-    level = 18
-
     def __init__(self, stage):
         super().__init__(stage)
         self.log = self.folder / "log"

@@ -8,14 +8,11 @@ import re
 import sys
 import unittest
 
-import redis
-
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(SOURCE / "tests/e2e"), str(SOURCE / "tests/engines")]
 
 import matrix  # noqa: E402
 from cluster_features import Shards, Upgrade, Witness  # noqa: E402
-from feature import Refused  # noqa: E402
 from harness import Background, ClusterTest  # noqa: E402
 from stage import Stage  # noqa: E402
 
@@ -24,34 +21,20 @@ class Scenario(ClusterTest):
     def play(self, kinds):
         stage = self.stage = Stage(self)
         self.features = {kind: kind(stage) for kind in kinds}
-        self.refusals = matrix.among(matrix.REFUSALS, kinds)
         stage.start_all()
-        for kind in sorted(kinds, key=lambda kind: kind is not Upgrade):  # the old version has few of the others
+        for kind in sorted(kinds, key=lambda kind: kind is not Upgrade):  # it begins with the old version
             stage.write()
             stage.features.append(self.features[kind])
-            self.attempt(self.features[kind].set_up)
+            self.features[kind].set_up()
         for feature in self.features.values():
             with Background(stage.keep_writing) if feature.under_load else contextlib.nullcontext():
-                self.attempt(feature.exercise)
+                feature.exercise()
             self.check()
-        self.assertEqual(self.refusals, [], "matrix.py expects a refusal, but this is accepted: remove the entry")
         stage.nodes[0].client().save()  # so that one node starts from a snapshot, and the others from their logs
         stage.kill_all()
         stage.start_all()
         self.check()
         stage.cluster.wait_same_state(stage.nodes)
-
-    def attempt(self, step):
-        """Runs the step again after an expected refusal."""
-        while True:
-            try:
-                return step()
-            except (Refused, redis.ResponseError) as error:
-                kind = next((refusal.feature for refusal in self.refusals if re.search(refusal.message, str(error))), None)
-                if kind is None:
-                    raise
-            self.refusals = [refusal for refusal in self.refusals if refusal.feature is not kind]
-            self.features[kind].give_way()
 
     def check(self):
         self.stage.write()

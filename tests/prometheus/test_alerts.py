@@ -86,7 +86,7 @@ class Faults(ClusterTest):
         self.nodes = cluster = self.cluster(start=False)
         self.authority = Authority(cluster.directory)
         self.identity = self.authority.issue("node")
-        cluster.flags += [*self.identity.flags(), "--maxclients", "40", "--request-timeout", "2s", "--feature-level-max", "6"]
+        cluster.flags += [*self.identity.flags(), "--maxclients", "40", "--request-timeout", "2s", "--feature-level-max", "18"]
         cluster.connect_with_tls(self.authority)
         self.prometheus = Prometheus(self, cluster, self.authority)
         self.victim = cluster[3]

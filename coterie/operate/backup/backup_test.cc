@@ -327,14 +327,6 @@ TEST(Backups, KeepTheChainThatReachesFurthest) {
   EXPECT_TRUE(source.restores(store));
 }
 
-TEST(Backups, WorkBelowFeatureLevel7) {
-  SimulatedSource source(1, 1, [](auto& options) { options.replica.feature_level = 6; });
-  MemoryStore store;
-  chain_of_three_segments(source, store);
-  EXPECT_TRUE(source.restores(store));
-  EXPECT_FALSE(source.cluster.at(1)->node()->status().backups.last);
-}
-
 TEST(Backups, ShowWhereACommandStands) {
   SimulatedSource source(1);
   MemoryStore store;

@@ -176,10 +176,6 @@ Result<void> NodeReader::record(bool verified, int64_t until_ms) {
   return {};
 }
 
-bool is_below_feature_level(const Error& error) {
-  return error.fault == Fault::refused && error.message.find("feature level") != std::string::npos;
-}
-
 Result<void> each_entry(std::string_view bytes,
                         const std::function<Result<bool>(const Entry&)>& visit) {
   for (Payload rest = Payload::copy_of(bytes); !rest.empty();) {

@@ -60,7 +60,7 @@ class NodeReader {
   static Result<NodeReader> connect(Source& source, const client::RedisUrl& node);
 
   Result<client::NodeView> status();
-  // Tells the node that sharding would end this backup. A refusal shows in the next request.
+  // Has the node list this backup among its tasks. A refusal shows in the next request.
   Result<void> announce_continuous();
   Result<NodeProtection> protection();  // none from a node of 0.5, which cannot tell
   Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
@@ -76,7 +76,7 @@ class NodeReader {
   Result<Piece> receive_group_log();
 
   Result<resp::Value> ask(std::span<const std::string_view> words);  // an error reply is a value
-  // Stores the time in the cluster. Fault::refused also if is_below_feature_level().
+  // Stores the time in the cluster.
   Result<void> record(bool verified, int64_t until_ms);
 
   const std::string& address() const { return address_; }
@@ -96,9 +96,6 @@ class NodeReader {
   std::string address_;
   bool failed_ = false;
 };
-
-// Whether the error says that the cluster does not record backups yet.
-bool is_below_feature_level(const Error& error);
 
 // Calls `visit` for each of the entries that stand in `bytes`, until it returns false or an error.
 // Fault::corrupt or Fault::invalid as Entry::from_bytes.

@@ -480,7 +480,7 @@ void Shipper::remove_old() {
 
 void Shipper::record() {
   if (!reader_ || reader_->failed()) return;
-  // Below feature level 7 it is refused each time, which is said once.
+  // A refusal may come each time, and is said once.
   const bool first = std::exchange(record_at_, source_.now() + record_interval).ns == INT64_MIN;
   report_.recorded = first || report_.recorded
                          ? record_time(*reader_, report_.head.until_ms, options_)

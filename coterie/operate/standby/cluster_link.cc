@@ -71,7 +71,7 @@ Result<resp::Value> ClusterLink::ask_once(std::span<const std::string_view> word
   if (error.message.starts_with("IMPORTLOST")) error.fault = Fault::not_found;
   if (error.message.starts_with("OOM")) error.fault = Fault::no_space;
   if (error.message.starts_with("ERR syntax error"))
-    error.message = "it needs feature level 18: upgrade all nodes, and do not hold the level back";
+    error.message = "it runs a version before 0.5: upgrade it";
   if (error.fault == Fault::timed_out || reader->failed()) disconnect();
   return named(error);
 }

@@ -112,22 +112,12 @@ bool is_paused(Services& services, const Client& client, const CommandDefinition
   return false;
 }
 
-// At an older feature level the other commands would be executed without it.
-bool is_unknown_onerror(Services& services, const CommandDefinition& command) {
-  if (command.number != state::number::onerror) return false;
-  const node::Catalog* state = services.view().catalog();
-  return state == nullptr || !state::is_known_at(command, state->feature_level());
-}
-
 // The error for a command that would break the promise of ONERROR ROLLBACK; empty: none.
-std::string rollback_error(Services& services, const Transaction& transaction,
-                           const CommandDefinition& command, Words args) {
+std::string rollback_error(const Transaction& transaction, const CommandDefinition& command,
+                           Words args) {
   if (command.number == state::number::onerror) {
     if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
     if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
-    if (is_unknown_onerror(services, command))
-      return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
-             "caught up";
   }
   if (!transaction.rolls_back() || !is_local(command)) return {};
   return fmt::format("ERR '{}' cannot be rolled back: send it outside the transaction",
@@ -137,11 +127,8 @@ std::string rollback_error(Services& services, const Transaction& transaction,
 Admission admit_to_transaction(Services& services, Client& client, const CommandDefinition& command,
                                Words args) {
   const CommandDefinition& exec = *state::command_by_number(state::number::exec);
-  // A node of a new cluster may just not have heard of the level yet.
-  if (is_unknown_onerror(services, command) && services.logins().awaits_refresh(client))
-    return Admission{Verdict::held};
   std::string error = state::nesting_error(exec, command);
-  if (error.empty()) error = rollback_error(services, client.transaction(), command, args);
+  if (error.empty()) error = rollback_error(client.transaction(), command, args);
   if (!error.empty()) return refused(client, error);
   if (services.view().is_out_of_memory() && state::needs_memory(command, args)) {
     return rejected(services, client, command,
@@ -247,12 +234,26 @@ std::optional<Admission> admit_beside_import(Services& services, Client& client,
   return rejected(services, client, command, importing_error);
 }
 
+// For a node that has just started. None: the request may go on. Because of this check, nothing behind
+// it asks for a feature up to Feature::baseline.
+std::optional<Admission> admit_to_old_data(Services& services, Client& client,
+                                           const CommandDefinition& command) {
+  if (!services.view().freshness().has_old_data ||
+      (!needs_data(command) && !command.has(flag_runs_transaction)))
+    return std::nullopt;
+  if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
+  return rejected(services, client, command,
+                  "LOADING not executed: the data are from a version before 0.5, and are served "
+                  "when a majority of the nodes has upgraded them");
+}
+
 // The checks of a well-formed request: whether this client may use this command now.
 Admission admit_command(Services& services, Client& client, const CommandDefinition& command,
                         Words words) {
   const ClientInfo& info = client.info();
   if (!info.authenticated || services.logins().starting()) {
     if (const auto stop = admit_login(services, client, command)) return *stop;
+    if (const auto stop = admit_to_old_data(services, client, command)) return *stop;
   }
   if (services.tenants().limits_users() && !command.has(flag_no_auth)) {
     if (const auto stop = admit_to_limits(services, client, command)) return *stop;
@@ -311,12 +312,9 @@ Admission admit(Services& services, Client& client, Words words) {
   if (named == nullptr) return refused_as_unknown(client, words);
   if (!state::arity_fits(*named, words.size()))
     return rejected(services, client, *named, wrong_arity_error(named->name));
-  if (words.size() > state::batch_arguments_max_level_1 &&
-      words.size() - 1 > services.gateway().arguments_max()) {
-    return refused(
-        client, fmt::format("ERR too many arguments: at most {} until all nodes run this version",
-                            services.gateway().arguments_max()));
-  }
+  if (words.size() - 1 > state::batch_arguments_max)
+    return refused(client,
+                   fmt::format("ERR too many arguments: at most {}", state::batch_arguments_max));
   const CommandDefinition* command = named;
   if (!named->subcommands.empty() && words.size() > 1) {
     command = state::find_subcommand(*named, words[1]);

@@ -339,21 +339,13 @@ TEST(ConnectionLimits, KeepsTheLimitsOfRequests) {
   EXPECT_TRUE(client.closed());
 }
 
-TEST(ConnectionLimits, TakesAsManyArgumentsAsAllNodesCanReadFromTheLog) {
-  std::vector<std::string> words(state::batch_arguments_max_level_1 + 2, "k");
+TEST(ConnectionLimits, TakesMoreThanAMillionArguments) {
+  std::vector<std::string> words((1u << 20) + 2, "k");
   words[0] = "DEL";
-  const std::string bytes = request(words);
-  for (const bool raised : {false, true}) {
-    FakeNode node;
-    if (!raised) node.gateway.arguments = state::batch_arguments_max_level_1;
-    TestClient client(node.hub);
-    client.send(bytes);
-    EXPECT_EQ(node.gateway.asked.size(), raised ? 1u : 0u);
-    EXPECT_EQ(client.take(), raised
-                                 ? ""
-                                 : "-ERR too many arguments: at most 1048576 until all nodes run "
-                                   "this version\r\n");
-  }
+  FakeNode node;
+  TestClient client(node.hub);
+  client.send(request(words));
+  EXPECT_EQ(node.gateway.asked.size(), 1u);
 }
 
 // --- Who may come in.

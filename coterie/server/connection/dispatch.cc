@@ -28,7 +28,9 @@ using state::CommandDefinition;
 
 // Below feature level 5 the state answers PUBLISH with 0, and the nodes are asked for the number.
 bool counts_receivers_here(Services& services, const CommandDefinition& command) {
-  return publishes(command) && !services.subscription_reports().in_use();
+  if (!publishes(command)) return false;
+  const node::Catalog* state = services.view().catalog();
+  return state == nullptr || !state->has(Feature::baseline);
 }
 
 // Whether a local command shows or resets what the commands before it have done to the data or to the

@@ -15,7 +15,6 @@
 #include "coterie/server/connection/pubsub/pubsub.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
-#include "coterie/server/connection/services/continuous_backups.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/topology/drain.h"
 
@@ -174,10 +173,6 @@ Payload Hub::on_question(const std::vector<std::string>& words) {
     if (auto answer = board->on_question(words)) return *std::move(answer);
   }
   ReplyBuilder reply;
-  if (const auto backup = answer_about_backups(*this, words)) {
-    reply.bulk(*backup);
-    return reply.take();
-  }
   // The client of the other node, as the function of its command sees it. Clients does not list it.
   NoSocket host;
   Connection client(*this, {}, host);

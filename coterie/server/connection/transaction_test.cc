@@ -44,11 +44,6 @@ TEST(Transaction, OneThatCouldNotBeRolledBackIsRefused) {
     EXPECT_THAT(client.call({"EXEC"}), HasSubstr("EXECABORT"));
     return reply;
   };
-  node.gateway.state = {};
-  EXPECT_THAT(last_of({{"ONERROR", "ROLLBACK"}}), HasSubstr("when all nodes run this version"));
-  state::LogDriver upgraded;
-  upgraded.stamp(1);
-  node.gateway.state = upgraded.state;
   EXPECT_THAT(last_of({{"ONERROR", "ROLBACK"}}), HasSubstr("syntax error"));
   EXPECT_THAT(last_of({{"INCR", "n"}, {"ONERROR", "ROLLBACK"}}), HasSubstr("must be the first"));
   EXPECT_THAT(last_of({{"ONERROR", "ROLLBACK"}, {"SELECT", "1"}}),

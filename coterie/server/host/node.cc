@@ -194,12 +194,7 @@ void Node::listen_to_paths() {
   };
   owner.sync_times = &sync_times();
   owner.peers = [this] { return control_.peers(); };
-  owner.knows_paths = [this](NodeId peer) {
-    const Hello* hello = control_.hello_of(peer);
-    return hello != nullptr &&
-           level_has(std::min(hello->feature_level, control_.options().replica.feature_level),
-                     Feature::detours);
-  };
+  owner.knows_paths = [this](NodeId peer) { return control_.hello_of(peer) != nullptr; };
   own_world_->network().set_owner(std::move(owner));
 }
 
@@ -262,7 +257,7 @@ void Node::answer_clients() {
 // entry must be durable first.
 Instant Node::sync_logs() {
   journal::Journal& shared = storage_->disk().journal();
-  if (held_.size() > 1 && !shared.is_allowed() && control_.has(Feature::shared_journal) &&
+  if (held_.size() > 1 && !shared.is_allowed() && control_.has(Feature::baseline) &&
       control_.count_replicas(control_.last_applied(), true).synced_here)
     shared.allow(control_.options().log.segment_bytes);
   return storage_->disk().end_turn();
@@ -272,7 +267,7 @@ void Node::send_and_sync() {
   Instant next = std::min({groups_->finish_turn(), sync_logs(), placement_->next_deadline(),
                            router_->lanes().next_deadline(), replica_waits_->next_deadline(),
                            backups_->next_deadline()});
-  own_world_->network().end_turn(sharding_ && control_.has(Feature::bundled_frames));
+  own_world_->network().end_turn(sharding_ && control_.has(Feature::baseline));
   if (sharding_) next = std::min(next, sharding_->next_deadline());
   if (stop_ == Stop::none) next = std::min(next, erasures_->next_deadline());
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);

@@ -62,7 +62,7 @@ void add_group(NodeStatus& status, const shard::GroupStatus& group) {
 
 bool Node::reaches_data_group() const {
   if (!sharding_ || !control_.is_off_the_request_path() || !control_.own_trouble().empty() ||
-      control_.freshness().users_pending)
+      control_.freshness().users_pending || control_.freshness().has_old_data)
     return false;
   return std::ranges::any_of(groups_->map()->groups, [this](const state::GroupRecord& group) {
     return !group.slots.empty() && groups_->leader(group.id);

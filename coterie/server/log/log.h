@@ -211,11 +211,11 @@ class Log {
   // Entries below `keep_from` are no longer needed (a durable snapshot covers them). Whole segments
   // are removed, or reused.
   void compact(Index keep_from);
-  // From now on a log that grows quickly reuses old files, which versions without
-  // Feature::reused_segments cannot read. Only under FsyncMode::always.
+  // From now on a log that grows quickly reuses old files, which versions before 0.4 cannot read.
+  // Only under FsyncMode::always.
   void reuse_segments();
-  // From now on no two batches share a physical sector, which versions without Feature::wide_sectors
-  // cannot read. Only with LogOptions::wide_sectors. A log that has such batches goes on with them.
+  // From now on no two batches share a physical sector, which versions before 0.5 cannot read. Only
+  // with LogOptions::wide_sectors. A log that has such batches goes on with them.
   void widen_batches();
   bool has_wide_batches() const;
   bool has_wide_sectors() const;  // the option

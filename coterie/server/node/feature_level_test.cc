@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/host/testing/node_test_util.h"
 
 namespace coterie::node::testing {
@@ -11,12 +12,16 @@ namespace {
 class FeatureLevels : public ::testing::Test {
  protected:
   static constexpr uint64_t nodes = 3;
+  static constexpr uint16_t old = first_level_of(Feature::baseline);
 
   // The node starts again as a program that knows that level.
-  void install(uint64_t id, uint16_t level) {
+  void restart(uint64_t id, uint16_t level) {
     cluster.options.replica.feature_level = level;
     cluster.simulation.crash(NodeId(id));
     cluster.simulation.start(NodeId(id));
+  }
+  void install(uint64_t id, uint16_t level) {
+    restart(id, level);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0 && cluster.agree(); }));
   }
   // Of the states, when all agree; 0: they do not.
@@ -51,11 +56,11 @@ TEST_F(FeatureLevels, ANewClusterBeginsAtTheHighest) {
 }
 
 TEST_F(FeatureLevels, OneAfterTheOtherIsUpgraded) {
-  for (uint64_t id = 1; id <= nodes; ++id) install(id, 1);
+  for (uint64_t id = 1; id <= nodes; ++id) install(id, old);
   cluster.fill(1, 40);  // enough for snapshots
   for (uint64_t id = 1; id <= nodes; ++id) {
     ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
-    EXPECT_EQ(level(), 1);
+    EXPECT_EQ(level(), old);
     install(id, feature_level_known);
     cluster.fill(id, 40);
   }
@@ -72,18 +77,17 @@ TEST_F(FeatureLevels, OneAfterTheOtherIsUpgraded) {
 }
 
 TEST_F(FeatureLevels, WhoWasNotHeardHoldsItBack) {
-  for (uint64_t id = 1; id <= nodes; ++id) install(id, 1);
+  for (uint64_t id = 1; id <= nodes; ++id) install(id, old);
   cluster.simulation.crash(NodeId(3));
   install(1, feature_level_known);
   install(2, feature_level_known);
   cluster.simulation.run_for(seconds(10));
-  EXPECT_EQ(level(), 1);
+  EXPECT_EQ(level(), old);
   install(3, feature_level_known);
   EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
 }
 
 TEST_F(FeatureLevels, TheLastOldNodeHoldsItBackWhileItsDiskIsReplaced) {
-  constexpr uint16_t old = feature_level_known - 1;
   for (uint64_t id = 1; id <= nodes; ++id) install(id, old);
   install(1, feature_level_known);
   install(2, feature_level_known);
@@ -103,28 +107,70 @@ TEST_F(FeatureLevels, OneMemberHoldsItBackUntilItIsReleased) {
     cluster.at(2)->node()->set_parameters({.feature_level_max = at});
     cluster.simulation.poke(NodeId(2));
   };
-  hold(5);  // before the cluster is bootstrapped
-  ASSERT_TRUE(cluster.run_until([&] { return level() == 5; }));
+  hold(old);  // before the cluster is bootstrapped
+  ASSERT_TRUE(cluster.run_until([&] { return level() == old; }));
   for (const uint64_t id : {1u, 3u}) install(id, feature_level_known);
-  hold(6);
   cluster.simulation.run_for(seconds(5));
-  ASSERT_TRUE(cluster.run_until([&] { return level() == 6; }));
+  ASSERT_TRUE(cluster.run_until([&] { return level() == old; }));
   const FeatureLevelStatus shown = cluster.at(3)->node()->status().feature_level;
   EXPECT_EQ(std::tuple(shown.in_force, shown.known, shown.held_at),
-            std::tuple(6, feature_level_known, 6));
+            std::tuple(old, feature_level_known, old));
   hold(0);
   ASSERT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
-  hold(6);  // too late
+  hold(old);  // too late
   cluster.fill(1, 5);
   EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
   expect_levels_to_rise(2);
 }
 
+TEST_F(FeatureLevels, ARiseIsFollowedByASnapshotButABootstrapIsNot) {
+  const auto snapshots = [&] {
+    int count = 0;
+    for (uint64_t id = 1; id <= nodes; ++id)
+      count += cluster.replica(id)->raft().snapshot().index ? 1 : 0;
+    return count;
+  };
+  for (uint64_t id = 1; id <= nodes; ++id) install(id, old);
+  cluster.simulation.run_for(seconds(2));
+  EXPECT_EQ(snapshots(), 0);
+  for (uint64_t id = 1; id <= nodes; ++id) install(id, feature_level_known);
+  EXPECT_TRUE(cluster.run_until([&] { return snapshots() == 3; }));
+}
+
+TEST_F(FeatureLevels, OlderNodesAreRefusedAndAMajorityRaisesTheirData) {
+  constexpr uint16_t of_version_0_3 = 9;
+  for (uint64_t id = 1; id <= nodes; ++id) restart(id, of_version_0_3);
+  ASSERT_TRUE(cluster.run_until([&] { return level() == of_version_0_3; }));
+  ASSERT_TRUE(cluster.set(1, "key", "value"));
+  restart(1, feature_level_known);
+  cluster.simulation.run_for(seconds(5));
+  EXPECT_TRUE(said("node 2 is refused, because it runs a version before 0.5: stop all nodes"));
+  EXPECT_THAT(cluster.at(1)->node()->status().not_ready_reason,
+              ::testing::HasSubstr("stop all nodes"));
+  EXPECT_TRUE(cluster.replica(1)->freshness().has_old_data);
+
+  cluster.simulation.crash(NodeId(3));
+  restart(2, feature_level_known);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(1)->node()->status().ready; }));
+  EXPECT_FALSE(cluster.replica(1)->freshness().has_old_data);
+  EXPECT_EQ(cluster.replica(1)->state().feature_level(), old) << "node 3 may come back with 0.5";
+  EXPECT_EQ(cluster.replica(1)->state().keys(), 1u);
+  cluster.simulation.start(NodeId(3));
+  EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
+  for (uint64_t id = 1; id <= nodes; ++id) expect_levels_to_rise(id);
+}
+
+TEST_F(FeatureLevels, APeerThatHoldsTheLevelBelowTheBaselineIsRefusedUntilItLetsGo) {
+  cluster.at(2)->node()->set_parameters({.feature_level_max = old - 1});
+  cluster.simulation.run_for(seconds(3));
+  EXPECT_TRUE(said("node 2 is refused, because its feature-level-max is below 18"));
+  cluster.simulation.poke(NodeId(2), [&] { cluster.at(2)->node()->set_parameters({}); });
+  EXPECT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
+}
+
 TEST_F(FeatureLevels, WhoFallsBackIsNamed) {
   ASSERT_TRUE(cluster.run_until([&] { return level() == feature_level_known; }));
-  cluster.options.replica.feature_level = 1;
-  cluster.simulation.crash(NodeId(3));
-  cluster.simulation.start(NodeId(3));
+  restart(3, old);
   EXPECT_TRUE(cluster.run_until([&] {
     return said("node 3 runs an older version that cannot read this cluster's log any more");
   }));

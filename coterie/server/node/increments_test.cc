@@ -21,7 +21,7 @@ class IncrementCluster : public testing::NodeCluster {
     options.replica.snapshot_log_bytes = 1u << 30;
     if (compresses) options.replica.codec = &sim::run_length_codec();
     for (uint64_t id = 1; id <= nodes; ++id) restart(id);
-    EXPECT_TRUE(run_until([&] { return whole() && replica(1)->state().has(Feature::increments); }));
+    EXPECT_TRUE(run_until([&] { return whole() && replica(1)->state().has(Feature::baseline); }));
     for (int i = 0; i < 200; ++i) write(i);
     for (uint64_t id = 1; id <= nodes; ++id) save(id);
   }

@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/host/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
@@ -144,13 +143,6 @@ TEST_F(BusyNodes, ALeaderInAnEndlessLoopIsReplacedAfterTheLimit) {
   start();
   work(leader, seconds(60));
   ASSERT_FALSE(cluster.run_until([&] { return elected(); }, seconds(10)));
-  EXPECT_TRUE(cluster.run_until([&] { return elected(); }, seconds(1)));
-}
-
-TEST_F(BusyNodes, SendNoSignsAtAnOlderFeatureLevel) {
-  cluster.options.replica.feature_level = first_level_of(Feature::busy_messages) - 1;
-  start();
-  work(leader, seconds(60));
   EXPECT_TRUE(cluster.run_until([&] { return elected(); }, seconds(1)));
 }
 

@@ -27,9 +27,9 @@ TEST(MemoryPlan, LeavesRoomForTheErrorOfTheEstimateAndGrowsWithTheLimit) {
   }
 }
 
-TEST(MemoryPlan, GivesMostOfANodeToTheDataOnceTheEstimateIsTrue) {
-  EXPECT_EQ(plan_memory(1024 * mib).announced.at_level(11), 192 * mib);
-  EXPECT_EQ(plan_memory(1024 * mib).announced.at_level(12), 672 * mib);
+TEST(MemoryPlan, GivesMostOfANodeToTheData) {
+  EXPECT_EQ(plan_memory(1024 * mib).announced.cautious, 192 * mib);
+  EXPECT_EQ(plan_memory(1024 * mib).announced.bytes(), 672 * mib);
   EXPECT_EQ(plan_memory(4096 * mib).ceiling / mib, 3225u);
 }
 
@@ -89,18 +89,11 @@ TEST_F(MemoryCeiling, NarrowsTheWindowOfRepliesWithoutHoldingUpAPipeline) {
     EXPECT_TRUE(reply.starts_with("$50000\r\n"));
 }
 
-TEST_F(MemoryCeiling, RisesOnlyWithTheLevelOfTheTrueEstimate) {
+TEST_F(MemoryCeiling, IsTheAnnouncedPercentageOfTheCautiousOne) {
   cluster.options.replica.memory_ceiling = 8 * mib;
   cluster.options.replica.ceiling_percent = 350;
-  cluster.options.replica.feature_level = 11;
   for (const uint64_t id : {1, 2, 3}) cluster.simulation.crash(NodeId(id));
   for (const uint64_t id : {1, 2, 3}) cluster.simulation.start(NodeId(id));
-  ASSERT_TRUE(comes_to(8 * mib));
-  cluster.options.replica.feature_level = 12;
-  restart_with(1, 8 * mib);
-  restart_with(2, 8 * mib);
-  EXPECT_TRUE(comes_to(8 * mib));
-  restart_with(3, 8 * mib);
   EXPECT_TRUE(comes_to(28 * mib));
 }
 

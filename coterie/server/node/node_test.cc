@@ -78,6 +78,7 @@ TEST(Node, WarnsOfTwoThatSayTheyAreOne) {
   Hello other;
   other.node = NodeId(2);
   other.replica = ReplicaId{{7, 7}};
+  other.feature_level = feature_level_known;
   const uint64_t before = reached("node: two replicas say they are one node");
   cluster.simulation.poke(NodeId(1), [&] {
     PayloadBuilder frame;

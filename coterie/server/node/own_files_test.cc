@@ -502,7 +502,7 @@ TEST(LostValues, AReadThatIsBrokenOffLetsGoOfWhatItHeld) {
 
 TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
   CheckedCluster cluster(1, [](NodeOptions& options) {
-    options.replica.feature_level = first_level_of(Feature::wide_sectors) - 1;
+    options.replica.feature_level = first_level_of(Feature::baseline) - 1;
   });
   const auto shared_by_writes = [&] {
     int shared = 0;
@@ -514,14 +514,19 @@ TEST(WideSectors, TheLogSharesNoneFromTheUpgradeOn) {
   cluster.options.replica.feature_level = feature_level_known;
   cluster.restart();
   ASSERT_TRUE(
-      cluster.run_until([&] { return cluster.replica(1)->state().has(Feature::wide_sectors); }));
+      cluster.run_until([&] { return cluster.replica(1)->state().has(Feature::baseline); }));
   EXPECT_EQ(shared_by_writes(), 0);
-  cluster.restart();  // it has no snapshot that tells the level
+  // As if it had crashed before the snapshot that tells the level.
+  cluster.simulation.crash(NodeId(1));
+  cluster.disk(1).copy_files(sim::SimDisk(1),
+                             [](const std::string& name) { return name.ends_with(".snap"); });
+  cluster.simulation.start(NodeId(1));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(1)->state().applied() > Index(); }));
-  const uint64_t before = cluster.bytes_of(".log");
+  const std::string segment = std::ranges::max(cluster.files(".log"));
   cluster.write(1);
   cluster.simulation.run_for(milliseconds(50));
-  EXPECT_EQ(cluster.bytes_of(".log"), before) << "a narrow batch would have ended the segment";
+  EXPECT_EQ(std::ranges::max(cluster.files(".log")), segment)
+      << "a narrow batch would have ended the segment";
   cluster.expect_start_with_all_keys();
 }
 

@@ -97,7 +97,7 @@ class CompressingCluster : public ::testing::Test {
 };
 
 TEST_F(CompressingCluster, DoesNotCompressBelowItsLevel) {
-  start(first_level_of(Feature::compressed_snapshots) - 1);
+  start(first_level_of(Feature::baseline) - 1);
   EXPECT_GT(saved_bytes(1), 2u << 20);
 }
 

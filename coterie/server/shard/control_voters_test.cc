@@ -87,23 +87,6 @@ TEST(ControlVoters, ANodeIsReadyWithoutTheirMajorityEvenAfterARestart) {
   EXPECT_EQ(cluster.run({"once", "client", "1", "incr", "{b}"}), ":1\r\n");
 }
 
-TEST(ControlVoters, ARestartedNodeAsksForNoUpgradeBeforeItKnowsTheLevel) {
-  ShardedProcesses cluster(3, 1);
-  cluster.change({.count = 2});
-  ASSERT_TRUE(cluster.settles());
-  cluster.simulation.partition({NodeId(1)});
-  cluster.simulation.crash(NodeId(1), {.kind = sim::CrashKind::process});
-  // Without this file it does not know how much of its log is committed.
-  cluster.simulation.disk(NodeId(1)).copy_files(
-      sim::SimDisk(1), [](const std::string& name) { return name == "history"; });
-  cluster.simulation.start(NodeId(1));
-  ASSERT_FALSE(node::live_state(cluster.at(1).node->control())->has(Feature::sharded_backups));
-  const std::string reply = cluster.await([](node::Node& node) {
-    return node.read_backup(1, {.kind = node::BackupRequest::Kind::point});
-  });
-  EXPECT_TRUE(reply.starts_with("-LOADING")) << reply;
-}
-
 TEST(ShardedWait, CountsTheCopiesOfTheWeakestGroupAndSyncsThem) {
   ShardedProcesses cluster(5, 1, nullptr,
                            [](auto& options) { options.log.fsync = store::FsyncMode::never; });

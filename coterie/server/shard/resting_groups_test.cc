@@ -192,23 +192,6 @@ TEST(RestingGroups, ANodeWithoutAReplicaKeepsKnowingTheLeader) {
     EXPECT_TRUE(groups.leader(record.id));
 }
 
-TEST(RestingGroups, WaitUntilAllNodesAreUpgraded) {
-  uint16_t level = first_level_of(Feature::witnesses);
-  node::testing::LinkedNodes cluster([&](node::NodeOptions& options) {
-    if (options.node == NodeId(3)) options.replica.feature_level = level;
-  });
-  int new_frames = 0;
-  cluster.simulation.on_frame([&](NodeId, const std::vector<Payload>& parts) {
-    new_frames += parts.front().data()[0] >= node::bundle_kind ? 1 : 0;
-  });
-  cluster.shard(2);
-  EXPECT_EQ(new_frames, 0);
-  level = feature_level_known;
-  cluster.simulation.crash(NodeId(3));
-  cluster.simulation.start(NodeId(3));
-  EXPECT_TRUE(cluster.until([&] { return cluster.node(1).groups().find(GroupId(2))->rests(); }));
-}
-
 // Each fault meets a resting group, and is followed by a write at another node.
 TEST(RestingGroups, NoFaultLosesAWriteOrMakesAnOldStateSeemFresh) {
   RestingCluster cluster;

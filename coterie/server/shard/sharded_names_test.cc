@@ -1,4 +1,4 @@
-// ONCE and FENCE on whole nodes: through the first sharding, the upgrade to level 13, and slot moves.
+// ONCE and FENCE on whole nodes: through the first sharding, the upgrade of data below level 13, and slot moves.
 #include <gmock/gmock.h>
 
 #include "coterie/server/node/testing/inspect.h"
@@ -38,20 +38,18 @@ TEST(ShardedNames, OutliveTheFirstShardingAndTheirGroup) {
 TEST(ShardedNames, LeaveTheControlGroupAfterAnUpgrade) {
   ShardedProcesses cluster(3, 1, nullptr,
                            [](auto& options) { options.replica.feature_level = 12; });
+  use_names(cluster);
   cluster.change({.count = 2});
   ASSERT_TRUE(cluster.settles());
-  use_names(cluster);
   const auto in_control = [&] {
     return node::live_state(cluster.at(1).node->control())->data().once.clients();
   };
   EXPECT_EQ(in_control(), 2u);
   cluster.options().replica.feature_level = feature_level_known;
-  for (const NodeId id : cluster.simulation.nodes()) {
-    cluster.simulation.crash(id);
-    cluster.simulation.start(id);
-    cluster.simulation.run_for(seconds(2));
-    expect_names_known(cluster);
-  }
+  for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.crash(id);
+  for (const NodeId id : cluster.simulation.nodes()) cluster.simulation.start(id);
+  ASSERT_TRUE(cluster.until([&] { return !cluster.at(1).node->freshness().has_old_data; }));
+  expect_names_known(cluster);
   EXPECT_TRUE(cluster.until([&] { return in_control() == 0; }));
   expect_names_known(cluster);
 }

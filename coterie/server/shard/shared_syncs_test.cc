@@ -77,7 +77,7 @@ TEST(SharedSyncs, ANodeCountsItsRealSyncs) {
 }
 
 TEST(SharedSyncs, AnOlderLevelHasNoJournal) {
-  LoadedCluster cluster(3, first_level_of(Feature::shared_journal) - 1);
+  LoadedCluster cluster(3, first_level_of(Feature::baseline) - 1);
   cluster.write(500);
   EXPECT_FALSE(cluster.has_journal(1));
 }

@@ -1,6 +1,7 @@
-// Sharded clusters under load that stay at feature level 12, and that go from there to the newest.
+// Sharded clusters under load that stay at the feature level of 0.5, and that go from there to the newest.
 #include <gmock/gmock.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
@@ -11,7 +12,7 @@ namespace {
 // Four nodes and two groups. Each node has a client that knows the one right reply to each of its requests.
 class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
  protected:
-  static constexpr uint16_t released = 12;
+  static constexpr uint16_t released = first_level_of(Feature::baseline);
   using Exchange = std::pair<std::vector<std::string>, std::string>;
 
   void SetUp() override {
@@ -72,12 +73,11 @@ class UpgradedShards : public ::testing::TestWithParam<uint64_t> {
     cluster.change(
         {.kind = node::ShardChange::Kind::move, .group = GroupId(to), .slots = {slot, slot}});
   }
-  void expect_level(uint16_t level, size_t voters) {
+  void expect_level(uint16_t level) {
     for (uint64_t id = 1; id <= 4; ++id) {
       for (const auto& [group, held] : cluster.at(id).node->held_groups())
         EXPECT_EQ(node::live_state(*held)->feature_level(), level);
     }
-    EXPECT_EQ(node::inspect(cluster.at(1).node->control())->raft().membership().voters(), voters);
   }
 
   std::map<uint64_t, uint64_t> steps{{1, 0}, {2, 0}, {3, 0}, {4, 0}};  // by node
@@ -90,7 +90,7 @@ TEST_P(UpgradedShards, GiveTheSameRepliesBeforeDuringAndAfter) {
   begin_to_move("{b}", 3);
   ASSERT_TRUE(cluster.settles());
   work_for_two_rounds();
-  expect_level(released, 4);
+  expect_level(released);
 
   begin_to_move("{a}", 2);
   cluster.simulation.run_for(milliseconds(static_cast<int64_t>(GetParam() * 7 % 60)));
@@ -99,7 +99,7 @@ TEST_P(UpgradedShards, GiveTheSameRepliesBeforeDuringAndAfter) {
   ASSERT_TRUE(cluster.settles());
   cluster.simulation.run_for(seconds(1));
   work_for_two_rounds();
-  expect_level(feature_level_known, 3);
+  expect_level(feature_level_known);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, UpgradedShards, ::testing::Range<uint64_t>(1, 7));

@@ -34,9 +34,7 @@ void TurnRunner::after_replies() {
 bool TurnRunner::has_parameters() const { return can_announce() && !unannounced_parameters(); }
 
 bool TurnRunner::can_announce() const {
-  const node::Catalog* state = node_.catalog();
-  return state != nullptr && state::is_known_at(configure_command(), state->feature_level()) &&
-         !node_.control().is_witness() && node_.control().not_ready_reason().empty();
+  return !node_.control().is_witness() && node_.control().not_ready_reason().empty();
 }
 
 // As in Redis, the directives of a lone stand-in hold at each start, whatever CONFIG SET has said.

@@ -43,7 +43,7 @@ class ThreeNodes : public testing::Test {
         node::NodeOptions own = options;
         own.node = NodeId(id);
         own.resp_address = fmt::format("n{}:7379", id);
-        if (id == 3) own.replica.feature_level = level_of_third;
+        own.replica.feature_level = id == 3 ? std::min(level_of_third, level_of_all) : level_of_all;
         return std::make_unique<ServedNode>(world, own);
       });
     }
@@ -99,7 +99,7 @@ class ThreeNodes : public testing::Test {
   }
 
   node::NodeOptions options;
-  uint16_t level_of_third = feature_level_known;
+  uint16_t level_of_all = feature_level_known, level_of_third = feature_level_known;
   Duration took;  // the last reply
   std::list<Client> clients;
   sim::Simulation simulation;
@@ -186,23 +186,24 @@ TEST_F(ThreeNodes, AScriptIsToldTheReceiversOfAllNodes) {
   EXPECT_EQ(call(connect(2), "ONCE me 1 PUBLISH c m"), "2");
 }
 
-TEST_F(ThreeNodes, BelowLevel5PublishAsksTheNodesAndTheUpgradeCountsWhoIsThere) {
-  level_of_third = 4;
+TEST_F(ThreeNodes, OlderDataAreServedOnlyOnceAMajorityHasRaisedTheirLevel) {
+  level_of_all = 9;
   start();
-  call(connect(2), "SUBSCRIBE c");
-  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
-  EXPECT_EQ(call(connect(1), "MULTI\nPUBLISH c m\nEXEC"), "[1]");
-  EXPECT_EQ(call(connect(1), publishing_script), "0");
-  EXPECT_THAT(call(connect(1), "CLIENT TRACKING ON REDIRECT 2"), HasSubstr("to another node"));
-  simulation.crash(NodeId(3));
-  level_of_third = 5;
-  simulation.start(NodeId(3));
+  call(connect(1), "SET k v");
   simulation.run_for(seconds(2));
-  EXPECT_EQ(call(connect(1), publishing_script), "1");
+  level_of_all = feature_level_known;
+  for (const NodeId id : simulation.nodes()) simulation.crash(id);
+  simulation.start(NodeId(1));
+  Client& early = connect(1);
+  EXPECT_EQ(call(early, "PING"), "PONG");
+  EXPECT_THAT(call(early, "READONLY\nGET k"), HasSubstr("from a version before 0.5"));
+  simulation.start(NodeId(2));
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(early, "GET k"), "v");
+  EXPECT_THAT(call(early, "INFO coterie"), HasSubstr("feature_level:18\r\n"));
 }
 
-TEST_F(ThreeNodes, UsersAreKeptApartFromTheUpgradeOnAndUnderANewLeader) {
-  level_of_third = 9;
+TEST_F(ThreeNodes, UsersAreKeptApartAlsoUnderANewLeader) {
   start();
   Client &admin = connect(1), &shop = connect(2), &blog = connect(2);
   for (const char* user : {"shop", "blog"})
@@ -210,11 +211,6 @@ TEST_F(ThreeNodes, UsersAreKeptApartFromTheUpgradeOnAndUnderANewLeader) {
   call(admin, "CONFIG SET once-memory 4mb\nSETRANGE shop:large 200000 v");
   call(shop, "AUTH shop secret\nFEED CREATE feeds:shop PREFIX shop:1\nSET shop:1 salary");
   EXPECT_EQ(call(blog, "AUTH blog secret\nONCE client 1 INCR blog:n"), "1");
-  EXPECT_THAT(call(blog, "XRANGE feeds:shop - +"), HasSubstr("salary"));
-  simulation.crash(NodeId(3));
-  level_of_third = 10;
-  simulation.start(NodeId(3));
-  simulation.run_for(seconds(2));
   EXPECT_THAT(call(blog, "XRANGE feeds:shop - +"), HasSubstr("NOPERM"));
   for (int i = 0; i < 25; ++i) call(shop, fmt::format("ONCE {} 1 GETEX shop:large", i));
   simulation.crash(NodeId(1));
@@ -347,15 +343,6 @@ TEST_F(ThreeNodes, AQuestionOrAnswerThatIsTooLargeIsAnError) {
   });
   simulation.run_for(milliseconds(50));
   EXPECT_THAT(call(client, "PUBSUB NUMPAT"), HasSubstr("ask for less"));
-}
-
-TEST_F(ThreeNodes, AnOlderNodeIsNotAsked) {
-  level_of_third = 2;
-  start();
-  for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
-  EXPECT_EQ(call(connect(1), "PUBSUB NUMSUB c"), "[c, 1]");
-  EXPECT_LT(took, milliseconds(20));
-  EXPECT_EQ(call(connect(1), "SET k v\nWAIT 2 300"), "1");
 }
 
 TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {

@@ -29,17 +29,16 @@ class ThreeZones : public ::testing::Test {
     bool closed = false;
   };
 
-  void start(uint16_t level_of_third = feature_level_known) {
+  void start() {
     state::reclaim_all();
     for (uint64_t id = 1; id <= 3; ++id) {
-      simulation.add_node(NodeId(id), [id, level_of_third](world::World& world) {
+      simulation.add_node(NodeId(id), [id](world::World& world) {
         node::NodeOptions own;
         own.log.segment_bytes = 64u << 10;
         for (uint64_t i = 1; i <= 3; ++i) own.named[NodeId(i)] = fmt::format("n{}:7579", i);
         own.node = NodeId(id);
         own.zone = std::string(1, static_cast<char>('a' + id - 1));
         own.resp_address = fmt::format("n{}:7379", id);
-        if (id == 3) own.replica.feature_level = level_of_third;
         return std::make_unique<ServedNode>(world, own);
       });
     }
@@ -250,13 +249,6 @@ TEST_F(ThreeZones, DrainsThatMakeNoSenseAreRefused) {
   call(admin, "ACL SETUSER app on nopass ~* +@read +@connection\nAUTH app any");
   EXPECT_THAT(call(admin, "COTERIE UNDRAIN a"), StartsWith("NOPERM"));
   EXPECT_EQ(call(admin, "COTERIE READONLY AFTER " + call(admin, "COTERIE READTOKEN")), "OK");
-}
-
-TEST_F(ThreeZones, NothingReachesTheLogBelowFeatureLevelSeven) {
-  start(6);
-  EXPECT_THAT(call(connect(1), "COTERIE DRAIN 2"), HasSubstr("feature level 7"));
-  EXPECT_THAT(call(connect(1), "CONFIG SET prefer-zone b"), HasSubstr("feature level 7"));
-  EXPECT_THAT(call(connect(1), "INFO coterie"), HasSubstr("zone:a\r\n"));
 }
 
 TEST_F(ThreeZones, APreferredNodeThatKeepsFailingIsTriedLessAndLessOften) {

@@ -29,19 +29,19 @@ class Estimate(ClusterTest):
         self.alerts_before_writes_are_refused(shards=3)
 
     def keeps_a_full_cache(self, shards):
-        cluster = self.cluster(1, ["--maxmemory", "12mb", "--maxmemory-policy", "allkeys-lru", "--feature-level-max", "11"], shards=shards)
+        cluster = self.cluster(1, ["--maxmemory", "12mb", "--maxmemory-policy", "allkeys-lru"], shards=shards)
         node = cluster[1]
         client, keys = node.client(), 720
         wait_until(lambda: client.info("memory")["maxmemory"], "the limit")
+        client.config_set("memory-credit", "yes")  # as the upgrade of older data does
         client.mset({f"{{{'abc'[number % 3]}}}{number}": VALUE for number in range(keys)})  # a third for each group
-        client.config_set("feature-level-max", 0)
         wait_until(lambda: client.info("memory")["memory_credit"] > keys * 4_000, "the credit")
         client.set("{tag}small", 1)
         self.assertEqual(client.dbsize(), keys + 1)
         client.config_set("memory-credit", "no")
         wait_until(lambda: client.dbsize() < 0.9 * keys, "eviction by the true size")
 
-    def test_an_upgrade_evicts_nothing_until_the_credit_is_given_up(self):
+    def test_nothing_is_evicted_until_the_credit_is_given_up(self):
         self.keeps_a_full_cache(shards=0)
 
     def test_each_group_has_the_credit(self):

@@ -156,12 +156,6 @@ class ShardedWitness(ClusterTest):
         new[1].kill()
         writes.check(self, new[2])
 
-    def test_it_waits_for_the_upgrade_in_either_order(self) -> None:
-        held = "--feature-level-max", "17"
-        self.assertIn("feature level 18", self.two_nodes_and_a_witness(*held).start().shard("add").stderr)
-        sharded = self.cluster(2, held, shards=1)
-        self.assertIn("feature level 18", sharded.member("add", 3, sharded.new_node().peer_address(), "--witness").stderr)
-
 
 if __name__ == "__main__":
     unittest.main()

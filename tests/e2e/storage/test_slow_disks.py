@@ -55,13 +55,14 @@ class SlowDisks(ClusterTest):
     @unittest.skipIf(SANITIZER, "a sanitizer has memory of its own for each thread")
     @long_test
     def test_threads_that_sync_take_little_address_space(self):
-        node = self.slowed(1, 300, shards=12, flags=["--feature-level-max", "17"])[1]  # each log syncs by itself
+        node = self.slowed(1, 300, shards=12)[1]
 
         def status(field):
             return int(re.search(rf"{field}:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
 
         def has_many_threads():
             in_threads(48, lambda i: node.client(retry=None).set(f"key-{i}", i))
+            node.client(retry=None).save()  # the logs share one sync, but the snapshots do not
             return status("Threads") >= 12
 
         kibibytes = status("VmSize")

@@ -79,7 +79,7 @@ std::string gap_text(const std::vector<Safeguard>& lacking);
 std::string gap_advice(const std::vector<Safeguard>& lacking);
 
 // What a node knows of the protection of all nodes. They exchange it in questions (ask_others):
-// both a question and its answer tell that of their sender. Versions before feature level 10 tell nothing.
+// both a question and its answer tell that of their sender.
 class ProtectionBoard {
  public:
   explicit ProtectionBoard(NodeId self) : self_(self) {}

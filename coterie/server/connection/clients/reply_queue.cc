@@ -1,8 +1,6 @@
 // See reply_queue.h.
 #include "coterie/server/connection/clients/reply_queue.h"
 
-#include "coterie/server/state/text/replies.h"
-
 namespace coterie::server {
 
 void ReplyQueue::erase_popped() {
@@ -26,12 +24,6 @@ void ReplyQueue::clear() {
   unanswered_bytes_ = 0;
   guessed_bytes_ = 0;
   ready_bytes_ = 0;
-}
-
-std::unique_ptr<ReplyPlan> if_level_too_low(std::string_view error) {
-  return std::make_unique<ReplyPlan>(FunctionPlan{[error](Reply answer) {
-    return state::needs_higher_level(answer) ? reply_error(error) : std::move(answer);
-  }});
 }
 
 }  // namespace coterie::server

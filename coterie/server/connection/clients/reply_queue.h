@@ -39,8 +39,6 @@ struct FunctionPlan {
   std::function<Reply(Reply answer)> reply_to;
 };
 using ReplyPlan = std::variant<PublishPlan, WatchPlan, ExecPlan, FunctionPlan>;
-// Answers `error`, a constant, if the cluster's feature level does not have the command.
-std::unique_ptr<ReplyPlan> if_level_too_low(std::string_view error);
 
 // How a command went to the node.
 enum class Route : uint8_t {

@@ -22,8 +22,6 @@ using ChangeWords = std::vector<std::string>;
 constexpr std::string_view no_acl_file_error =
     "ERR This Redis instance is not configured to use an ACL file. Start the node with --aclfile. "
     "The cluster stores its users without one, too.";
-constexpr std::string_view users_need_upgrade_error =
-    "ERR users can be changed when all nodes run this version";
 
 const state::CommandDefinition& change_users_command() {
   return *state::command_by_number(state::number::change_users);
@@ -76,11 +74,6 @@ Result<ChangeWords> change_words(const Services& services, Words request) {
   return words;
 }
 
-bool knows_users(const NodeContext& context) {
-  const node::Catalog* state = context.view().catalog();
-  return state != nullptr && state::is_known_at(change_users_command(), state->feature_level());
-}
-
 }  // namespace
 
 bool waits_for_users(LocalCall& call) {
@@ -94,13 +87,10 @@ Outcome run_acl_change(LocalCall& call) {
     return Outcome::held;
   const Result<ChangeWords> words = change_words(call.services, call.words);
   if (!words) return call.refuse(words.error().message);
-  if (call.in_transaction) {  // queue_acl_change() had a reason not to queue it for the log
-    return call.refuse(knows_users(call.services)
-                           ? "TRYAGAIN this change of users could not be made when it was queued"
-                           : users_need_upgrade_error);
-  }
+  if (call.in_transaction)  // queue_acl_change() had a reason not to queue it for the log
+    return call.refuse("TRYAGAIN this change of users could not be made when it was queued");
   const std::vector<std::string_view> args(words->begin(), words->end());
-  pipeline.ask_log(change_users_command(), 0, args, if_level_too_low(users_need_upgrade_error));
+  pipeline.ask_log(change_users_command(), 0, args);
   pipeline.hold_what_follows();
   call.services.logins().configured().follow_first_change();
   return Outcome::done;
@@ -108,7 +98,7 @@ Outcome run_acl_change(LocalCall& call) {
 
 void queue_acl_change(Services& services, Transaction& transaction, Words words) {
   const Result<ChangeWords> change = change_words(services, words);
-  if (!change || !knows_users(services)) return transaction.queue_local(words);
+  if (!change) return transaction.queue_local(words);
   const std::vector<std::string_view> args(change->begin(), change->end());
   transaction.queue_state(change_users_command(), args);
 }

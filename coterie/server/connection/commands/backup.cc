@@ -57,9 +57,8 @@ uint32_t own_safeguards(Services& services) {
 Outcome record_backup_time(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  pipeline.ask_log(
-      *state::command_by_number(state::record_backup_number), 0, call.words.subspan(3),
-      if_level_too_low("ERR the times of backups are recorded from feature level 7 on"));
+  pipeline.ask_log(*state::command_by_number(state::record_backup_number), 0,
+                   call.words.subspan(3));
   return Outcome::done;
 }
 

@@ -103,19 +103,11 @@ void change_node(Services& services, const Change& change) {
 
 // The node's own parameters follow when the cluster has taken the others.
 void change_cluster(LocalCall& call, const Change& change) {
-  const node::Catalog* state = call.services.view().catalog();
-  if (state != nullptr && !state->has(Feature::zones) &&
-      change.of_cluster.contains("prefer-zone")) {
-    return call.reply.error(state::setting_error(
-        "prefer-zone", "it needs feature level 7, and this node must have caught up"));
-  }
   std::vector<std::string_view> args;
   for (const auto& [name, text] : change.of_cluster) args.insert(args.end(), {name, text});
   FunctionPlan plan{[&services = call.services, change](Reply answer) {
     if (!is_error(answer)) change_node(services, change);
-    if (!state::needs_higher_level(answer)) return answer;
-    return reply_error(state::setting_error(change.of_cluster.begin()->first,
-                                            "it can be set when all nodes run this version"));
+    return answer;
   }};
   call.client.pipeline().ask_log(*state::command_by_number(state::number::configure), 0, args,
                                  std::make_unique<ReplyPlan>(std::move(plan)));

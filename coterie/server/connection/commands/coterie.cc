@@ -65,9 +65,7 @@ Outcome run_coterie_transfer(LocalCall& call) {
 Outcome run_coterie_resettime(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  pipeline.ask_log(
-      *state::command_by_number(state::ask_time_reset_number), 0, {},
-      if_level_too_low("ERR log time can be reset from feature level 10 on: finish the upgrade"));
+  pipeline.ask_log(*state::command_by_number(state::ask_time_reset_number), 0, {});
   pipeline.hold_what_follows();
   return Outcome::done;
 }
@@ -77,12 +75,8 @@ Outcome run_coterie_erase(LocalCall& call) {
   const bool in_background = call.words.size() == 3 && same_word(call.words[2], "async");
   if (call.words.size() > 2 && !in_background) return call.refuse(syntax_error);
   if (call.client.pipeline().waiting()) return Outcome::held;
-  const node::Catalog* state = call.services.view().catalog();
-  if (state == nullptr || !state->has(Feature::erasure)) {
-    return call.refuse(
-        "ERR deleted data can be erased when the cluster has feature level 18, and this node has "
-        "caught up");
-  }
+  if (call.services.view().catalog() == nullptr)
+    return call.refuse("CLUSTERDOWN not executed: this node is in no cluster yet");
   call.client.pipeline().answer_later(call.services.durability().erase(!in_background));
   return Outcome::done;
 }
@@ -227,8 +221,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
          "List the groups of the cluster in JSON, or change them while it serves. The first ADD\n"
          "shards the cluster. Options: COPIES <n>, ZONES <a,b>, PINNEDONLY (YES|NO), RATE "
          "<bytes>,\n"
-         "REPLACEAFTER <seconds>, DRYRUN, which only shows the plan, and ENDBACKUP, which lets\n"
-         "the first ADD end a continuous backup.",
+         "REPLACEAFTER <seconds>, and DRYRUN, which only shows the plan.",
      .arguments = "LIST | ADD [<count> | TOTAL <count>] | REMOVE <group> | REBALANCE | MOVE "
                   "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> | "
                   "PREFIX (ADD|DROP) <prefix> "

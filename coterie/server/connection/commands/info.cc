@@ -358,9 +358,9 @@ std::string cpu_section(const Facts& facts) {
          lines("_main_thread", facts.process.main_thread);
 }
 
-std::string modules_section(const Facts& facts) {
+std::string modules_section(const Facts& /*facts*/) {
   Fields out("Modules");
-  for (const std::string_view name : listed_modules(facts.services))
+  for (const std::string_view name : module_names)
     out.add("module", fmt::format("name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]",
                                   name, module_version));
   return out.text;

@@ -88,8 +88,7 @@ Outcome run_coterie_change_limits(LocalCall& call) {
   if (pipeline.reads_under_way()) return Outcome::held;
   FunctionPlan plan{[&services = call.services](Reply answer) {
     services.tenants().follow_user_limits();
-    if (!state::needs_higher_level(answer)) return answer;
-    return reply_error("ERR quotas and limits can be set when all nodes run this version");
+    return answer;
   }};
   pipeline.ask_log(*state::command_by_number(state::change_limits_number), 0, call.words.subspan(1),
                    std::make_unique<ReplyPlan>(std::move(plan)));
@@ -102,9 +101,6 @@ Outcome run_coterie_setlimits(LocalCall& call) {
   const ClientInfo& info = call.client.info();
   const auto limit = state::changed_limit({}, call.words.subspan(3), feature_level_known);
   if (!limit) return call.refuse(limit.error().message);
-  if (limit->order_per_group &&
-      !state_with_limits(call.services)->has(Feature::reads_without_locks))
-    return call.refuse("ERR ORDER can be set for a user when all nodes run this version");
   if (call.words[2] != info.user || limit->from.allows_remote(info.remote))
     return run_coterie_change_limits(call);
   return call.refuse(

@@ -103,9 +103,7 @@ Outcome run_coterie_import(LocalCall& call) {
   }
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  pipeline.ask_log(*state::command_by_number(state::import_number), 0, call.words.subspan(2),
-                   if_level_too_low("ERR an import needs feature level 7: upgrade all nodes, and "
-                                    "do not hold the level back"));
+  pipeline.ask_log(*state::command_by_number(state::import_number), 0, call.words.subspan(2));
   return Outcome::done;
 }
 

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/keywords.h"
@@ -42,6 +43,21 @@ Parameter failed_login_rate(SettingSyntax form) {
     COTERIE_CHECK(set_rate(settings, text));
     settings.failed_login_rate_given = true;
     return {};
+  };
+  return parameter;
+}
+
+Parameter feature_level_max(SettingSyntax form) {
+  Parameter parameter = number<&Settings::feature_level_max>("feature-level-max", form);
+  parameter.set = [form, set_level = parameter.set](Settings& settings,
+                                                    std::string_view text) -> Result<void> {
+    COTERIE_TRY(level, form.parse(text));
+    if (level == 0 || level_has(static_cast<uint64_t>(level), Feature::baseline))
+      return set_level(settings, text);
+    return fail(Fault::invalid,
+                fmt::format("argument must be 0, or at least {}: there is no way back to a version "
+                            "before 0.5",
+                            first_level_of(Feature::baseline)));
   };
   return parameter;
 }
@@ -218,7 +234,7 @@ std::vector<Parameter> node_parameters() {
       failed_login_rate(per_address),
       number<&Settings::eventual_backlog_bytes_max>("eventual-backlog-max",
                                                     syntax::bytes(0, 1 << 30)),
-      number<&Settings::feature_level_max>("feature-level-max", syntax::integer(0, UINT16_MAX)),
+      feature_level_max(syntax::integer(0, UINT16_MAX)),
       number<&Settings::snapshot_compression>("snapshot-compression", syntax::yes_or_no),
       number<&Settings::read_leases>("read-leases", syntax::one_of(lease_roles)),
       number<&Settings::local_watch>("local-watch", syntax::yes_or_no),

@@ -199,9 +199,8 @@ Outcome run_lolwut(LocalCall& call) {
 }
 
 Outcome run_module_list(LocalCall& call) {
-  const auto names = listed_modules(call.services);
-  call.reply.array(names.size());
-  for (const std::string_view name : names) {
+  call.reply.array(module_names.size());
+  for (const std::string_view name : module_names) {
     call.reply.map(4);
     call.reply.bulk("name");
     call.reply.bulk(name);

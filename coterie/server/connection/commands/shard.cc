@@ -9,7 +9,6 @@
 #include "coterie/base/text/readable.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/commands/shard_list.h"
-#include "coterie/server/connection/services/continuous_backups.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/setting_syntax.h"
@@ -155,7 +154,9 @@ Result<void> parse_shard_option(std::string_view name, std::string_view value,
   return {};
 }
 
-Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup) {
+}  // namespace
+
+Result<node::ShardChange> parse_shard_change(Words words) {
   const auto form = std::ranges::find_if(shard_forms, [&](const ShardForm& one) {
     return !words.empty() && same_word(words[0], one.name);
   });
@@ -170,10 +171,6 @@ Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup)
   for (size_t at = operands + 1; at < words.size(); ++at) {
     if (same_word(words[at], "dryrun")) {
       change.dry_run = true;
-      continue;
-    }
-    if (same_word(words[at], "endbackup") && change.kind == ShardAction::add) {
-      may_end_backup = true;
       continue;
     }
     if (same_word(words[at], "acceptloss") && change.kind == ShardAction::remove) {
@@ -196,19 +193,11 @@ Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup)
   return change;
 }
 
-}  // namespace
-
-Result<node::ShardChange> parse_shard_change(Words words) {
-  bool may_end_backup = false;
-  return parse_shard_request(words, may_end_backup);
-}
-
 Outcome run_coterie_shard(LocalCall& call) {
   node::Shards* shards = call.services.administration().shards();
   const bool lists = same_word(call.words[2], "list");
   if (lists && call.words.size() != 3) return call.refuse(syntax_error);
-  bool may_end_backup = false;
-  const auto change = parse_shard_request(call.words.subspan(2), may_end_backup);
+  const auto change = parse_shard_change(call.words.subspan(2));
   if (!lists && !change) return call.refuse("ERR " + change.error().message);
   if (shards == nullptr) return call.refuse("ERR this server cannot be sharded");
   if (call.client.pipeline().waiting()) return Outcome::held;
@@ -217,17 +206,6 @@ Outcome run_coterie_shard(LocalCall& call) {
     call.reply.bulk(shards_json(*shards, call.services.view().status(),
                                 call.services.view().snapshot()->data()));
     return Outcome::done;
-  }
-  if (change->kind == ShardAction::add && shards->map() == nullptr && !may_end_backup) {
-    const std::optional<std::string> backup = find_continuous_backup(call.services, call.client);
-    if (!backup) return Outcome::held;
-    if (!backup->empty()) {
-      return call.refuse(fmt::format(
-          "ERR sharding would end the continuous backup that is connected {}. Replace it with a "
-          "`coterie backup` that runs at intervals. To shard anyway, give `coterie shard add` the "
-          "flag --end-backup, or COTERIE SHARD ADD the option ENDBACKUP",
-          *backup));
-    }
   }
   const node::Ticket ticket = shards->change(*change);
   if (ticket == 0) return call.refuse(not_in_cluster);

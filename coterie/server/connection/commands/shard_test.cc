@@ -42,7 +42,6 @@ TEST(ShardWords, WhatIsMalformedIsRefusedWithTheReason) {
       {"REMOVE", "wrong number"},
       {"REMOVE two", "a group is a number"},
       {"REMOVE 2 COPIES 3", "syntax error"},
-      {"REMOVE 2 ENDBACKUP", "syntax error"},
       {"REBALANCE RATE 5", "from 1kb"},
       {"MOVE 9-3 2", "from 9 to 16383"},
       {"MOVE -1 2", "a slot"},

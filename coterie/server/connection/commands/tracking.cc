@@ -141,11 +141,6 @@ Outcome start_tracking(LocalCall& call, TrackingOptions options) {
     call.client.pipeline().answer_later(reports);
     return Outcome::done;
   }
-  // A node of a new cluster may just not have heard of the level yet.
-  const node::Catalog* state = call.services.view().catalog();
-  if ((state == nullptr || !state->has(Feature::redirects)) && !call.in_transaction &&
-      call.services.logins().awaits_refresh(call.client))
-    return Outcome::held;
   const auto start = [&tracking, &gateway, broadcasts, options](Client& client,
                                                                 RedirectTarget target) mutable {
     options.redirect = target;

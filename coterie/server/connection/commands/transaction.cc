@@ -39,11 +39,9 @@ void exec_here(LocalCall& call, ReplyPlan plan) {
 // Behind a write it goes through the log, as other reads do.
 Route route_of_exec(const LocalCall& call) {
   const Client& client = call.client;
-  const node::Catalog* known = call.services.view().catalog();
   const bool reads = client.transaction().has_state_commands() &&
                      client.transaction().only_reads() && client.watches().empty() &&
-                     client.pipeline().replies().log_under_way() == 0 && known != nullptr &&
-                     known->has(Feature::read_only_requests);
+                     client.pipeline().replies().log_under_way() == 0;
   return reads ? Route::read : Route::log;
 }
 

@@ -37,11 +37,7 @@ Result<int64_t> parse_bounded(std::string_view option, std::string_view text, in
 std::string drain_change_error(const LocalCall& call) {
   if (const auto valid = state::check_drain_target(call.words[2]); !valid)
     return "ERR " + valid.error().message;
-  const node::Catalog* state = call.services.view().catalog();
-  if (state == nullptr) return std::string(no_cluster_yet_error);
-  if (state->has(Feature::zones)) return {};
-  return "ERR nodes can be drained when the cluster has feature level 7, and this node has caught "
-         "up";
+  return call.services.view().catalog() == nullptr ? std::string(no_cluster_yet_error) : "";
 }
 
 // REQUIRES: `target` is well-formed

@@ -30,8 +30,6 @@ std::string Followers::obstacle() const {
   if (context_.settings().witness) return std::string(node::witness_error);
   if (state == nullptr || !context_.view().summary().applied)
     return "this node has not joined its cluster yet";
-  if (!state->has(Feature::redis_followers))
-    return "a follower needs feature level 18: upgrade all nodes, and do not hold the level back";
   if (followers_.size() >= followers_max)
     return fmt::format("this node has {} followers already: use another node", followers_max);
   const state::ShardMap* map = state::shard_map(state->data());

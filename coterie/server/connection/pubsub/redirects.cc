@@ -57,13 +57,6 @@ void deliver_lists(Client& receiver, std::string_view lists) {
 }  // namespace
 
 void Redirects::look_up(Client& client, ClientId id, Found found) {
-  const node::Catalog* state = context_.view().catalog();
-  if (state == nullptr || !state->has(Feature::redirects)) {
-    return client.pipeline().answer(reply_error(
-        fmt::format("ERR client ID {} belongs to another node: REDIRECT reaches other nodes when "
-                    "all run this version, and this one has caught up",
-                    id)));
-  }
   const node::Ticket ticket = context_.administration().ask_others(
       {"redirect-target", std::to_string(id)}, redirect_timeout);
   if (ticket == 0) return client.pipeline().answer(no_answer_error(id));

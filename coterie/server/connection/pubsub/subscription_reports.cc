@@ -32,14 +32,9 @@ bool has_counts_of(const node::Catalog& state, SessionId session) {
 
 }  // namespace
 
-bool SubscriptionReports::in_use() const {
-  const node::Catalog* state = context_.view().catalog();
-  return state != nullptr && state->has(Feature::subscriber_counts);
-}
-
 void SubscriptionReports::changed(Subscription kind, std::string_view name, Client* client) {
   ++changes_;
-  if (withdrawn_ || context_.view().catalog() == nullptr || (caught_up_ && !in_use())) return;
+  if (withdrawn_ || context_.view().catalog() == nullptr) return;
   if (begun_) mark({kind, std::string(name)});
   want_turn();
   if (client == nullptr) return;
@@ -81,17 +76,15 @@ void SubscriptionReports::turn() {
   const node::Catalog* state = context_.view().catalog();
   if (state == nullptr || (failovers_.majority_lost() && !state::relays_subscribers(state->data())))
     return confirm_up_to(changes_);
-  if (!in_use()) return catch_up();
+  if (!state->has(Feature::baseline)) return catch_up();
   drop_unreachable(*state);
   if (counts_ == Counts::refused) confirm_up_to(changes_);
   if (under_way_.ticket == 0 && context_.now().monotonic >= retry_at_) report(*state);
 }
 
-// A node that has just started replays its log from a lower feature level than the cluster's. After
-// any linearizable read it knows whether subscriptions have to be counted.
+// A node that has just started may not have applied its log yet. After a linearizable read it has.
 void SubscriptionReports::catch_up() {
   if (waiting_.empty() || under_way_.ticket != 0) return;
-  if (caught_up_) return confirm_up_to(changes_);
   const auto& revisions = *state::command_by_number(state::number::revisions);
   under_way_ = {context_.gateway().read({}, revisions, 0, state::catch_up_keys, false, {}),
                 UnderWay::Kind::catch_up};
@@ -143,9 +136,7 @@ void SubscriptionReports::on_reply(node::Ticket ticket, const Reply& reply) {
       if (begun_) mark(std::move(name));
     }
     confirm_up_to(changes_);
-  } else if (done.kind == UnderWay::Kind::catch_up) {
-    caught_up_ = true;
-  } else {
+  } else if (done.kind != UnderWay::Kind::catch_up) {
     const std::string_view digits = reply.view().substr(1, reply.size() - 3);
     session_ = SessionId(static_cast<uint64_t>(state::parse_integer(digits).value_or(0)));
     if (!session_) return on_counts_dropped(done.kind);

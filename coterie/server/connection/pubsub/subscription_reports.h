@@ -38,8 +38,6 @@ class SubscriptionReports {
         subscriptions_(subscriptions),
         failovers_(failovers) {}
 
-  // Whether the cluster's feature level has these counts, as far as this node has applied.
-  bool in_use() const;
   // After each change of the node's Subscriptions. The further output of `client`, unless that is
   // nullptr, is withheld until the change is counted. REQUIRES: !client->waiting()
   void changed(Subscription kind, std::string_view name, Client* client);
@@ -80,10 +78,9 @@ class SubscriptionReports {
   std::set<Name> unreported_;
   uint64_t unreported_bytes_ = 0;
   UnderWay under_way_;
-  SessionId session_;       // that holds this node's counts; 0: none has been sent yet
-  bool begun_ = false;      // false: the next report replaces all counts
-  bool reported_ = false;   // ever
-  bool caught_up_ = false;  // the local state has been current once, so its feature level is right
+  SessionId session_;      // that holds this node's counts; 0: none has been sent yet
+  bool begun_ = false;     // false: the next report replaces all counts
+  bool reported_ = false;  // ever
   // What the state has done with the counts since it last held them all.
   enum class Counts : uint8_t { kept, dropped, refused } counts_ = Counts::kept;
   bool withdrawn_ = false;

@@ -16,7 +16,6 @@ class StubNode : public node::Gateway,
 
   bool unblock(node::Ticket) override { return false; }
   node::Ticket ticket_of(uint64_t) const override { return 0; }
-  size_t arguments_max() const override { return state::batch_arguments_max; }
 
   // What the following five show. nullptr: the node is in no cluster.
   virtual const state::State* shown_state() const { return nullptr; }

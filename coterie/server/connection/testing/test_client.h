@@ -86,7 +86,6 @@ class FakeGateway : public StubNode {
   std::vector<Asked> asked;
   uint64_t pending = 0;
   node::MemoryPressure pressure = node::MemoryPressure::none;
-  size_t arguments = state::batch_arguments_max;
   node::NodeStatus current;
   std::vector<uint64_t> transfers;
   mutable int digests_asked = 0;
@@ -104,7 +103,6 @@ class FakeGateway : public StubNode {
   }
   uint64_t pending_bytes() const override { return pending; }
   node::MemoryPressure memory_pressure() const override { return pressure; }
-  size_t arguments_max() const override { return arguments; }
   node::NodeStatus status() const override { return current; }
   std::optional<uint64_t> state_digest() const override {
     ++digests_asked;

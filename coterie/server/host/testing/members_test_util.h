@@ -17,13 +17,7 @@ class ChangingCluster : public NodeCluster {
  public:
   using Kind = MemberChange::Kind;
 
-  ChangingCluster(uint64_t nodes, uint64_t seed, uint16_t level = feature_level_known)
-      : NodeCluster(nodes, seed) {
-    options.replica.feature_level = level;
-    for (uint64_t id = 1; id <= nodes && level != feature_level_known; ++id) {
-      simulation.crash(NodeId(id));
-      simulation.start(NodeId(id));
-    }
+  ChangingCluster(uint64_t nodes, uint64_t seed) : NodeCluster(nodes, seed) {
     EXPECT_TRUE(run_until([&] { return whole(); }));
     EXPECT_TRUE(set(1, "key", "value"));
   }

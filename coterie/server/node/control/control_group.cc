@@ -138,7 +138,6 @@ Hello ControlGroup::own_hello() const {
 void ControlGroup::on_peer_hello(const Hello& hello) {
   questions_.on_hello(hello);
   zones_.on_hello(hello);
-  if (replica_) notices_.on_hello(hello);
 }
 
 void ControlGroup::on_node_message(NodeId from, NodeMessage& message) {
@@ -242,14 +241,13 @@ std::vector<ControlGroup::MemberErasure> ControlGroup::erasures() const {
 }
 
 uint64_t ControlGroup::memory_ceiling_of(NodeId node) const {
-  const uint16_t level = replica_ ? replica_->state().feature_level() : 0;
   if (node == options_.node)
-    return NodeCeiling{whole_ceiling_, options_.replica.ceiling_percent}.at_level(level);
+    return NodeCeiling{whole_ceiling_, options_.replica.ceiling_percent}.bytes();
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return 0;
   const Hello& hello = peer->second.hello;
   const uint64_t of_node = std::max(hello.memory_ceiling, hello.ceiling_of_node);
-  return NodeCeiling{of_node, hello.ceiling_percent}.at_level(level);
+  return NodeCeiling{of_node, hello.ceiling_percent}.bytes();
 }
 
 // The end -----------------------------------------------------------------------------------------

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/control/control_voters.h"
@@ -20,7 +19,7 @@ constexpr Duration successor_patience = seconds(3);  // enough for a majority to
 bool ControlGroup::is_off_the_request_path() const {
   const Catalog* state = catalog();
   const state::ShardMap* map = state == nullptr ? nullptr : state::shard_map(state->data());
-  return map != nullptr && map->groups[0].slots.empty() && state->has(Feature::few_control_voters);
+  return map != nullptr && map->groups[0].slots.empty();
 }
 
 VoterCandidate ControlGroup::candidate_of(const MemberStatus& member) const {

@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/features.h"
-
 namespace coterie::node {
 
 namespace {
@@ -63,11 +61,7 @@ void Questions::stop_waiting(NodeId peer, Open& open) {
 }
 
 void Questions::on_hello(const Hello& hello) {
-  if (!level_has(hello.feature_level, Feature::questions)) {
-    round_trips_.erase(hello.node);
-  } else if (round_trips_[hello.node] >= slow_round_trip) {
-    probe(hello.node);
-  }
+  if (round_trips_[hello.node] >= slow_round_trip) probe(hello.node);
 }
 
 void Questions::on_question(NodeId from, const Question& question) {

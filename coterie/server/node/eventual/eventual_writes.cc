@@ -23,11 +23,11 @@ constexpr Duration eventual_retry = milliseconds(500);
 constexpr Duration eventual_save_interval = seconds(10);
 
 // A node that starts while it is cut off applies nothing of its log. But an entry of a level, even
-// one that is not committed, shows that all members have agreed to that level.
-bool has_agreed_to(const Replica& replica, Feature feature) {
+// one that is not committed, shows that no older version will open this directory.
+bool has_baseline(const Replica& replica) {
   const Entry* last = replica.raft().entry_at(replica.raft().last_index());
-  return replica.state().has(feature) ||
-         (last != nullptr && level_has(last->feature_level, feature));
+  return replica.state().has(Feature::baseline) ||
+         (last != nullptr && level_has(last->feature_level, Feature::baseline));
 }
 }  // namespace
 
@@ -44,11 +44,8 @@ Ticket EventualWrites::accept(const Replica* replica, const state::CommandDefini
   if (world_.now().monotonic < paused_until_)
     return refuse("TRYAGAIN not stored: this node is about to be removed. Use another node");
   if (replica == nullptr) return refuse("LOADING not stored: this node is not in a cluster yet");
-  if (!has_agreed_to(*replica, route_ ? Feature::sharded_eventual : Feature::eventual)) {
-    return refuse(
-        "TRYAGAIN not stored: 'eventual' can be used when all nodes run this version, none has "
-        "feature-level-max, and this one has caught up");
-  }
+  if (!has_baseline(*replica))
+    return refuse("TRYAGAIN not stored: this node has just started, and has not caught up");
   PayloadBuilder command;
   state::encode_command(command, definition.number, db, args, caller);
   if (command.size() > eventual_command_bytes_max) {
@@ -91,7 +88,7 @@ void EventualWrites::end_turn(Replica* replica, bool awake) {
     backlog_.drop_up_to(
         state::eventual_applied(state.data(), file->header.node, file->header.stream));
     const bool may_send = awake && !stopping_ && request_ == 0 && now >= send_from_ &&
-                          replica->raft().leader() && state.has(Feature::eventual);
+                          replica->raft().leader() && state.has(Feature::baseline);
     if (may_send && !file->writes.empty()) send(*replica, *file);
     if (awake && !stopping_) save_users(*replica, now);
   }
@@ -107,7 +104,7 @@ void EventualWrites::send(Replica& replica, const Backlog::File& file) {
   const std::string node = std::to_string(file.header.node.value);
   const std::string stream = std::to_string(file.header.stream);
   const size_t most = std::min({file.writes.size(), eventual_request_writes_max, writes_max_});
-  const bool is_routed = route_ && replica.state().has(Feature::sharded_eventual);
+  const bool is_routed = route_ != nullptr;
   const std::pair first(file.header.stream,
                         state::EventualWrite::check(file.writes[0].view())->number);
   const bool fails = std::exchange(first_sent_, first) == first && is_too_large_;

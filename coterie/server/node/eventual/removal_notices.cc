@@ -1,7 +1,6 @@
 // See removal_notices.h.
 #include "coterie/server/node/eventual/removal_notices.h"
 
-#include "coterie/base/features.h"
 #include "coterie/server/node/eventual/eventual_writes.h"
 
 namespace coterie::node {
@@ -11,11 +10,6 @@ namespace {
 constexpr int64_t notice_answer_lifetime = 4;
 constexpr int64_t notice_pause_length = 10;
 }  // namespace
-
-void RemovalNotices::on_hello(const Hello& hello) {
-  understood_by_.erase(hello.node);
-  if (level_has(hello.feature_level, Feature::removal_notices)) understood_by_.insert(hello.node);
-}
 
 void RemovalNotices::on_message(NodeId from, const RemovalNotice& message) {
   using enum RemovalNotice::Kind;
@@ -31,7 +25,7 @@ void RemovalNotices::on_message(NodeId from, const RemovalNotice& message) {
 }
 
 bool RemovalNotices::is_ready_to_leave(NodeId node) {
-  if (!understood_by_.contains(node) || !world_.network().connected(node)) return true;
+  if (!world_.network().connected(node)) return true;
   const Instant now = world_.now().monotonic;
   Given& given = given_.try_emplace(node, Given{now}).first->second;
   if (now - given.at >= patience_ * notice_answer_lifetime) given = {now};

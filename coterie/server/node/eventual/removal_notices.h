@@ -5,7 +5,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/world/world.h"
@@ -20,7 +19,6 @@ class RemovalNotices {
   RemovalNotices(world::World& world, EventualWrites& eventual, Duration patience)
       : world_(world), eventual_(eventual), patience_(patience) {}
 
-  void on_hello(const Hello& hello);
   void on_message(NodeId from, const RemovalNotice& message);
   // The node may have restarted, and then knows nothing of an earlier notice.
   void forget_notice(NodeId node) { given_.erase(node); }
@@ -36,7 +34,6 @@ class RemovalNotices {
   world::World& world_;
   EventualWrites& eventual_;
   const Duration patience_;
-  std::set<NodeId> understood_by_;
   std::map<NodeId, Given> given_;
 };
 

@@ -48,8 +48,7 @@ std::string why_not_founded(const BootstrapRecord& record) {
   if (witnesses > 1) return "a cluster has one witness at most: give --witness to only one node";
   if (members.size() < 3)
     return "a witness needs two voters with data: name three nodes in --cluster";
-  return level_has(record.feature_level, Feature::witnesses) ? ""
-                                                             : std::string(witness_needs_upgrade);
+  return {};
 }
 
 std::optional<BootstrapRecord> Bootstrap::record_of(NodeId peer) const {

@@ -53,9 +53,6 @@ class Bootstrap {
   std::map<NodeId, Hello> heard_;
 };
 
-inline constexpr std::string_view witness_needs_upgrade =
-    "a witness needs feature level 17: run this version on all nodes, without feature-level-max";
-
 // Why the nodes must not found this cluster, and what to do. Empty: they may.
 std::string why_not_founded(const BootstrapRecord& record);
 

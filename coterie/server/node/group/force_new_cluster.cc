@@ -195,8 +195,7 @@ raft::Membership ForceNewCluster::new_membership() const {
 void ForceNewCluster::write_membership() {
   Index last = recovery_.snapshot ? recovery_.snapshot->index : Index(0);
   Term term = recovery_.hard_state.term;
-  uint16_t feature_level =
-      first_level_of(is_sharded_ ? Feature::group_recovery : Feature::revision_skips);
+  uint16_t feature_level = first_level_of(Feature::baseline);
   for (const Entry& entry : recovery_.entries) {
     feature_level = std::max(feature_level, entry.feature_level);
     last = std::max(last, entry.index);

@@ -243,12 +243,6 @@ std::optional<uint64_t> Group::estimate_reply(const GroupRequest& read,
                                   written_bytes);
 }
 
-size_t Group::arguments_max() const {
-  return level_has(level_of_next_write(), Feature::many_arguments)
-             ? state::batch_arguments_max
-             : state::batch_arguments_max_level_1;
-}
-
 std::optional<Ticket> Group::save() {
   if (!replica_) return {};
   if (has_diverged()) return refuse(refusal());

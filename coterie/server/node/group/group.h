@@ -43,7 +43,6 @@ class Group : public GroupPort {
                                          uint64_t written_bytes) const final;
   Ticket ticket_of(uint64_t number) const final { return replica_->session().ticket_of(number); }
   uint64_t pending_bytes() const final;
-  size_t arguments_max() const final;
   // It may have been removed without knowing it, and so refuses stale reads.
   bool doubts_membership() const { return !refusal_in_doubt({}).empty(); }
 
@@ -123,10 +122,8 @@ class Group : public GroupPort {
   MembershipReport membership() const;
   MemoryReport memory() const;
   MemoryPressure pressure() const { return replica_ ? replica_->pressure() : MemoryPressure::none; }
-  // The feature level that all members know, and the one that its next entry will have. 0: it is not
-  // enrolled.
+  // The feature level that all members know. 0: it is not enrolled.
   uint16_t agreed_level() const { return replica_ ? replica_->levels().agreed() : 0; }
-  uint16_t level_of_next_write() const { return replica_ ? replica_->level_of_next_write() : 0; }
   size_t majority() const { return replica_ ? replica_->last_applied().majority : 0; }
   const NodeOptions& options() const { return options_; }
   const NodeParameters& parameters() const { return parameters_; }
@@ -261,6 +258,7 @@ class Group : public GroupPort {
   bool stops_for(const std::optional<std::string>& conflict);
   bool admits(Peer& peer);
   void stop_if_of_wrong_kind();
+  bool is_recent_enough(const Hello& hello);
   bool welcomes(NodeId from, const Hello& hello);
   bool safeguards_fit(Peer& peer, const Hello& hello);
   void on_notice(NodeId from, const Roster& roster);
@@ -272,6 +270,7 @@ class Group : public GroupPort {
 
   // group_status.cc
   std::string role_text() const;
+  std::string why_reads_wait() const;
 
   std::optional<DirectoryHistory> history_;  // both from open() on
   std::optional<Enrollment> enrollment_;

@@ -18,8 +18,6 @@ void Group::obey(const GroupOrder& order) {
       replica_->frozen_copies().pace().observe(memory->pressure, now().monotonic);
   } else if (std::holds_alternative<DropFrozenCopies>(order)) {
     replica_->frozen_copies().relieve(FrozenCopies::Shortage::within_entry);
-  } else if (const auto* ceiling = std::get_if<DivideCeiling>(&order)) {
-    replica_->ceiling().divide_by(ceiling->divisor);
   } else if (const auto* excuse = std::get_if<ExcuseRequests>(&order)) {
     replica_->extend_limits(excuse->time, now());
   } else if (const auto* leading = std::get_if<AvoidLeading>(&order)) {

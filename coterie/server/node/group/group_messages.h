@@ -24,9 +24,6 @@ struct DropFrozenCopies {};
 struct SetReplicasOfNode {
   uint64_t count;
 };
-struct DivideCeiling {
-  uint64_t divisor;
-};
 // So much of the time up to now does not count against the limits of its requests.
 struct ExcuseRequests {
   Duration time;
@@ -45,8 +42,8 @@ struct KeepLog {
   uint64_t reader = 0;
 };
 
-using GroupOrder = std::variant<SetPressure, DropFrozenCopies, SetReplicasOfNode, DivideCeiling,
-                                ExcuseRequests, AvoidLeading, LimitCopyRate, KeepLog>;
+using GroupOrder = std::variant<SetPressure, DropFrozenCopies, SetReplicasOfNode, ExcuseRequests,
+                                AvoidLeading, LimitCopyRate, KeepLog>;
 
 // Cheap enough for every turn. All zero: the group has not enrolled this node yet.
 struct ConsensusReport {

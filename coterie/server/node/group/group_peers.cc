@@ -6,7 +6,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/features.h"
 #include "coterie/server/node/group/group.h"
 #include "coterie/server/node/tiering/tiering.h"
 
@@ -25,6 +24,20 @@ std::string wrong_kind_advice(NodeId node, bool place_of_witness) {
       "first",
       node, place_of_witness ? "the witness" : "a node with data",
       place_of_witness ? "with" : "without");
+}
+
+// Empty: its sender knows and allows the feature level `least`.
+std::string why_too_old(const Hello& hello, uint16_t least) {
+  if (allowed_level(hello.feature_level, hello.feature_level_max) >= least) return {};
+  if (hello.feature_level >= least) {
+    return fmt::format(
+        "node {} is refused, because its feature-level-max is below {}: remove that setting",
+        hello.node, least);
+  }
+  return fmt::format(
+      "node {} is refused, because it runs a version before 0.5: stop all nodes and start them "
+      "with this version, or upgrade all of them to 0.5 first",
+      hello.node);
 }
 
 // The record of the sender's group, if that replaces the group with this identity.
@@ -108,7 +121,9 @@ bool Group::same_cluster(NodeId from) const {
 }
 
 void Group::on_hello(NodeId from, const Hello& hello) {
-  if (hello.node != from || hello.version != wire_version || !welcomes(from, hello)) return;
+  if (hello.node != from || hello.version != wire_version || !is_recent_enough(hello) ||
+      !welcomes(from, hello))
+    return;
   Peer& peer = peers_.at(from);
   const Instant now = io_.now().monotonic;
   const bool another = peer.heard && peer.hello.replica != hello.replica;
@@ -139,6 +154,18 @@ void Group::on_hello(NodeId from, const Hello& hello) {
   members_->heard(hello);
   if (replica_) replica_->on_hello(hello, admits(peer));
   if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
+}
+
+// A peer that has not been heard gets no answer to any frame, in any group.
+bool Group::is_recent_enough(const Hello& hello) {
+  const std::string why = why_too_old(hello, least_level(options_.replica.feature_level));
+  const auto peer = peers_.find(hello.node);
+  if (peer == peers_.end()) return why.empty();
+  const bool is_news = std::exchange(peer->second.too_old, why) != why;
+  if (why.empty()) return true;
+  peer->second.heard = false;
+  if (is_news && io_.group() == only_group) io_.log(world::LogLevel::error, why);
+  return false;
 }
 
 // Only empty nodes are compared, so that the members can gain a safeguard one by one. A node with data
@@ -243,7 +270,7 @@ void Group::set_ceiling_of_node(NodeCeiling ceiling) {
   whole_ceiling_ = own.ceiling_of_node = ceiling.cautious;
   own.memory_ceiling = static_cast<uint64_t>(static_cast<double>(whole_ceiling_) * part);
   own.ceiling_percent = ceiling.percent;
-  tiering_->set_ceiling(ceiling.at_level(feature_level_known));
+  tiering_->set_ceiling(ceiling.bytes());
   if (replica_)
     replica_->ceiling().heard(options_.node, {own.memory_ceiling, ceiling.percent}, whole_ceiling_);
   say_hello_soon();
@@ -315,8 +342,7 @@ void Group::suggest_peers(std::map<NodeId, std::string> addresses) {
 bool Group::welcomes(NodeId from, const Hello& hello) {
   const auto peer = peers_.find(from);
   const uint64_t version = members_->committed().version;
-  if (level_has(hello.feature_level, Feature::rosters) &&
-      (hello.roster_version < version || (hello.roster_version > version && peer == peers_.end())))
+  if (hello.roster_version < version || (hello.roster_version > version && peer == peers_.end()))
     send_notice(from);
   if (peer == peers_.end()) return false;
   // One that has just been removed may finish what its clients began.

@@ -83,6 +83,14 @@ std::string Group::own_trouble() const {
 }
 
 std::string Group::not_ready_reason() const {
+  std::string reason = why_reads_wait();
+  for (const auto& [node, peer] : peers_) {
+    if (!reason.empty() && !peer.too_old.empty()) return reason + "; " + peer.too_old;
+  }
+  return reason;
+}
+
+std::string Group::why_reads_wait() const {
   std::string reason = own_trouble();
   if (!reason.empty()) return reason;
   if (!replica_->raft().leader()) {

@@ -7,7 +7,6 @@
 
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/group/bootstrap.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -27,13 +26,6 @@ constexpr const char* request_is_outdated = "the node that was asked has not cau
 Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
 
 Response change_in_doubt(const std::string& why) { return Response::unknown(": " + why); }
-
-std::string members_need_upgrade(uint16_t level) {
-  return fmt::format(
-      "members can be changed from feature level {} on, and the cluster is "
-      "at level {}: run this version on all nodes, without feature-level-max",
-      first_level_of(Feature::rosters), level);
-}
 
 RaftChange with_roster(RaftChange::Kind kind, NodeId node, const Roster& roster) {
   return {.kind = kind, .node = node, .context = encode_roster(roster)};
@@ -109,12 +101,6 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
     return answer(reply_changed(true));
   const NodeId leader = replica_.raft().leader();
   if (leader) open.leader_seen_at = now;
-  const uint16_t level = replica_.state().feature_level();
-  if (!level_has(level, Feature::rosters) && too_old_.contains(leader))
-    return answer(reply_error("ERR " + members_need_upgrade(level)));
-  // An older leader would add an ordinary node.
-  if (change.witness && !level_has(replica_.levels().agreed(), Feature::witnesses))
-    return answer(reply_error("ERR " + std::string(witness_needs_upgrade)));
   const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
   if (now >= open.ask_at) {
     open.ask_at = now + member_ask_interval;
@@ -218,13 +204,8 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
   // Once Raft would take a change, the roster in the log is the committed one.
   raft::ChangeVerdict verdict = raft.check_change({}, io_.now());
   if (verdict.outcome != RaftOutcome::unchanged) return reply(MemberOutcome::wait, verdict.reason);
-  if (const uint16_t level = replica_.state().feature_level();
-      !level_has(level, Feature::rosters)) {
-    if (replica_.state().applied_term() != raft.term() ||
-        level_has(replica_.level_of_next_write(), Feature::rosters))
-      return reply(MemberOutcome::wait, "the leader has not applied its log yet");
-    return reply(MemberOutcome::refused, members_need_upgrade(level));
-  }
+  if (!replica_.state().has(Feature::baseline))
+    return reply(MemberOutcome::wait, "the leader has not applied its log yet");
   const Result<Plan> planned = plan(request.change);
   if (!planned) return reply(MemberOutcome::refused, planned.error().message);
   if (!*planned) return reply(MemberOutcome::done, {});
@@ -283,11 +264,6 @@ Roster MemberChanges::next_roster() const {
     next.find(member.node)->generation = 0;  // its directory exists already
   }
   return next;
-}
-
-size_t MemberChanges::seats_allowed() const {
-  const bool is_raised = replica_.state().has(Feature::shards);
-  return is_raised ? seats_max : seats_max_below_level_9;
 }
 
 Result<MemberChanges::Plan> MemberChanges::plan(const MemberChange& change) {
@@ -349,18 +325,8 @@ Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, 
                                   ? "a read replica: `coterie member promote` lets it vote"
                                   : "a member, and not a read replica: remove it first"));
   }
-  if (change.witness && !replica_.state().has(Feature::witnesses))
-    return refuse(std::string(witness_needs_upgrade));
-  if (change.witness && replica_.state().data().shard != nullptr &&
-      !replica_.state().has(Feature::sharded_witnesses))
-    return refuse(
-        "a witness of a sharded cluster needs feature level 18: run this version on all nodes, "
-        "without feature-level-max");
-  if (next.seats.size() >= seats_allowed()) {
-    return refuse(fmt::format("a cluster has {} members at most{}: remove one first",
-                              seats_allowed(),
-                              seats_allowed() < seats_max ? " below feature level 9" : ""));
-  }
+  if (next.seats.size() >= seats_max)
+    return refuse(fmt::format("a cluster has {} members at most: remove one first", seats_max));
   if (has_addresses()) {
     if (Seat* own = next.find(options_.node); own != nullptr && options_.peer_address.empty())
       COTERIE_CHECK(open_peer_port(change, *own));
@@ -395,8 +361,6 @@ void MemberChanges::tend(const Hello& hello) {
   std::erase_if(backlog_until_,
                 [&](const auto& one) { return one.first == hello.node || one.second <= now; });
   if (hello.eventual_commands > 0) backlog_until_[hello.node] = now + options_.election_patience;
-  too_old_.erase(hello.node);
-  if (!level_has(hello.feature_level, Feature::rosters)) too_old_.insert(hello.node);
   const bool states = !hello.peer_address.empty() && check_peer_address(hello.peer_address);
   members_.follow(replica_.raft());
   const Roster& roster = members_.committed();
@@ -415,7 +379,7 @@ void MemberChanges::tend(const Hello& hello) {
   }
   const auto named = members_.named().find(hello.node);
   if (named == members_.named().end() || hello.witness || roster.was_removed(hello.node) ||
-      roster.seats.size() >= seats_allowed() || !level_has(hello.feature_level, Feature::rosters))
+      roster.seats.size() >= seats_max)
     return;
   Roster next = next_roster();
   if (next.find(hello.node) == nullptr) next.add({hello.node, named->second});

@@ -11,7 +11,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -81,7 +80,6 @@ class MemberChanges {
   static void take_reply(Open& open, const MemberReply& reply);
   MemberReply decide(const MemberRequest& request);
   Roster next_roster() const;
-  size_t seats_allowed() const;
   Result<Plan> plan(const MemberChange& change);
   Result<Plan> plan_add(const MemberChange& change, Roster next);
   Result<void> open_peer_port(const MemberChange& change, Seat& own);
@@ -96,7 +94,6 @@ class MemberChanges {
   // What the nodes have said of their addresses before there was a roster.
   Members::Addresses stated_{{options_.node, options_.peer_address}};
   std::map<NodeId, Instant> backlog_until_;  // these nodes have writes of EVENTUAL to deliver
-  std::set<NodeId> too_old_;                 // these nodes cannot decode a MemberRequest
   std::map<NodeId, std::string> witness_refusals_;  // the last one that was logged
   std::vector<std::pair<Ticket, Response>> answers_;
 };

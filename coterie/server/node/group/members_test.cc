@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/host/testing/members_test_util.h"
 #include "coterie/server/node/group/roster_file.h"
 
@@ -107,15 +106,10 @@ TEST(Members, ALessProtectedNodeGetsNoData) { EXPECT_TRUE(a_less_protected_node_
 
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
-TEST(Members, MoreThanSixteenNeedFeatureLevelNine) {
-  for (const uint16_t level : {uint16_t{8}, uint16_t{9}}) {
-    ChangingCluster cluster(3, 1, level);
-    for (uint64_t id = 4; id <= 16; ++id)
-      ASSERT_EQ(cluster.change(1, MemberAction::add, id), ":1\r\n");
-    EXPECT_THAT(
-        cluster.change(1, MemberAction::add, 17),
-        ::testing::HasSubstr(level == 9 ? ":1" : "16 members at most below feature level 9"));
-  }
+TEST(Members, MayBeMoreThanSixteen) {
+  ChangingCluster cluster(3, 1);
+  for (uint64_t id = 4; id <= 17; ++id)
+    ASSERT_EQ(cluster.change(1, MemberAction::add, id), ":1\r\n");
 }
 
 TEST(Members, AClusterThatNeverChangesWritesNoRoster) {
@@ -261,19 +255,13 @@ TEST(Members, AFullDiskDelaysOnlyTheFile) {
   EXPECT_TRUE(files_of(cluster.disk(full)).contains(std::string(roster_file)));
 }
 
-TEST(Members, NothingChangesWithoutAMajorityOrBelowItsFeatureLevel) {
+TEST(Members, NothingChangesWithoutAMajority) {
   ChangingCluster cluster(3, 1);
   cluster.simulation.crash(NodeId(2));
   cluster.simulation.crash(NodeId(3));
   cluster.simulation.run_for(seconds(2));
   EXPECT_THAT(cluster.change(1, MemberAction::remove, 3),
               ::testing::StartsWith("-CLUSTERDOWN not executed: no majority"));
-
-  cluster.options.replica.feature_level = first_level_of(Feature::rosters) - 1;
-  for (const uint64_t id : {1u, 2u, 3u}) cluster.simulation.wipe(NodeId(id));
-  for (const uint64_t id : {1u, 2u, 3u}) cluster.simulation.start(NodeId(id));
-  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
-  EXPECT_THAT(cluster.change(1, MemberAction::add, 4), ::testing::HasSubstr("feature level 7"));
 }
 
 }  // namespace

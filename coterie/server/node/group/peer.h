@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/long_work.h"
@@ -12,9 +13,10 @@ struct Peer {
   Hello hello;
   bool heard = false;
   Instant heard_at;
-  bool linked = false;                    // our link to it is up
-  bool warned = false;                    // of another cluster or a second holder of its id
-  bool warned_of_kind = false;            // that its --witness does not fit its place
+  bool linked = false;          // our link to it is up
+  bool warned = false;          // of another cluster or a second holder of its id
+  bool warned_of_kind = false;  // that its --witness does not fit its place
+  std::string too_old;          // why its Hellos are refused, and what to do; empty: they are not
   Instant redial_at = Instant::never();   // if what answers at its address stays silent
   Instant follows_by = Instant::never();  // if it is still in the cluster that this one replaces
 

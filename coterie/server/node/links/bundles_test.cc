@@ -16,7 +16,7 @@ class Bundles : public ::testing::Test, public world::World, public world::Netwo
                      {},
                      {},
                      [] { return std::vector{other}; },
-                     [this](NodeId) { return peer_is_new; }});
+                     [this](NodeId) { return peer_is_heard; }});
     paths.end_turn(true);
   }
   // Returns how many frames the link has carried.
@@ -45,7 +45,7 @@ class Bundles : public ::testing::Test, public world::World, public world::Netwo
   bool connected(NodeId) const override { return true; }
   uint64_t queued_bytes(NodeId) const override { return 0; }
 
-  bool peer_is_new = true;
+  bool peer_is_heard = true;
   std::vector<std::string> sent, received;
   PeerPaths paths{*this, {NodeId(1), seconds(1)}};
 };
@@ -63,8 +63,8 @@ TEST_F(Bundles, TheLargestFrameTravelsAloneAndInItsPlace) {
   EXPECT_EQ(turn({"a", "b", std::string(world::frame_bytes_max, 'x'), "c", "d"}), 3u);
 }
 
-TEST_F(Bundles, AnOlderPeerGetsNone) {
-  peer_is_new = false;
+TEST_F(Bundles, APeerThatWasNotHeardGetsNone) {
+  peer_is_heard = false;
   EXPECT_EQ(turn({"a", "b"}), 2u);
 }
 

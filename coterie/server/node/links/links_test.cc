@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/host/testing/links_test_util.h"
 #include "coterie/server/raft/lone_machine.h"
 
@@ -45,20 +44,6 @@ TEST(SlowLinks, OneGroupsValueCausesNoElectionInAnother) {
   cluster.shard(3);
   cluster.narrow(thin_link);
   for (uint64_t id = 1; id <= 3; ++id) expect_calm_large_write(cluster, id, 3);
-}
-
-TEST(SlowLinks, AnOlderNodeGetsNoFrameThatItDoesNotKnow) {
-  LinkedNodes cluster([](NodeOptions& options) {
-    if (options.node == NodeId(1))
-      options.replica.feature_level = first_level_of(Feature::witnesses);
-  });
-  cluster.narrow(thin_link);
-  int new_frames = 0;
-  cluster.simulation.on_frame([&](NodeId, const std::vector<Payload>& parts) {
-    new_frames += parts.front().data()[0] > 5 ? 1 : 0;
-  });
-  expect_calm_large_write(cluster, 1, 2);
-  EXPECT_EQ(new_frames, 0);
 }
 
 TEST(SlowLinks, AWitnessPassesItsLogOnInOneTerm) {

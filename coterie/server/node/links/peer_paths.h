@@ -33,7 +33,7 @@ class PeerPaths final : public world::Network {
     std::function<void(NodeId, world::LinkChange)> on_link;
     std::function<void(NodeId)> on_slow_link;
     std::function<std::vector<NodeId>()> peers;
-    std::function<bool(NodeId)> knows_paths;        // it is a peer, and has Feature::detours
+    std::function<bool(NodeId)> knows_paths;        // it is a peer whose Hello was taken
     const DurationHistogram* sync_times = nullptr;  // of the node, for its pings
   };
   struct Options {

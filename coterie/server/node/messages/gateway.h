@@ -137,8 +137,6 @@ class Gateway {
   // Bytes of requests that wait for an answer: connections stop reading from their clients above a
   // bound.
   virtual uint64_t pending_bytes() const = 0;
-  // Of one command; rises when all members run a version that can read so many from the log.
-  virtual size_t arguments_max() const = 0;
 };
 
 }  // namespace coterie::node

@@ -42,7 +42,6 @@ class GroupPort {
                                                  uint64_t written_bytes) const = 0;
   virtual Ticket ticket_of(uint64_t number) const = 0;
   virtual uint64_t pending_bytes() const = 0;
-  virtual size_t arguments_max() const = 0;
 };
 
 }  // namespace coterie::node

@@ -9,8 +9,8 @@
 
 namespace coterie::node {
 
-uint64_t NodeCeiling::at_level(uint16_t feature_level) const {
-  if (percent == 0 || !level_has(feature_level, Feature::true_estimate)) return cautious;
+uint64_t NodeCeiling::bytes() const {
+  if (percent == 0) return cautious;
   return cautious / 100 * percent + cautious % 100 * percent / 100;
 }
 
@@ -26,7 +26,7 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
   const NodeCeiling announced{
       cautious, static_cast<uint16_t>((usable - left) / std::max<uint64_t>(cautious / 100, 1))};
   return {.announced = announced,
-          .ceiling = announced.at_level(feature_level_known),
+          .ceiling = announced.bytes(),
           // A request is in memory several times on its way to the state.
           .request = state::working_bytes(cautious, first_level_of(Feature::memory_limits)),
           .log = usable / 32,

@@ -5,13 +5,12 @@
 
 namespace coterie::node {
 
-// What a node can hold. Below the level of the true estimate, data may take twice what is counted, and
-// the ceiling is as cautious as in the versions that know only those levels.
+// What a node can hold, in the two parts in which its Hello says that.
 struct NodeCeiling {
   uint64_t cautious = 0;  // 0: the node names none
-  uint16_t percent = 0;   // of `cautious`, from that level on; 0 stands for 100
+  uint16_t percent = 0;   // of `cautious`; 0 stands for 100
 
-  uint64_t at_level(uint16_t feature_level) const;
+  uint64_t bytes() const;
 };
 
 // Limits within the memory that a process may use, in bytes. The buffers have fixed limits besides,
@@ -19,7 +18,7 @@ struct NodeCeiling {
 // limits: its governor makes them give way (node/memory/governor.h).
 struct MemoryPlan {
   NodeCeiling announced;
-  uint64_t ceiling = 0;  // of the data, at the newest feature level
+  uint64_t ceiling = 0;  // of the data
   uint64_t request = 0;  // the largest one
   uint64_t log = 0;      // the newest entries of all groups
   uint64_t clients = 0;  // replies and messages that clients have not read

@@ -32,6 +32,8 @@ struct Freshness {
   bool users_pending = false;
   // The local state holds all that had been acknowledged by this time, on this node's clocks.
   std::optional<Now> complete_at = {};
+  // The data are from before version 0.5, and the entry that raises their level is not applied yet.
+  bool has_old_data = false;
 };
 
 struct ClusterSize {

@@ -15,7 +15,6 @@
 namespace coterie::node {
 
 inline constexpr size_t seats_max = 256;
-inline constexpr size_t seats_max_below_level_9 = 16;  // those versions take no longer roster
 inline constexpr size_t removed_listed_max = 64;
 inline constexpr uint64_t node_id_max = 65'535;
 

@@ -52,7 +52,7 @@ std::string move_health_json(const MoveHealth& move) {
                      move.to, move.slots, move.stalled.ms(), health_text(move.error));
 }
 
-// From level 13 on: maxmemory, or the size at which a node is full if all groups grow in proportion.
+// It is maxmemory, or the size at which a node is full if all groups grow in proportion.
 uint64_t shared_limit_bytes(const std::vector<GroupHealth>& groups) {
   uint64_t maxmemory = 0, surveyed = 0;
   double fullest = 0;

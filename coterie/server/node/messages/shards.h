@@ -51,12 +51,12 @@ struct GroupStatus {
   std::vector<LargeSlot> large_slots = {};  // in ascending order
   uint64_t log_space = 0;                   // FreeSpace::told(), of a majority
   uint64_t segment_bytes = 0;               // only with `log_space`
-  uint64_t table_bytes = 0;  // these two as in memory_limits.h, from feature level 12 on
+  uint64_t table_bytes = 0;                 // these two as in memory_limits.h
   uint64_t credit_bytes = 0;
-  Payload budget = {};                      // a state::BudgetReport, from feature level 13 on
-  Revision revision = {};                   // these two from feature level 13 on
+  Payload budget = {};  // a state::BudgetReport
+  Revision revision = {};
   std::vector<SessionId> subscribing = {};  // whose subscribers it counts
-  uint64_t tiered_bytes = 0;                // as in memory_limits.h, from feature level 14 on
+  uint64_t tiered_bytes = 0;                // as in memory_limits.h
   bool counts_tiered_bytes = false;         // they count against its limit, which is maxmemory
 
   uint64_t counted_bytes() const {

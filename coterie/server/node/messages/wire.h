@@ -142,8 +142,6 @@ struct ForwardRefused {
   uint64_t expected = 0;  // 0: not leading, or not ready: send again when a leader is known
 };
 
-// The messages below go only to nodes whose Hello names a level with Feature::questions.
-
 // See questions.h.
 struct Question {
   uint64_t number = 0;
@@ -170,15 +168,12 @@ struct KeysRead {
   std::vector<state::KeyUse> uses;
 };
 
-// Busy goes only to nodes whose Hello names a level with Feature::busy_messages.
 // The sender is alive, but keeps others waiting. See long_work.h.
 struct Busy {
   Term term;
   bool leads = false;
   Index commit;  // if it leads; the world fills it in as the last eight bytes of the frame
 };
-
-// The three messages below are sent only in a cluster with Feature::rosters.
 
 // The newest committed roster that the sender knows. See members.h.
 struct RosterNotice {
@@ -202,7 +197,7 @@ struct MemberReply {
   std::string reason;
 };
 
-// Sent only in a cluster with Feature::leases. See read_leases.h.
+// See read_leases.h.
 struct LeaseMessage {
   enum class Kind : uint8_t { promise_wanted, promise, lease_wanted, lease };
   Kind kind = Kind::promise_wanted;
@@ -216,14 +211,14 @@ struct LeaseMessage {
   Index membership;       // of a lease: the index of the leader's membership
 };
 
-// Sent only to nodes whose Hello names a level with Feature::removal_notices. See removal_notices.h.
+// See removal_notices.h.
 struct RemovalNotice {
   enum class Kind : uint8_t { notice, delivering, ready };
   Kind kind = Kind::notice;
   int64_t given_ns = 0;  // by the leader's monotonic clock. The answer repeats it
 };
 
-// These two are sent only in a group with Feature::tiering. See tiering/value_exchange.h.
+// For these two see tiering/value_exchange.h.
 struct ValuesWanted {
   uint64_t number = 0;
   std::vector<state::ValueName> names = {};

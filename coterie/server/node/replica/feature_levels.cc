@@ -42,7 +42,7 @@ uint16_t FeatureLevels::known_to_all() const {
   for (const auto& [node, known] : announced_) {
     if (known < level && is_or_becomes_member(raft_.membership(), node)) level = known;
   }
-  return std::max(level, std::min(of_cluster_, own_));
+  return std::max({level, std::min(of_cluster_, own_), least_level(own_)});
 }
 
 uint16_t FeatureLevels::agreed() const {
@@ -51,8 +51,15 @@ uint16_t FeatureLevels::agreed() const {
 }
 
 uint16_t FeatureLevels::of_next_write() const {
-  if (state_.feature_level() >= bootstrap_level_) return state_.feature_level();
-  return std::max(state_.feature_level(), std::min(bootstrap_level_, known_to_all()));
+  const uint16_t level = std::max(state_.feature_level(), least_level(own_));
+  if (level >= bootstrap_level_) return level;
+  return std::max(level, std::min(bootstrap_level_, known_to_all()));
+}
+
+// A new cluster raises its level before its first command, so its state is empty until then.
+bool FeatureLevels::has_old_data() const {
+  return std::max(state_.feature_level(), bootstrap_level_) < least_level(own_) &&
+         raft_.last_index();
 }
 
 bool FeatureLevels::raise() {

@@ -1,11 +1,15 @@
-// Which feature level a leader writes its entries at (base/entry.h). Each node announces the highest
-// level that it knows. The leader goes up to a level once all members know it and none holds it back, and never goes down.
+// Which feature level a leader writes its entries at (base/entry.h). Each node announces the
+// highest level that it knows. The leader goes up to a level once all members know it and none
+// holds it back, and never goes down. Feature::baseline needs no such agreement, because peers that
+// lack it are refused: a majority raises older data to it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
 
+#include "coterie/base/features.h"
 #include "coterie/base/ids.h"
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/state.h"
@@ -15,6 +19,12 @@ namespace coterie::node {
 // The highest level that a node agrees to. `held_at`: its feature-level-max, or 0.
 constexpr uint16_t allowed_level(uint16_t known, uint16_t held_at) {
   return held_at != 0 && held_at < known ? held_at : known;
+}
+
+// The lowest level that a node accepts of its peers and its data. Only tests, which need older data, let
+// a node know less than the baseline.
+constexpr uint16_t least_level(uint16_t known) {
+  return std::min(known, first_level_of(Feature::baseline));
 }
 
 class FeatureLevels {
@@ -45,6 +55,8 @@ class FeatureLevels {
   uint16_t agreed() const;  // the level of the state, or the one that it is about to get
   // A lower bound. In a new cluster it is briefly higher than the level of the state.
   uint16_t of_next_write() const;
+  // The state is still below the baseline, and may hold data of that time.
+  bool has_old_data() const;
 
   // The level of the entries that this node proposes as the leader.
   uint16_t of_proposals() const { return of_proposals_; }

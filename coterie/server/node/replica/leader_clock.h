@@ -24,7 +24,7 @@ class LeaderClock {
     heard_at_ = now;
   }
 
-  // None: the leader of `term` has not said it, for example because it runs an older version.
+  // None: the leader of `term` has not said it.
   std::optional<int64_t> reading_ms(Term term, Instant now) const {
     if (log_time_ms_ == 0 || term != term_) return std::nullopt;
     return log_time_ms_ + (now - heard_at_).ms();

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/base/features.h"
-
 namespace coterie::node {
 
 namespace {
@@ -27,22 +25,13 @@ Duration in_proportion(Duration usual, Duration election_timeout) {
 }
 
 LongWork::LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& options,
-                   Duration limit, uint16_t feature_level)
+                   Duration limit)
     : io_(io),
       raft_(raft),
       heartbeat_interval_(options.heartbeat_interval),
       election_timeout_(options.election_timeout_min),
       limit_(limit),
-      knows_signs_(level_has(feature_level, Feature::busy_messages)),
       own_work_(io.long_work()) {}
-
-void LongWork::on_hello(const Hello& hello) {
-  if (knows_signs_ && level_has(hello.feature_level, Feature::busy_messages)) {
-    signs_are_stale_ |= peers_.insert(hello.node).second;
-  } else {
-    signs_are_stale_ |= peers_.erase(hello.node) > 0;
-  }
-}
 
 void LongWork::prepare_signs() {
   const Term term = raft_.term();

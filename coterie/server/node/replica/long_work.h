@@ -26,12 +26,10 @@ Duration in_proportion(Duration usual, Duration election_timeout);
 
 class LongWork {
  public:
-  // `limit`: a turn that takes longer counts as stuck. `feature_level`: the highest that this node
-  // says it knows. `io` and `raft` outlive it.
-  LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& options, Duration limit,
-           uint16_t feature_level);
+  // `limit`: a turn that takes longer counts as stuck. `io` and `raft` outlive it.
+  LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& options, Duration limit);
 
-  void on_hello(const Hello& hello);
+  void on_hello(const Hello& hello) { signs_are_stale_ |= peers_.insert(hello.node).second; }
   void forget(NodeId peer) {
     signs_are_stale_ |= peers_.erase(peer) > 0;
     busy_at_.erase(peer);
@@ -59,8 +57,7 @@ class LongWork {
   const Duration heartbeat_interval_;
   const Duration election_timeout_;
   const Duration limit_;
-  const bool knows_signs_;
-  std::set<NodeId> peers_;  // that understand the signs
+  std::set<NodeId> peers_;  // that get the signs
   Busy said_;               // by the signs that the world has, apart from the commit index
   bool signs_are_stale_ = true;
   Duration own_work_;  // as of the last take_own_work()

@@ -15,14 +15,7 @@ bool bounds_the_data(const raft::Member& member) {
 }
 }  // namespace
 
-uint64_t CeilingProposer::ceiling_of(const Heard& heard, uint16_t feature_level) const {
-  return level_has(feature_level, Feature::memory_by_need)
-             ? heard.whole.at_level(feature_level)
-             : heard.part.at_level(feature_level) / divisor_;
-}
-
-std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state,
-                                             uint16_t feature_level) {
+std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state) {
   if (state.applied() < proposed_at_) return {};
   constexpr uint64_t none = UINT64_MAX;
   const auto or_none = [](uint64_t ceiling) { return ceiling == 0 ? none : ceiling; };
@@ -32,9 +25,7 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
     const auto known = ceilings_.find(member.node);
     const bool ignored = !bounds_the_data(member);
     if (!ignored)
-      smallest = std::min(smallest, known == ceilings_.end()
-                                        ? current
-                                        : or_none(ceiling_of(known->second, feature_level)));
+      smallest = std::min(smallest, known == ceilings_.end() ? current : or_none(known->second));
   }
   if (smallest != current) return smallest == none ? 0 : smallest;
   settled_for_ = raft.membership_index();
@@ -56,8 +47,7 @@ bool CeilingProposer::is_tiering_wrong(const raft::Raft& raft, const state::Stat
     all &= wants;
     any |= wants;
   }
-  const bool lasts = current && state.has(Feature::lasting_tiering);
-  const bool wanted = lasts ? any : all;
+  const bool wanted = current ? any : all;
   return state.applied() >= proposed_at_ && wanted != current;
 }
 

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <utility>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
@@ -27,21 +26,16 @@ class CeilingProposer {
   void heard_tiering(NodeId node, bool on);
   // `whole`: that of all groups of the node together, as NodeCeiling::cautious; 0: it is the same.
   void heard(NodeId node, NodeCeiling ceiling, uint64_t whole = 0) {
-    ceilings_[node] = {ceiling, {whole > 0 ? whole : ceiling.cautious, ceiling.percent}};
+    ceilings_[node] = NodeCeiling{whole > 0 ? whole : ceiling.cautious, ceiling.percent}.bytes();
     settled_for_.reset();
-  }
-  // Below level 13 the group gets only that part of each node's ceiling.
-  void divide_by(uint64_t divisor) {
-    if (std::exchange(divisor_, divisor) != divisor) settled_for_.reset();
   }
   // False: due() has found nothing to write, and nothing that it depends on has changed since.
   bool may_be_due(const raft::Raft& raft) const { return settled_for_ != raft.membership_index(); }
   // The ceiling that the leader should write now, if any. It falls as soon as one voter needs that,
   // but rises only when all have been heard: the smallest may be the one that is down.
-  std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state,
-                              uint16_t feature_level);
+  std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state);
   // Whether the leader should switch ClusterSettings::tiering. It comes into force when all voters want
-  // it, and ends when none does. Below level 18 one voter is enough to end it.
+  // it, and ends when none does.
   bool is_tiering_wrong(const raft::Raft& raft, const state::State& state) const;
   // Both append a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);
@@ -53,15 +47,8 @@ class CeilingProposer {
   }
 
  private:
-  // From level 13 on the groups of a node share its whole ceiling by need.
-  struct Heard {
-    NodeCeiling part, whole;
-  };
-  uint64_t ceiling_of(const Heard& heard, uint16_t feature_level) const;
-
-  std::map<NodeId, Heard> ceilings_;
+  std::map<NodeId, uint64_t> ceilings_;
   std::map<NodeId, bool> tiering_;
-  uint64_t divisor_ = 1;
   Index proposed_at_;
   std::optional<Index> settled_for_;  // the membership for which the ceiling is right
 };

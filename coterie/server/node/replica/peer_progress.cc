@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/features.h"
-
 namespace coterie::node {
 
 namespace {
@@ -46,13 +44,7 @@ ReplicaCount PeerProgress::poll(const Committed& entry, const ReplicasWanted& wa
   return known;
 }
 
-void PeerProgress::on_hello(const Hello& hello) {
-  if (level_has(hello.feature_level, Feature::questions)) {
-    peers_.try_emplace(hello.node);
-  } else {
-    peers_.erase(hello.node);
-  }
-}
+void PeerProgress::on_hello(const Hello& hello) { peers_.try_emplace(hello.node); }
 
 void PeerProgress::on_wanted(NodeId from, const ProgressWanted& wanted) {
   peers_[from].wants = wanted.progress;

@@ -65,6 +65,7 @@ bool Proposer::may_propose() const { return proposing() && !successor_needs_own_
 void Proposer::propose_entries(Now now) {
   group_commit_.begin_turn(core_.raft.durable_index(), now.monotonic);
   if (!may_propose()) return;
+  raise_feature_level();
   propose_time_reset(now);
   propose_batches(now);
   if (!core_.majority_space.is_last()) propose_housekeeping(now);
@@ -162,7 +163,6 @@ Instant Proposer::batch_closes_at() const {
 
 // REQUIRES: proposing()
 void Proposer::propose_batches(Now now) {
-  raise_feature_level();
   propose_revision_skip();
   propose_time_note(now);
   if (ceiling_.may_be_due(core_.raft)) propose_memory_ceiling();
@@ -174,10 +174,8 @@ void Proposer::propose_batches(Now now) {
     const uint64_t bytes_max = std::min(core_.options.entry_bytes, room_bytes());
     PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
     reserve_entry_header(body);
-    if (level_has(levels_.of_proposals(), Feature::bounded_loads)) {
-      if (const auto limit = core_.tiering->rewrites().limit_for_entry(core_.state))
-        state::encode_leader_block(body, state::limit_rewrites_number, *limit);
-    }
+    if (const auto limit = core_.tiering->rewrites().limit_for_entry(core_.state))
+      state::encode_leader_block(body, state::limit_rewrites_number, *limit);
     std::set<NodeId> from;
     proposals_.fill(body, bytes_max, core_.raft.last_index().next(), from);
     catch_up_.proposed(body.size());
@@ -208,10 +206,8 @@ void Proposer::raise_feature_level() {
 }
 
 void Proposer::propose_memory_ceiling() {
-  if (!level_has(levels_.of_proposals(), Feature::memory_limits)) return;
-  const bool switches = level_has(levels_.of_proposals(), Feature::tiering) &&
-                        ceiling_.is_tiering_wrong(core_.raft, core_.state);
-  const auto ceiling = ceiling_.due(core_.raft, core_.state, levels_.of_proposals());
+  const bool switches = ceiling_.is_tiering_wrong(core_.raft, core_.state);
+  const auto ceiling = ceiling_.due(core_.raft, core_.state);
   if (!ceiling && !switches) return;
   PayloadBuilder body;
   reserve_entry_header(body);
@@ -255,7 +251,7 @@ bool Proposer::overdue() const {
 // An index grows by a small step with each entry. Over slow links, one for each round trip would take hours.
 bool Proposer::may_build_ahead() const {
   constexpr uint64_t entries_ahead_max = 32;
-  return core_.state.has(Feature::compact_indexes) && state::is_indexing(core_.state.data()) &&
+  return state::is_indexing(core_.state.data()) &&
          core_.raft.last_index().value < core_.state.applied().value + entries_ahead_max &&
          !core_.tiering->guard().holds_up_indexing(core_.state);
 }
@@ -264,7 +260,7 @@ bool Proposer::may_build_ahead() const {
 // encrypted anew only as entries come. Resting groups differ in their pace, so that they do not wake together.
 bool Proposer::is_stamp_too_old(Now now) const {
   if (core_.options.remote_sessions == nullptr || !proposals_.empty() ||
-      core_.state.applied() != core_.raft.last_index() || !core_.state.has(Feature::resting_groups))
+      core_.state.applied() != core_.raft.last_index())
     return false;
   if (ends_with_large_entry(core_)) return true;
   const auto spread_ms = static_cast<int64_t>(core_.options.raft.seed >> 1) % resting_stamp_age_ms;
@@ -350,9 +346,7 @@ std::optional<int64_t> Proposer::leader_time_ms(Now now) const {
 // its first command moves the revision past all that a lost end can have used.
 // REQUIRES: proposing()
 void Proposer::propose_revision_skip() {
-  if (!cold_ || skipped_in_ == core_.raft.term() ||
-      !level_has(levels_.of_proposals(), Feature::revision_skips))
-    return;
+  if (!cold_ || skipped_in_ == core_.raft.term()) return;
   skipped_in_ = core_.raft.term();
   const auto floor = state::revision_floor_at(state::add_ms(
       log_time_.stamp_ms(core_.io.now()), core_.state.settings().time_resets.revision_lead_ms));

@@ -173,7 +173,7 @@ class Replica {
     return {
         reads_.next_round(), reads_.applied_round(),
         awaits_rules_ || (reads_.applied_round() == 0 && core_.state.applied() < users_changed_at_),
-        reads_.complete_at()};
+        reads_.complete_at(), levels_.has_old_data()};
   }
 
  private:
@@ -255,8 +255,7 @@ class Replica {
       in_proportion(CatchUp::usual_patience, core_.options.raft.election_timeout_min)};
   uint64_t copy_rate_ = 0;
   Instant slowed_note_at_{INT64_MIN};
-  LongWork long_work_{core_.io, core_.raft, core_.options.raft, core_.options.busy_limit,
-                      core_.options.feature_level};
+  LongWork long_work_{core_.io, core_.raft, core_.options.raft, core_.options.busy_limit};
   Proposer proposer_{core_, levels_, catch_up_, long_work_};
   Snapshotter snapshotter_;
   Index users_changed_at_;  // the last such entry that was found at the start, or applied since

@@ -15,8 +15,7 @@ constexpr Duration probe_interval = milliseconds(300);
 
 void Replica::ask_for_reads(Now now) {
   if (const auto round = reads_.begin_round(now)) {
-    const bool leased = level_has(core_.state.feature_level(), Feature::leases) &&
-                        leases_.covers_reads(now.monotonic);
+    const bool leased = core_.state.has(Feature::baseline) && leases_.covers_reads(now.monotonic);
     if (leased) {
       grant_read(*round, core_.raft.commit(), now);
     } else {
@@ -44,7 +43,7 @@ void Replica::confirm_complete(Now at) {
 }
 
 void Replica::grant_read(uint64_t round, Index index, Now now) {
-  // A new cluster would answer like an old version until its feature level is raised.
+  // A new cluster, or one of older data, would answer like an old version until its level is raised.
   if (awaits_rules_ || core_.state.feature_level() < level_of_next_write())
     return reads_.refused(round, now);
   if (!first_read_index_) first_read_index_ = index;

@@ -7,8 +7,7 @@
 namespace coterie::node {
 
 bool Replica::is_settled() {
-  if (core_.state.applied() != core_.raft.last_index() || !core_.raft.is_settled() || !leader() ||
-      !core_.state.has(Feature::resting_groups))
+  if (core_.state.applied() != core_.raft.last_index() || !core_.raft.is_settled() || !leader())
     return false;
   const bool works_on_files = snapshotter_.files().making() || snapshotter_.saves().wanted() ||
                               snapshotter_.scrubber().has_damage() ||

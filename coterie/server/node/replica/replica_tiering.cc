@@ -22,7 +22,7 @@ std::shared_ptr<Tiering> make_tiering(GroupIo& io, const store::Log& log,
                 [&io](const std::string& reason) { io.stop(reason); },
                 io.group() == only_group ? "" : file_of_group(io.group(), ""),
                 log.has_wide_sectors(), options.codec},
-      options.tiering, ceiling.at_level(feature_level_known), log.reserve_bytes());
+      options.tiering, ceiling.bytes(), log.reserve_bytes());
 }
 
 void Replica::on_values(NodeId from, NodeMessage&& message) {
@@ -100,7 +100,7 @@ void Replica::exchange_values(Now now) {
 
 bool Replica::wants_tiering() const {
   const TieringOptions& options = core_.options.tiering;
-  if (options.on || !core_.state.has(Feature::lasting_tiering)) return options.on;
+  if (options.on || !core_.state.has(Feature::baseline)) return options.on;
   const bool is_data_group = core_.options.remote_sessions != nullptr;
   return (is_data_group && options.memory != nullptr && options.memory->is_in_force) ||
          (core_.state.settings().tiering && core_.tiering->is_needed(core_.state));
@@ -114,7 +114,7 @@ void Replica::tend_values(Now now) {
   Tiering& tiering = *core_.tiering;
   tiering.store().values()->has_no_peers = core_.raft.membership().members.size() == 1;
   tiering.store().files().set_compression(snapshotter_.compresses() &&
-                                          core_.state.has(Feature::compressed_values));
+                                          core_.state.has(Feature::baseline));
   if (!tiering.exchange().is_idle()) exchange_values(now);
   if (tiering.is_in_use(core_.state) &&
       tiering.end_turn(core_.state, core_.pressure, snapshotter_.disk_budget().is_tight(),

@@ -73,7 +73,7 @@ bool Replica::send_and_persist(Now now) {
     core_.raft.set_link(node, core_.io.queued_bytes(node),
                         latency.is_distant ? latency.round_trip : Duration());
   }
-  core_.raft.allow_early_commits(leases_.are_off() && core_.state.has(Feature::early_commits));
+  core_.raft.allow_early_commits(leases_.are_off() && core_.state.has(Feature::baseline));
   log_window_.feed_followers(now);
   core_.raft.flush(now, core_.effects);
   long_work_.prepare_signs();               // before applying, which may be long work

@@ -10,7 +10,7 @@ uint64_t Replica::rules_digest() const {
 
 // Followers help a witness that has just started, so that it can be examined while nobody leads.
 void Replica::send_rules(const Hello& witness) {
-  if (core_.raft.is_witness() || !core_.state.has(Feature::witnesses)) return;
+  if (core_.raft.is_witness() || !core_.state.has(Feature::baseline)) return;
   const bool updates = proposing();
   if (!updates && (witness.rules_digest != 0 || !reads_.complete_at())) return;
   if (witness.rules_digest != digest_of_rules(core_.state))

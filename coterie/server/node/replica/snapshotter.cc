@@ -58,8 +58,8 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
            .keys = [this] { return core_.log.keys(); }},
           core.options.codec, &core.tiering->store(), core.options.increments) {
   note_loaded();
-  if (level_has(core_.options.founding_level, Feature::wide_sectors) ||
-      core_.state.has(Feature::wide_sectors))
+  if (level_has(core_.options.founding_level, Feature::baseline) ||
+      core_.state.has(Feature::baseline))
     core_.log.widen_batches();
   scrubber_.also_check([this](store::FileChecks& checks) {
     list_header_checks(core_.tiering->store(), checks);
@@ -72,6 +72,7 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
 void Snapshotter::note_loaded() {
   take_changes();
   const auto& newest = snapshots_.newest();
+  if (newest) saved_level_ = core_.state.feature_level();
   holds_values_twice_ = newest && newest->current_bytes == 0 &&
                         newest->plain_bytes > negligible_data_bytes &&
                         !core_.tiering->store().values()->empty();
@@ -153,8 +154,11 @@ bool Snapshotter::is_ready_to_stop(Instant now) {
 }
 
 bool Snapshotter::compact(Now now) {
-  if (core_.state.has(Feature::reused_segments)) core_.log.reuse_segments();
-  if (core_.state.has(Feature::wide_sectors)) core_.log.widen_batches();
+  // Until then the directory may go back to the version that wrote it.
+  if (core_.state.has(Feature::baseline)) {
+    core_.log.reuse_segments();
+    core_.log.widen_batches();
+  }
   scrubber_.turn(snapshots_.making() && !has_failed_, now.monotonic);
   log_is_damaged_ = core_.log.drop_damaged_segments(core_.raft.snapshot().index);
   if (log_needed_from_ && log_needed_from_ <= catch_up_.first_needed())
@@ -239,6 +243,12 @@ bool Snapshotter::take_seat(Instant now) {
   return seat_ != nullptr;
 }
 
+// A snapshot then spares later versions the replay of the older entries. A witness executes none.
+bool Snapshotter::has_level_risen() const {
+  return core_.state.has(Feature::baseline) && core_.state.feature_level() > saved_level_ &&
+         !core_.raft.is_witness();
+}
+
 void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   Tiering& tiering = *core_.tiering;
@@ -252,7 +262,7 @@ void Snapshotter::snapshot_if_due(Now now) {
       core_.options.snapshot_log_bytes, data_bytes * core_.options.snapshot_log_percent / 100));
   const bool is_padded = within_room > core_.raft.snapshot().index.next() &&
                          core_.state.applied() >= first_within_room(core_.options.keep_log_bytes);
-  const bool asked = saves_.wanted() || is_padded || renewal_.wants_snapshot();
+  const bool asked = saves_.wanted() || is_padded || renewal_.wants_snapshot() || has_level_risen();
   disk_budget_.observe(core_.log.space(), tiering.checkpoint_bytes(core_.state), now.monotonic);
   const bool has_news = core_.state.applied() > core_.raft.snapshot().index;
   const bool replaces_files =
@@ -269,6 +279,7 @@ void Snapshotter::snapshot_if_due(Now now) {
   if (!take_seat(now.monotonic)) return;
   if (!tiering.is_ready_for_checkpoint(core_.state)) return seat_.reset();
   compaction_.begun();
+  begun_level_ = core_.state.feature_level();
   disk_budget_.begun();
   snapshot_pace_ = {};
   frozen_ = core_.frozen.add(FrozenCopies::Use::snapshot, [this] { give_up_copy(); });
@@ -293,6 +304,7 @@ void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Resul
     return compaction_.failed(core_.io.now().monotonic);
   }
   compaction_.made();
+  saved_level_ = begun_level_;
   holds_values_twice_ = false;
   const bool is_tight = disk_budget_.is_tight();
   disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());

@@ -59,6 +59,7 @@ class Snapshotter {
  private:
   void give_up_copy();  // a snapshot that is still reading the state fails
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
+  bool has_level_risen() const;
   void snapshot_if_due(Now now);
   bool take_seat(Instant now);
   bool wants_rewrite(Instant now) const;
@@ -94,6 +95,8 @@ class Snapshotter {
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   Instant entry_wanted_at_{0};
   Instant rewrite_at_{0};
+  // The feature levels of the newest snapshot, or else of the bootstrap, and of the last one that was begun.
+  uint16_t saved_level_ = core_.options.founding_level, begun_level_ = 0;
   bool has_failed_ = false;          // the last snapshot
   bool log_is_damaged_ = false;      // behind the newest snapshot
   bool holds_values_twice_ = false;  // the newest snapshot has contents that went into value files

@@ -29,8 +29,7 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
             : ", so keys with EXAT expire early, and those with EX late. Check the clocks. If they "
               "are right, send COTERIE RESETTIME";
     lines.push_back(
-        fmt::format("log time is {} s ahead of the clocks{}{}", ahead_ms / 1'000, advice,
-                    !state.has(Feature::time_resets) ? " when feature level 10 is in force" : ""));
+        fmt::format("log time is {} s ahead of the clocks{}", ahead_ms / 1'000, advice));
   }
   const auto& import = state.data().current_import;
   const int64_t silent_ms =

@@ -18,7 +18,7 @@ constexpr std::string_view stand_in_for_snapshot = "W";
 state::StateData only_rules(const state::State& state) {
   const state::StateData& from = state.data();
   state::StateData rules;
-  rules.feature_level = std::max(from.feature_level, first_level_of(Feature::witnesses));
+  rules.feature_level = std::max(from.feature_level, first_level_of(Feature::baseline));
   rules.creations.begin(rules.revision);
   rules.users = from.users;
   rules.user_limits = from.user_limits;
@@ -26,7 +26,7 @@ state::StateData only_rules(const state::State& state) {
   rules.settings.raise_to(rules.feature_level);
   rules.settings.time_resets = {};
   rules.settings.tiering = false;
-  if (state::shard_map(from) != nullptr && from.has(Feature::sharded_witnesses)) {
+  if (state::shard_map(from) != nullptr) {
     rules.shard = std::make_shared<state::ShardState>();
     rules.shard->group = from.shard->group;
     rules.shard->map = from.shard->map;

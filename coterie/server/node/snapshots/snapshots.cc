@@ -161,9 +161,8 @@ Snapshots::~Snapshots() { *alive_ = false; }
 void Snapshots::make(const state::State& frozen, const raft::Membership& membership, bool compress,
                      state::ChangedKeys changes) {
   COTERIE_ASSERT(!making());
-  const bool compressed =
-      compress && codec_ != nullptr && frozen.has(Feature::compressed_snapshots);
-  if (!frozen.has(Feature::increments)) changes = {};
+  const bool compressed = compress && codec_ != nullptr && frozen.has(Feature::baseline);
+  if (!frozen.has(Feature::baseline)) changes = {};
   const raft::SnapshotPoint point{frozen.applied(), frozen.applied_term(), membership,
                                   frozen.now_ms()};
   making_ = std::make_unique<Making>(disk_, point, frozen, bytes_max_, keys(),

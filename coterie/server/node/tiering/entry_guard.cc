@@ -152,8 +152,7 @@ Entry EntryGuard::amend(const state::State& state, Entry entry, bool is_only_vot
   are_due_hashes_lost_ = false;
   const state::WantedValues still_fetching = std::move(expiring_);
   if (!is_only_voter || store_.values()->are_all_cached() || state.keys_dropped() ||
-      entry.kind == EntryKind::level_raised ||
-      !level_has(entry.feature_level, Feature::lost_values))
+      entry.kind == EntryKind::level_raised)
     return entry;
   if (state.settings().tiering) {
     if (const auto hashes = readable_hashes(state, entry))

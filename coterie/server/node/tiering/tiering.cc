@@ -119,7 +119,7 @@ void Tiering::share_memory(const state::State& state, MemoryPressure pressure, I
   // Without tiering the data may exceed the ceiling by a little, and then are not worth storing.
   const bool fits = all.fixed_bytes + all.storable_bytes <= ceiling_ ||
                     (values().empty() && !state.settings().tiering);
-  const bool follows = state.settings().tiering && state.has(Feature::lasting_tiering);
+  const bool follows = state.settings().tiering;
   if (!std::exchange(stores_, options_.on || follows || !fits) && !options_.on && stores_) {
     io_.log(
         world::LogLevel::warning,

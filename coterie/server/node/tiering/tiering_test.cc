@@ -133,7 +133,7 @@ TEST(Tiering, AReturningFollowerFetchesOnlyWhatItLacks) {
 
 TEST(Tiering, ValuesAreCompressedOnceOlderVersionsCannotReturn) {
   for (const bool is_older : {true, false}) {
-    const auto level = static_cast<uint16_t>(first_level_of(Feature::compressed_values) - is_older);
+    const auto level = static_cast<uint16_t>(first_level_of(Feature::baseline) - is_older);
     TieredCluster cluster(1, 1, level);
     cluster.options.replica.codec = &sim::run_length_codec();
     cluster.restart(1);

@@ -31,11 +31,6 @@ std::string ClusterBackups::refusal_of(const node::BackupRequest& request) const
   const bool needs_shards =
       (request.kind != snapshot && request.kind != log) || !request.left_out.empty();
   if (needs_shards && groups_.map() == nullptr) return "ERR this request is for a sharded cluster";
-  if (needs_shards && !has_sharded_backups(groups_)) {
-    return groups_.level_error(
-        "ERR a sharded cluster needs feature level 13 for this: upgrade all nodes, and do not "
-        "hold the level back");
-  }
   for (const GroupId group : request.left_out) {
     if (group == state::control_group || groups_.map()->find(group) == nullptr)
       return fmt::format(
@@ -109,7 +104,7 @@ void ClusterBackups::on_cut_of_one_group(Reader& reader) {
   about.keys = holder.keys;
   about.position = holder.position;
   about.sharded = !holder.has_frozen && groups_.map() != nullptr;
-  about.has_points = about.sharded && has_sharded_backups(groups_);
+  about.has_points = about.sharded;
   if (about.sharded && reader.request.first)
     return refuse(reader,
                   fmt::format("{} {}", node::no_log_error, node::sharded_cluster_has_no_log));
@@ -221,9 +216,8 @@ void ClusterBackups::send_first(Reader& reader) {
   const state::State& control = *frozen;
   node::BackupPiece& about = reader.about;
   node::GroupList list;
-  about.sharded = true;
-  about.has_points = has_sharded_backups(groups_);
-  bool is_point = about.has_points && reader.request.left_out.empty();
+  about.sharded = about.has_points = true;
+  bool is_point = reader.request.left_out.empty();
   const int64_t time_ms = reader.cut->time_ms();
   for (const auto& [group, holder] : reader.cut->holders()) {
     list.groups.push_back(group);

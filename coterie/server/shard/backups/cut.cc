@@ -18,11 +18,6 @@ constexpr int64_t round_trips_of_a_queue =
     16;  // for the locks of one group, with a batch of each node
 }  // namespace
 
-bool has_sharded_backups(const Groups& groups) {
-  const node::Catalog* control = groups.catalog();
-  return control != nullptr && control->has(Feature::sharded_backups);
-}
-
 Cut::Cut(NodeGroups& groups, Coordinator& coordinator, const BackupCopies& own,
          const RouterOptions& options, node::BackupRequest request)
     : groups_(groups),
@@ -143,7 +138,6 @@ void Cut::begin() {
       holders_[record.id].identity = record.identity;
     }
   }
-  if (!has_sharded_backups(groups_)) return lock({});
   enter(Stage::probing, patience_ * 2 + groups_.slow_sync() * syncs_of_a_commit);
   probe(&Cut::on_first_probes);
 }

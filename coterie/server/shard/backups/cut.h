@@ -21,21 +21,18 @@
 
 namespace coterie::shard {
 
-// Whether all nodes know probes, points, the logs of groups and exports.
-bool has_sharded_backups(const Groups& groups);
-
 class Cut {
  public:
   struct Holder {
     NodeId node;  // that has the frozen copy
     bool has_frozen = false;
     uint64_t keys = 0;
-    node::LogPosition position = {};  // not known below level 13
+    node::LogPosition position = {};
     ClusterId identity = {};
   };
 
   // `own`: this node's copies. The first three outlive it. `request`: any but for a next piece or a
-  // group_log. REQUIRES: has_sharded_backups() unless it is for the log or a whole snapshot
+  // group_log.
   Cut(NodeGroups& groups, Coordinator& coordinator, const BackupCopies& own,
       const RouterOptions& options, node::BackupRequest request);
   ~Cut();  // releases the copies

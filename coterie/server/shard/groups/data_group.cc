@@ -59,7 +59,7 @@ bool is_ahead_in_feeds(const node::Replica* replica, const node::ControlGroup& c
 
 // Any node may send requests to a group or get a replica of it, so the group waits for all of them.
 uint16_t level_of_cluster(const node::ControlGroup& control) {
-  return std::max(first_level_of(Feature::shards), control.agreed_level());
+  return std::max(first_level_of(Feature::baseline), control.agreed_level());
 }
 }  // namespace
 
@@ -100,11 +100,8 @@ void DataGroup::follow(const state::GroupRecord& record) {
 }
 
 void DataGroup::set_parameters(const node::NodeParameters& parameters) {
-  node::NodeParameters own = parameters;
-  if (own.feature_level_max != 0)
-    own.feature_level_max = std::max(own.feature_level_max, first_level_of(Feature::shards));
   touch();
-  Group::set_parameters(own);
+  Group::set_parameters(parameters);
 }
 
 void DataGroup::set_memory_ceiling(uint64_t bytes) {

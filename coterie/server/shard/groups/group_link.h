@@ -84,8 +84,8 @@ class GroupLink {
   void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
   // A resting leader's claim, as of a beat that arrived at that time, counts as its status.
   void on_claim(NodeId from, const IdleClaim& claim, Now heard_at);
-  // About once a second, if all nodes have Feature::resting_groups. From the first call on, an idle
-  // session is kept open by an empty message in the stream, and not by an entry.
+  // About once a second. From the first call on, an idle session is kept open by an empty message
+  // in the stream, and not by an entry.
   void keep_alive(Now now);
   void on_link(NodeId peer, world::LinkChange change);
   void on_slow_link(NodeId peer, Now now);

@@ -23,10 +23,7 @@ void GroupNews::compare_revisions() {
 
 void GroupNews::send_to(GroupId group) {
   const state::ShardMap* map = groups_.map();
-  const node::Catalog* control = groups_.catalog();
-  if (map == nullptr || control == nullptr || !control->has(Feature::channels_in_slots) ||
-      (group == state::control_group && map->groups[0].slots.empty()))
-    return;
+  if (map == nullptr || (group == state::control_group && map->groups[0].slots.empty())) return;
   state::Heard news{messages_.take_news_for(group)};
   // A new group gets its revision with its first slots. If their log time is far ahead, an earlier
   // revision would make COTERIE RESETTIME take their keys for older than that leap.

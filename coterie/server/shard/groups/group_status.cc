@@ -40,19 +40,15 @@ void add_condition(GroupStatus& status, const state::State& state, WallTime now)
     report.owned = state::ranges_of(data.shard->owned);
     status.budget = encode(report);
   }
-  if (data.has(Feature::true_estimate)) {
-    status.table_bytes = state::counted_table_bytes(data);
-    status.credit_bytes = state::credit_bytes(data);
-  }
+  status.table_bytes = state::counted_table_bytes(data);
+  status.credit_bytes = state::credit_bytes(data);
   status.tiered_bytes = state::tiered_bytes(data);
   status.counts_tiered_bytes = status.tiered_bytes > 0 && data.settings.maxmemory > 0;
   status.out_of_memory = state::is_out_of_memory(data);
   status.memory_level = static_cast<uint8_t>(state::memory_level(data));
-  if (data.has(Feature::channels_in_slots)) {
-    status.revision = data.revision;
-    for (const auto& [session, counts] : data.subscribers.by_session())
-      status.subscribing.push_back(session);
-  }
+  status.revision = data.revision;
+  for (const auto& [session, counts] : data.subscribers.by_session())
+    status.subscribing.push_back(session);
   if (data.shard == nullptr) return;
   status.mismatches = data.shard->mismatches;
   status.locks = data.shard->locks.all().size();

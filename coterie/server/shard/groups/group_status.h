@@ -37,12 +37,10 @@ class GroupStatuses {
   ~GroupStatuses() = default;
 };
 
-// How a node divides its ceiling below level 13. The control group keeps all of it while it owns slots.
-// Without slots it holds no keys, and a quarter of its ceiling is enough to set aside for it.
-inline constexpr uint64_t control_group_divisor = 8;
+// An equal part of a node's ceiling, after a little has been set aside for the control group.
 // REQUIRES: replicas > 0, which counts those of data groups
 constexpr uint64_t ceiling_of_data_group(uint64_t ceiling, uint64_t replicas) {
-  return (ceiling - ceiling / control_group_divisor / 4) / replicas;
+  return (ceiling - ceiling / 32) / replicas;
 }
 
 }  // namespace coterie::shard

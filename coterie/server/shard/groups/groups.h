@@ -103,14 +103,6 @@ class Groups {
   // Registers a frozen copy of moving slots with that replica, as node::Durability::register_export does.
   virtual std::shared_ptr<const void> register_move(GroupId group,
                                                     const std::function<void()>& drop) = 0;
-  // False after a start, while this node may know only an older feature level of the control group.
-  virtual bool has_caught_up() const { return true; }
-  // For a request that needs a higher feature level than this node knows of.
-  std::string level_error(const std::string& error) const {
-    return has_caught_up()
-               ? error
-               : "LOADING not executed: this node has just started. Try again, or use another node";
-  }
   // Those of a majority, as this node has last heard. The group's data must not grow then.
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
   // The state::BudgetReport that the group's leader has last announced. Empty: none.

@@ -523,8 +523,6 @@ void NodeGroups::run_replicas() {
   for (const GroupId group : replicas_.end_turn(now.monotonic)) {
     if (const Index applied = summary(group).applied) find_link(group)->note_reached(applied);
   }
-  if (map_)
-    control_.obey(node::DivideCeiling{map_->groups[0].slots.empty() ? control_group_divisor : 1});
   control_was_called_ = false;
 }
 

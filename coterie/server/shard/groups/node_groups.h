@@ -82,7 +82,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Duration slow_sync() const override { return excuses_.slow_sync(); }
   Duration busy_time(NodeId peer) const override { return excuses_.busy_time(peer); }
   void tell_of_work() override { excuses_.tell_of_work(); }
-  bool has_caught_up() const override { return control_.freshness().complete_at.has_value(); }
   node::MemoryPressure memory_pressure() const override { return control_.pressure(); }
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;

@@ -61,7 +61,6 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   if (!read_here(group, read, remote)) {
     const node::Catalog* control = control_.catalog();
     if (control != nullptr && control->settings().tiering) remote.connection = read.connection;
-    if (control == nullptr || !control->has(Feature::reads_without_locks)) remote.stale.reset();
     PayloadBuilder command;
     state::encode_command(command, read.command->number, read.db, read.args, read.caller);
     remote.command = command.take();

@@ -87,9 +87,7 @@ bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own
   const node::MembershipReport members = own.membership();
   if (record.nodes.empty() || !members.is_settled || now < duty.change_at || own.changes_members())
     return false;
-  const NodeId witness = record.takes_witness() && control_.has(Feature::sharded_witnesses)
-                             ? control_.witness()
-                             : NodeId();
+  const NodeId witness = record.takes_witness() ? control_.witness() : NodeId();
   const auto ask = [&](node::MemberChange::Kind kind, NodeId node) {
     duty.change_at = now + scaled(usual_change_pause);
     own.touch();

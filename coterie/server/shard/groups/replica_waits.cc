@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/features.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
@@ -73,8 +72,6 @@ Reply ReplicaWaits::count(bool synced) const {
 node::Ticket ReplicaWaits::await(const node::ReplicasWanted& wanted) {
   if (!control_.is_enrolled()) return 0;
   const bool asks_leaders = !data_groups().empty();
-  if (asks_leaders && !control_.has(Feature::few_control_voters))
-    return 0;  // older nodes do not answer
   const Instant now = groups_.now().monotonic;
   const node::Ticket ticket = groups_.tickets().take();
   Wait wait{wanted, control_.last_applied(), now,

@@ -28,7 +28,7 @@ TEST(Replicas, AGroupIsFoundedAndItsFirstNodeLeads) {
 }
 
 TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
-  constexpr uint16_t released = 9;
+  constexpr uint16_t released = first_level_of(Feature::baseline);
   const GroupId first = GroupsCluster::group, second = first.next();
   GroupsCluster cluster(4, 1, released);
   const auto level_of = [&](GroupId id) {
@@ -55,7 +55,7 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
 }
 
 TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
-  GroupsCluster cluster(4, 1, 12);
+  GroupsCluster cluster(4, 1, first_level_of(Feature::baseline));
   cluster.add_group({1, 2, 3});
   ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
   cluster.options.replica.feature_level = feature_level_known;

@@ -49,7 +49,7 @@ void RestKeeper::begin_turn(Now now) {
 void RestKeeper::sweep(Now now) {
   sweep_at_ = now.monotonic + rest_sweep_interval;
   if (!beats_.has_started()) {
-    if (!control_.has(Feature::resting_groups)) return;
+    if (!control_.has(Feature::baseline)) return;
     beats_.start(world_.entropy() | 1);
   }
   beats_.set_peers(control_.peers(), partners_);

@@ -14,8 +14,7 @@ void NameInheritance::turn(Instant now) {
   if (now >= look_at_) {
     look_at_ = now + look_interval;
     const node::Catalog* control = groups_.catalog();
-    if (control != nullptr && control->has(Feature::names_in_slots) &&
-        control->data().shard != nullptr &&
+    if (control != nullptr && control->data().shard != nullptr &&
         groups_.leader(state::control_group) == groups_.self()) {
       look(groups_.snapshot(state::control_group)->data());
     } else {

@@ -29,9 +29,7 @@ struct ClusterFacts {
   std::string preferred_zone = {};  // for leaders; empty: none
   std::map<GroupId, std::vector<node::GroupStatus::LargeSlot>> large_slots = {};
   node::SlotLoads loads = {};  // only for a rebalance
-  bool memory_by_need =
-      false;            // the replicas of a node share its ceiling, and do not divide it equally
-  NodeId witness = {};  // 0: there is none
+  NodeId witness = {};         // 0: there is none
   // Each group has a copy of all subscriptions, and of the prefixes of feeds and views. So many fit on a node.
   uint64_t groups_of_node_max = UINT64_MAX;
 

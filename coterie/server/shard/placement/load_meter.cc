@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
-#include "coterie/base/features.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -83,10 +82,7 @@ void LoadMeter::turn(Instant now) {
     total += rate;
   }
   uses_.assign(state::slots, 0);
-  const node::Catalog* control = groups_.catalog();
-  if (total < idle_rate || control == nullptr ||
-      !level_has(control->feature_level(), Feature::slot_loads))
-    return;
+  if (total < idle_rate) return;
   const Payload message = to_wire(summarize_loads(own_));
   for (const NodeId node : nodes_()) groups_.send(node, Topic::loads, message);
 }

@@ -3,22 +3,13 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/shard/placement/slot_plan.h"
 
 namespace coterie::shard {
 
 Result<state::ShardMap> plan_loss_of_group(const state::ShardMap& map, ClusterFacts facts,
-                                           const node::ShardChange& change, bool has_leader,
-                                           uint16_t feature_level) {
+                                           const node::ShardChange& change, bool has_leader) {
   using enum state::GroupRecord::Repair;
-  if (!level_has(feature_level, Feature::group_recovery)) {
-    return fail(
-        Fault::refused,
-        fmt::format("a lost group can be removed from feature level {} on: run this version "
-                    "on all nodes, without feature-level-max",
-                    first_level_of(Feature::group_recovery)));
-  }
   facts.bytes.erase(change.group);  // they need no room
   facts.large_slots.erase(change.group);
   COTERIE_TRY(next, plan_change(map, facts, change));

@@ -7,10 +7,9 @@
 
 namespace coterie::shard {
 
-// As plan_change(). `has_leader`: one of that group has been heard lately. `feature_level`: the cluster's.
+// As plan_change(). `has_leader`: one of that group has been heard lately.
 // REQUIRES: change.accepts_loss
 Result<state::ShardMap> plan_loss_of_group(const state::ShardMap& map, ClusterFacts facts,
-                                           const node::ShardChange& change, bool has_leader,
-                                           uint16_t feature_level);
+                                           const node::ShardChange& change, bool has_leader);
 
 }  // namespace coterie::shard

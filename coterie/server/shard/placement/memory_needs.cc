@@ -23,7 +23,7 @@ std::set<GroupId> groups_planned_on(const state::ShardMap& map, NodeId node) {
 }  // namespace
 
 MemoryNeeds::MemoryNeeds(const state::ShardMap& map, const ClusterFacts& facts)
-    : by_need_(facts.memory_by_need), peaks_(bytes_after_moves(map, facts)) {
+    : peaks_(bytes_after_moves(map, facts)) {
   for (auto& [group, peak] : peaks_) {
     present_[group] = facts.bytes_of(group);
     peak = std::max(peak, present_[group]);
@@ -34,14 +34,13 @@ MemoryNeeds::MemoryNeeds(const state::ShardMap& map, const ClusterFacts& facts)
 }
 
 uint64_t MemoryNeeds::of_node(const std::set<GroupId>& groups) const {
-  uint64_t sum = 0, largest = 0;
+  uint64_t sum = 0;
   for (const GroupId group : groups) {
-    largest = std::max(largest, of_group(group));
     sum += present_.at(group);
     for (const auto& [source, bytes] : arriving_.at(group))
       sum += groups.contains(source) ? 0 : bytes;
   }
-  return by_need_ ? sum : largest * groups.size();
+  return sum;
 }
 
 bool MemoryNeeds::fit(const std::set<GroupId>& groups, const NodeFacts& node) const {

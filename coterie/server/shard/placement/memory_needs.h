@@ -18,13 +18,12 @@ class MemoryNeeds {
 
   // The most that a group holds before or after the moves. REQUIRES of all: the groups are in the map
   uint64_t of_group(GroupId group) const { return peaks_.at(group); }
-  // What a node with replicas of these groups must have for them. Slots that move between two of them count
-  // once. If the ceiling is divided equally, each group counts like the largest.
+  // What a node with replicas of these groups must have for them. Slots that move between two of
+  // them count once.
   uint64_t of_node(const std::set<GroupId>& groups) const;
   bool fit(const std::set<GroupId>& groups, const NodeFacts& node) const;
 
  private:
-  bool by_need_;
   std::map<GroupId, uint64_t> present_, peaks_;
   std::map<GroupId, std::map<GroupId, uint64_t>> arriving_;  // by target and source
 };

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/features.h"
 #include "coterie/base/text/readable.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/lost_group.h"
@@ -44,15 +43,6 @@ Reply plan_reply(const state::ShardMap& map, const state::ShardMap& next, const 
   ReplyBuilder reply;
   reply.bulk(plan_json(map, next, facts, change));
   return reply.take();
-}
-
-// As far as the nodes have reported. 0: there is none.
-NodeId node_with_backlog(const node::NodeStatus& status) {
-  if (status.eventual.commands > 0) return status.node;
-  for (const node::MemberStatus& member : status.members) {
-    if (member.node != status.node && member.eventual_commands > 0) return member.node;
-  }
-  return {};
 }
 }  // namespace
 
@@ -122,7 +112,6 @@ ClusterFacts Placement::facts() const {
          .witness = member.witness});
   }
   if (const node::StateSnapshot own = control_.snapshot()) {
-    facts.memory_by_need = level_has(own->feature_level(), Feature::memory_by_need);
     facts.bytes[state::control_group] = own->memory_bytes() - state::tiered_bytes(own->data());
     facts.large_slots[state::control_group] = large_slots_of(*own);
     const state::StateData& data = own->data();
@@ -179,20 +168,7 @@ node::Ticket Placement::change(const node::ShardChange& change) {
   if (!control_.is_enrolled()) return 0;
   const node::Ticket ticket = tickets_.take();
   requests_.emplace(ticket, Request{change, groups_.now().monotonic});
-  const uint16_t level =
-      std::max(control_.catalog()->feature_level(), control_.level_of_next_write());
-  if (control_.witness() && map() == nullptr && !level_has(level, Feature::sharded_witnesses)) {
-    answer(ticket, reply_error(groups_.level_error(
-                       "ERR a cluster with a witness can be sharded from feature level 18 on: run "
-                       "this version on all nodes, without feature-level-max")));
-  } else if (level_has(level, Feature::shards)) {
-    store(ticket, {}, {});  // it is refused, and then this node knows the newest map
-  } else {
-    answer(ticket, reply_error(groups_.level_error(fmt::format(
-                       "ERR a cluster can be sharded from feature level {} on, and this one is at "
-                       "level {}: run this version on all nodes, without feature-level-max",
-                       first_level_of(Feature::shards), level))));
-  }
+  store(ticket, {}, {});  // it is refused, and then this node knows the newest map
   world_.want_turn();
   return ticket;
 }
@@ -246,15 +222,6 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   using enum node::ShardChange::Kind;
   if (request.change.kind == add_prefix || request.change.kind == drop_prefix)
     return change_prefix(ticket, request);
-  const node::Catalog* control = control_.catalog();
-  const bool ends_eventual =
-      map() == nullptr && (control == nullptr || !control->has(Feature::sharded_eventual));
-  if (const NodeId node = ends_eventual ? node_with_backlog(control_.status()) : NodeId()) {
-    return answer(ticket, reply_error(fmt::format(
-                              "ERR node {} has writes of EVENTUAL that are not applied yet: shard "
-                              "the cluster when its backlog is empty (COTERIE BACKLOG)",
-                              node)));
-  }
   const state::ShardMap* applied = applied_map(groups_);
   const state::ShardMap current = applied == nullptr ? state::unsharded_map() : *applied;
   ClusterFacts known = facts();
@@ -274,8 +241,7 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   Result<state::ShardMap> next =
       request.change.accepts_loss
           ? plan_loss_of_group(current, known, request.change,
-                               bool{group_status(request.change.group).leader},
-                               control_.catalog()->feature_level())
+                               bool{group_status(request.change.group).leader})
           : plan_change(current, known, request.change);
   if (!next) return answer(ticket, reply_error("ERR " + next.error().message));
   const bool changes = *next != current;
@@ -287,12 +253,6 @@ void Placement::plan(node::Ticket ticket, Request& request) {
 
 void Placement::change_prefix(node::Ticket ticket, Request& request) {
   const node::Catalog* own = control_.catalog();
-  if (own == nullptr || !own->data().has(Feature::prefix_rules)) {
-    return answer(ticket,
-                  reply_error(fmt::format("ERR prefix rules need feature level {}: run this "
-                                          "version on all nodes, without feature-level-max",
-                                          first_level_of(Feature::prefix_rules))));
-  }
   const auto answer_with_plan = [this, ticket, dry_run = request.change.dry_run](bool changed) {
     ReplyBuilder reply;
     reply.bulk(fmt::format(

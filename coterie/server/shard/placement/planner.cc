@@ -144,7 +144,7 @@ class ChangePlanner {
   Result<void> rebalance_all() {
     map_.vacated.clear();
     if (std::ranges::any_of(map_.groups, takes_slots))
-      plan_slots(map_, facts_.memory_by_need ? balanced_owners(map_, facts_) : even_owners(map_));
+      plan_slots(map_, balanced_owners(map_, facts_));
     ReplicaPlan replicas(map_, facts_);
     replicas.rebalance();
     replicas.spread_leaders();

@@ -239,6 +239,7 @@ TEST(Planner, NothingMovesToANodeWithoutRoom) {
               HasSubstr("has no room: group 3 would hold about 120.0 MiB"));
   EXPECT_THAT(cluster.run({.kind = Action::move, .group = GroupId(3), .slots = {0, 7'000}}),
               HasSubstr("has no room"));
+  cluster.facts.bytes = {{GroupId(2), 90 << 20}, {GroupId(3), 90 << 20}};
   EXPECT_THAT(cluster.run({}), HasSubstr("no room for another replica"));
   EXPECT_EQ(cluster.begin({.kind = Action::move, .group = GroupId(3), .slots = {0, 100}}), "");
 }

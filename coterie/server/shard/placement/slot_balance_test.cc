@@ -16,7 +16,6 @@ namespace {
 // Four groups with one copy, each on a node of its own. Group 2 has the slots up to 4,095.
 struct WeighedCluster {
   WeighedCluster() {
-    facts.memory_by_need = true;
     for (uint64_t id = 1; id <= 4; ++id) facts.nodes.push_back({NodeId(id)});
     run({.count = 4, .copies = 1});
   }

@@ -1,7 +1,7 @@
-// The limits on memory in one pass of a rehearsal, from feature level 13 on. The scratch state holds only a
-// few keys, so the ledger tells it what all the others use. The ordinary executor then gives each command
-// the verdict of one server. The ledger also sums up how each group will grow, which must stay within the
-// budget that the transaction has got with its locks (state/sharding/reservations.h).
+// The limits on memory in one pass of a rehearsal. The scratch state holds only a few keys, so the
+// ledger tells it what all the others use. The ordinary executor then gives each command the
+// verdict of one server. The ledger also sums up how each group will grow, which must stay within
+// the budget that the transaction has got with its locks (state/sharding/reservations.h).
 #pragma once
 
 #include <map>

@@ -33,7 +33,7 @@ Reply scan(Pass& pass, const Call& call) {
   for (GroupId before; group && group != before;) {
     args[0] = joined.cursor();
     Reply page = run_at_owner(pass, {call.outer, call.command, args, call.chance}, group);
-    if (is_error(page) || !pass.scratch().has(Feature::whole_scans)) return page;
+    if (is_error(page)) return page;
     const std::optional<uint16_t> next = joined.add(page);
     before = std::exchange(group, next ? owner_of(*next) : GroupId());
   }

@@ -56,7 +56,7 @@ void KnownBudget::take(GroupId group, const state::BudgetOffer& offer) {
   }
 }
 
-// A group that has made no offer is still below level 13.
+// A group that has made no offer has no budget, and checks its own limit with the lock.
 bool KnownBudget::covers(GroupId group, const state::BudgetUse& growth) const {
   if (!allowed.contains(group)) return true;
   const auto most = static_cast<int64_t>(allowed.at(group));

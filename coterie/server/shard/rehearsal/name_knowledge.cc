@@ -15,7 +15,7 @@ state::NameQuestion question_of(const state::Scope::Wrapper& wrapper, uint32_t u
     return {false, std::string(wrapper.name)};
   std::string room;
   const std::string_view client =
-      state::once_name_of(user, wrapper.name, first_level_of(Feature::names_in_slots), room);
+      state::once_name_of(user, wrapper.name, first_level_of(Feature::baseline), room);
   return {true, std::string(client), number};
 }
 

@@ -15,7 +15,7 @@ std::unique_ptr<Run> BacklogPop::begin(Routing& routing, Backlogs& backlogs, con
   const uint8_t db = state::CommandView::trusted(plan.requests[0].view()).db();
   const auto queue = std::ranges::find_if(
       keys, [&](std::string_view key) { return backlogs.has_backlog(db, key); });
-  if (queue == keys.end() || !routing.has(Feature::backlog_pops)) return nullptr;
+  if (queue == keys.end()) return nullptr;
   auto pop = std::make_unique<BacklogPop>(routing, backlogs, plan,
                                           std::span(keys.begin(), queue + 1), std::move(listener));
   // Only a transaction gives its changes a place in a feed after those of the groups that it has read.

@@ -63,7 +63,7 @@ void Backlogs::lock(Held::iterator entry, bool waits) {
   locks.attempt =
       std::make_unique<Attempt>(routing_.coordinator, queues.home, routing_.options.patience);
   locks.attempt->lock(
-      asked, waits ? Waiting::in_order : routing_.first_waiting(),
+      asked, waits ? Waiting::in_order : Waiting::by_rank,
       [this, entry](const Attempt::LockResult& result) { on_locks(entry, result); });
 }
 

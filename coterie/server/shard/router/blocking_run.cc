@@ -91,8 +91,7 @@ void BlockingRun::begin_try() {
   if (try_ != nullptr) return;
   Listener listener{[this](Outcome outcome) { on_try(std::move(outcome)); }, listener_.changed};
   // A read would have its keys tracked, which a pop does not.
-  if (next_ == Next::look && request_.pops && routing_.has(Feature::reads_without_locks) &&
-      routing_.tracking() == nullptr && seems_empty()) {
+  if (next_ == Next::look && request_.pops && routing_.tracking() == nullptr && seems_empty()) {
     try_ = std::make_unique<ReadDriver>(routing_, plan_, std::move(listener),
                                         std::in_place_type<RehearsedRead>);
   } else {

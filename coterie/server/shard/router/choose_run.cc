@@ -21,12 +21,12 @@ std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner, Backl
     return std::make_unique<ReadDriver>(routing, std::move(plan), std::move(listener), method);
   };
   const Request& first = *requests[0];
-  if (first.is_seal && routing.has(Feature::names_in_slots)) {
+  if (first.is_seal) {
     auto seals = std::make_unique<SealTally>(plan.requests);
     return std::make_unique<WriteDriver>(routing, std::move(plan), std::move(listener),
                                          std::move(seals));
   }
-  if (std::ranges::all_of(requests, [&](auto* one) { return one->reads_without_locks(routing); })) {
+  if (std::ranges::all_of(requests, &Request::reads_without_locks)) {
     if (first.command->split == state::Split::findings) return read(std::in_place_type<SearchRead>);
     if (SplitRead::can_carry(first, routing)) return read(std::in_place_type<SplitRead>);
     return read(std::in_place_type<RehearsedRead>);
@@ -47,7 +47,7 @@ std::unique_ptr<Run> choose_write(Routing& routing, std::span<const Request* con
   while (joined < requests.size() &&
          (requests[joined]->is_plain || requests[joined]->may_be_joined))
     ++joined;
-  if (routing.has(Feature::staged_commits) && routing.coordinator.catalog() != 0) {
+  if (routing.coordinator.catalog() != 0) {
     // A rehearsal takes twice as many commits, but may carry more than twice as many requests.
     if (StagePlan stages(routing, requests);
         stages.requests() > 0 && 2 * stages.requests() >= joined)

@@ -134,7 +134,7 @@ class Attempt {
   void commit(std::map<GroupId, std::vector<state::Step>> parts,
               std::function<void(Fate, Reply error)> done);
   // Has commit() call `done` as soon as the home has decided, if locks hide all that the other groups have
-  // yet to apply. Readers must then know of earlier_writes.h, as all do from feature level 13 on.
+  // yet to apply. Readers must then know of earlier_writes.h.
   void answer_early() { answers_early_ = true; }
   // The home may from now on execute requests that rely on the locks (state::PopTerms). So only its
   // decision releases them, which is left to the resolvers if commit() cannot get it.

@@ -60,7 +60,7 @@ void Lane::answer(Request& request, Response reply) {
   has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
   abandoned_ |= !request.wanted && !request.only_reads && given_up;
   refusals_ = 0;
-  if (request.is_scan() && !is_error(reply) && routing_.has(Feature::whole_scans)) {
+  if (request.is_scan() && !is_error(reply)) {
     if (request.continue_scan(reply, routing_)) return;
     reply = request.scan->reply();
   }
@@ -322,7 +322,7 @@ void Lane::begin_run(size_t count) {
     if (const uint64_t most = routed_keys_max(routing_.control()); first.keys > most)
       return answer(first, too_many_keys_error(most));
   }
-  if (!first.reads_without_locks(routing_)) {
+  if (!first.reads_without_locks()) {
     if (const GroupId lost = first.group_without_leader(routing_)) return await_leader(lost);
   }
   Run::Plan plan{.requests = {},

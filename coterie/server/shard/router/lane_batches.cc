@@ -229,7 +229,7 @@ void Lane::on_lock(Request& request, uint64_t holder) {
   constexpr unsigned tries_max = 20;
   if (request.command->has(state::trait_of_views)) {
     ++refusals_;
-  } else if (request.stale && request.reads_without_locks(routing_)) {
+  } else if (request.stale && request.reads_without_locks()) {
     request.needs_transaction = true;
   } else if (request.lock_wait.meets(holder) && request.lock_wait.tries() <= tries_max) {
     refusals_ = request.lock_wait.tries();

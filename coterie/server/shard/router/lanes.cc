@@ -60,13 +60,9 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   }
   scope_.assign(state::command_table(), *request.command, args);
   if (scope_.unsupported != nullptr) return refuse(state::unsupported_error(*scope_.unsupported));
-  if (request.command->number == state::import_number && !args.empty()) {
-    if (!routing_.has(Feature::sharded_imports)) {
-      return refuse(routing_.groups.level_error(
-          "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes"));
-    }
-    if (!state::same_word(args[0], "step")) imports_.expect(request.ticket);
-  }
+  if (request.command->number == state::import_number && !args.empty() &&
+      !state::same_word(args[0], "step"))
+    imports_.expect(request.ticket);
   request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
   request.order_per_group = asker.order_per_group;
   request.awaits_feeds = names_a_feed(request);
@@ -261,8 +257,7 @@ void Lanes::await_reports(node::Ticket ticket) {
 }
 
 std::optional<node::GroupIndexes> Lanes::group_indexes() const {
-  if (routing_.groups.map() == nullptr || !routing_.has(Feature::reads_without_locks))
-    return std::nullopt;
+  if (routing_.groups.map() == nullptr) return std::nullopt;
   return routing_.groups.group_indexes();
 }
 

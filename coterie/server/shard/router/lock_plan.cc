@@ -43,7 +43,6 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
     keys_.insert(scope.keys.begin(), scope.keys.end());
     names_.insert(names_.end(), scope.names.begin(), scope.names.end());
     records_.add(scope, request.caller().user);
-    seals_ |= !scope.seal.empty();
     with_control_ |= scope.control;
     describes_views_ |= scope.describes_views;
     with_all_groups_ |= scope.all_groups;
@@ -65,10 +64,8 @@ LockPlan::LockPlan(Routing& routing, Run::Plan& plan, Knowledge& knowledge)
 }
 
 LockPlan::Locks LockPlan::first_locks() {
-  if (routing_.has(Feature::names_in_slots)) {
-    known_.names = records_;
-    std::erase_if(names_, state::is_lock_name_of_wrapper);
-  }
+  known_.names = records_;
+  std::erase_if(names_, state::is_lock_name_of_wrapper);
   with_control_ |= !names_.empty();
   round_ = 0;
   return locks_for(keys_);
@@ -97,8 +94,7 @@ LockPlan::Locks LockPlan::locks_for(const std::set<std::string>& keys) {
   for (auto& [group, lock] : locks) {
     asked_[group] = lock.keys;
     lock.db = db_;
-    if (routing_.has(Feature::limits_in_transactions))
-      lock.budget = known_.budget.request_to(group);
+    lock.budget = known_.budget.request_to(group);
     lock.fetch_bytes = fetches ? small_key_bytes(routing_.control(), keys.size()) : 0;
     lock.wakes = plan_.blocking;
     std::vector<state::Guard> guards;
@@ -126,7 +122,7 @@ void LockPlan::lock_all_groups(Locks& locks) const {
 Waiting LockPlan::waiting() const {
   if (round_ > 1) return Waiting::never;
   if (queues_) return Waiting::in_order;
-  return with_all_groups_ ? Waiting::never : routing_.first_waiting();
+  return with_all_groups_ ? Waiting::never : Waiting::by_rank;
 }
 
 // Whoever waits in order bars those with ranks. If they all joined it, they would never get back to ranks.

@@ -42,7 +42,6 @@ class LockPlan {
   Waiting waiting() const;  // in this round
   bool has_to_queue() const { return queues_; }
   void queue_from_now_on() { queues_ = true; }
-  bool has_seals() const { return seals_; }
   bool with_control() const { return with_control_; }
   bool with_all_groups() const { return with_all_groups_; }
   const std::optional<state::FeedName>& feed() const { return feed_; }  // that it collects
@@ -64,7 +63,7 @@ class LockPlan {
   std::vector<state::Guard> guards_;
   std::optional<state::FeedName> feed_;
   uint8_t db_ = 0;
-  bool seals_ = false, watches_ = false, queues_ = false, with_control_ = false, with_all_ = false;
+  bool watches_ = false, queues_ = false, with_control_ = false, with_all_ = false;
   bool describes_views_ = false;
   bool with_all_groups_ = false;  // also those without slots, unless they have retired
   bool has_too_many_keys_ = false;

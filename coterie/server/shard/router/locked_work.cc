@@ -42,7 +42,7 @@ LockPlan::Locks LockedWork::begin_attempt() {
   known_.budget = std::move(budget);
   known_.whole_groups.clear();
   known_.has_control = false;
-  known_.owners_keep_dry_runs = routing_.has(Feature::kept_trials);
+  known_.owners_keep_dry_runs = true;
   collection_ = {};
   memory_errors_.clear();
   guards_ = state::GuardVerdict::holds;

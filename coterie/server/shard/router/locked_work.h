@@ -61,7 +61,7 @@ class LockedWork {
   // Of the present attempt.
   FeedCollection collection_;
   std::map<std::string, uint64_t> seen_;
-  std::map<GroupId, std::string> memory_errors_;  // of groups below level 13
+  std::map<GroupId, std::string> memory_errors_;  // of groups that have no budget to offer
   state::GuardVerdict guards_ = state::GuardVerdict::holds;
   Instant locked_since_{0};
   // The versions of the catalog and the feeds at the last lock.

@@ -45,7 +45,7 @@ size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
   const Stretch reads = longest_stretch(queue, routing, [&](const Request& request) {
     return request.command->reach == state::Reach::keys &&
            request.command->kind != state::CommandClass::internal && !request.awaits_feeds &&
-           request.stale == queue.front().stale && request.reads_without_locks(routing) &&
+           request.stale == queue.front().stale && request.reads_without_locks() &&
            (is_split ? SplitRead::can_carry(request, routing)
                      : request.command == queue.front().command && request.is_plain &&
                            routing.tracking() == nullptr);
@@ -57,28 +57,27 @@ size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
 
 size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing) {
   const Request& first = queue.front();
-  if (first.is_seal && routing.has(Feature::names_in_slots)) {
+  if (first.is_seal) {
     size_t seals = 1;
     while (seals < std::min(queue.size(), shared_requests_max) && queue[seals].is_seal) ++seals;
     return seals;
   }
   const size_t alone = first.group(routing) ? 0 : 1;
   if (queue.size() == 1 || (alone == 0 && first.order_per_group)) return alone;
-  const bool needs_no_locks = first.reads_without_locks(routing);
+  const bool needs_no_locks = first.reads_without_locks();
   if (needs_no_locks && first.past_log) return std::max(alone, reads_for_one_run(queue, routing));
-  const bool stages = routing.has(Feature::staged_commits);
   const Stretch stretch = longest_stretch(queue, routing, [&](Request& request) {
     return request.is_plain ||
-           (stages && request.may_be_staged &&
+           (request.may_be_staged &&
             (!request.needs_rehearsal || (request.may_be_joined && !request.group(routing))) &&
             !request.sends_scripts && request.knows_scripts(routing));
   });
   if (needs_no_locks && stretch.only_reads)
     return std::max(alone, reads_for_one_run(queue, routing));
   // One commit beats two, but a few reads are better off without locks.
-  const size_t rounds_max = stretch.only_writes && stages && !first.needs_rehearsal ? 1
-                            : first.past_log && alone == 0 ? read_rounds_max
-                                                           : write_rounds_max;
+  const size_t rounds_max = stretch.only_writes && !first.needs_rehearsal ? 1
+                            : first.past_log && alone == 0                ? read_rounds_max
+                                                                          : write_rounds_max;
   return stretch.rounds > rounds_max ? stretch.requests : alone;
 }
 

@@ -80,9 +80,6 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
   find_slots(*this, scope, routing.prefix_rules(), routing.slot_uses.data());
   keys = scope.keys.size();
   control = scope.control;
-  has_names = !scope.wrappers.empty();
-  publishes = scope.publishes;
-  nests_scripts = scope.nests_scripts;
   is_seal = !scope.seal.empty();
   if (is_seal) slot.reset();
   needs_transaction = scope.needs_transaction;
@@ -107,7 +104,8 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
       (command->split == state::Split::first_pop || command->split == state::Split::move_element);
   const bool reads_streams =
       blocking && !needs_transaction && command->split == state::Split::streams;
-  may_be_joined = pops || reads_streams || (may_be_staged && !has_names && scope.guards.empty());
+  may_be_joined =
+      pops || reads_streams || (may_be_staged && scope.wrappers.empty() && scope.guards.empty());
 }
 
 // Most requests only wait in their lanes, so a few keys are not counted.
@@ -120,8 +118,6 @@ uint64_t Request::bytes_across_groups() const {
 
 GroupId Request::group(Routing& routing) const {
   if (needs_transaction || awaits_feeds || reads_view) return {};
-  if ((has_names || publishes || nests_scripts) && !routing.has(Feature::names_in_slots))
-    return state::is_publication(*command) ? state::control_group : GroupId();
   if (control) return state::control_group;
   if (slot && rules_version != routing.prefix_rules_version())
     return under_newest_rules(*this, routing).group(routing);
@@ -138,11 +134,10 @@ GroupId Request::group_without_leader(Routing& routing) const {
   return {};
 }
 
-bool Request::reads_without_locks(const Routing& routing) const {
+bool Request::reads_without_locks() const {
   // If a function turns out to write, its run gives way to a transaction.
   const bool is_expected_to_read = past_log && command->reach == state::Reach::script;
-  return (only_reads || is_expected_to_read) && !needs_rehearsal &&
-         routing.has(Feature::reads_without_locks);
+  return (only_reads || is_expected_to_read) && !needs_rehearsal;
 }
 
 bool Request::knows_scripts(const Routing& routing) {

@@ -34,9 +34,6 @@ struct Request {
   uint64_t rules_version = 0;              // of the prefix rules by which those were found
   bool control = false;
   bool needs_transaction = false;
-  bool has_names = false;  // of ONCE or FENCE
-  bool publishes = false;  // these two as in state::Scope
-  bool nests_scripts = false;
   bool is_seal = false;          // seal_tally.h
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain =
@@ -79,7 +76,7 @@ struct Request {
   // One of those that it names, as the routing has last looked. 0: there is none.
   GroupId group_without_leader(Routing& routing) const;
   uint64_t bytes_across_groups() const;  // what its keys will take if their slots are in several
-  bool reads_without_locks(const Routing& routing) const;  // it is fit for a ReadDriver
+  bool reads_without_locks() const;      // it is fit for a ReadDriver
   // Whether the control group has no script to learn of it, nor to be asked for.
   bool knows_scripts(const Routing& routing);
   // Has its keys tracked before it is sent. That is for the control group, which reports reads only under

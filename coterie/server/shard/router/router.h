@@ -46,7 +46,6 @@ class Router final : public node::Gateway {
     return lanes_.group_indexes();
   }
   uint64_t pending_bytes() const override { return port_.pending_bytes() + lanes_.pending_bytes(); }
-  size_t arguments_max() const override { return port_.arguments_max(); }
 
  private:
   bool relays_subscribers() const;

@@ -48,10 +48,6 @@ class Routing {
   // Whether the control group has the feature, and so every node knows it. A data group raises its own
   // level a moment later.
   bool has(Feature feature) const;
-  // For the first attempts of a transaction.
-  Waiting first_waiting() const {
-    return has(Feature::ranked_locks) ? Waiting::by_rank : Waiting::never;
-  }
   // The data of the catalog. REQUIRES: groups.catalog()
   const state::StateData& control() const;
   uint64_t locked_keys_max() const;  // as in transaction_rehearsal.h; the least without a catalog

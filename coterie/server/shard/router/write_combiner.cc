@@ -126,7 +126,7 @@ std::unique_ptr<Run> WriteCombiner::start(std::span<const Request* const> reques
                                           Run::Listener listener) {
   if (requests.size() > member_requests_max || bytes_of_plan(plan) > member_bytes_max ||
       !std::ranges::all_of(requests, &Request::may_be_joined) || routing_.tracking() != nullptr ||
-      !routing_.has(Feature::staged_commits) || !routing_.leaderless().empty())
+      !routing_.leaderless().empty())
     return choose_write(routing_, requests, std::move(plan), std::move(listener));
   return std::make_unique<Member>(*this, requests, std::move(plan), std::move(listener));
 }

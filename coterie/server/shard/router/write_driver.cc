@@ -110,9 +110,6 @@ void WriteDriver::begin_attempt(Instant now) {
   if (work_->locks().has_too_many_keys()) return perform(too_many_keys(routing_));
   if (routing_.coordinator.catalog() == 0)
     return perform(write_step::AwaitGroup{state::control_group});
-  // The level has just risen, so the lane chooses again.
-  if (work_->locks().has_seals() && routing_.has(Feature::names_in_slots))
-    return perform(Outcome::with_locks());
   lock(work_->begin_attempt());
 }
 
@@ -220,9 +217,8 @@ void WriteDriver::send_stage(size_t index, state::Stage& operation) {
   routing_.groups.divert_traces(call, calls_.guard([&share](size_t position, CallTrace&& trace) {
     if (position < share.traces.size()) share.traces[position] = std::move(trace);
   }));
-  if (routing_.has(Feature::delegated_verdicts))
-    routing_.groups.on_wait(
-        call, calls_.guard([this, group = share.group] { follow(votes_->take_wait(group)); }));
+  routing_.groups.on_wait(
+      call, calls_.guard([this, group = share.group] { follow(votes_->take_wait(group)); }));
 }
 
 void WriteDriver::on_vote(size_t index, GroupReply<state::Vote> reply) {
@@ -326,7 +322,7 @@ void WriteDriver::lock(LockPlan::Locks locks) {
     attempt_ = std::make_unique<Attempt>(routing_.coordinator, home, patience);
     groups_to_lock_ = std::ssize(locks);
     Knowledge& known = work_->known();
-    if (routing_.has(Feature::channels_in_slots)) known.publisher = home;
+    known.publisher = home;
     known.seed = mix_seed(attempt_->id().run, attempt_->id().number);
     queries_.emplace(routing_, *attempt_, known, plan_.requests.size() > 1);
   }
@@ -462,8 +458,7 @@ void WriteDriver::perform(write_step::Commit step) {
   enter(Phase::committing);
   attempt_->tell_time(work_->result().told_us);
   // A client must hear that its cached keys have changed before it can read them again.
-  if (routing_.has(Feature::staged_commits) && routing_.tracking() == nullptr)
-    attempt_->answer_early();
+  if (routing_.tracking() == nullptr) attempt_->answer_early();
   if (routing_.tracking() != nullptr && !plan_.tickets.empty())
     attempt_->commit_for(plan_.tickets.back());
   attempt_->commit(std::move(parts),

@@ -359,7 +359,7 @@ TEST_F(UpgradedResults, KeepWhatDocumentsLibrariesAndStoredRepliesDo) {
 
 class EarlierResults : public RedisResults {
  protected:
-  EarlierResults() : RedisResults(first_level_of(Feature::witnesses)) {}
+  EarlierResults() : RedisResults(first_level_of(Feature::baseline) - 1) {}
 };
 
 TEST_F(EarlierResults, StayUntilTheLevelRises) {

@@ -30,8 +30,6 @@ namespace coterie::state {
 
 inline constexpr size_t block_header_bytes = 32;
 inline constexpr uint32_t batch_arguments_max = 1u << 23;  // of one command
-// The same up to feature level 1: what such an entry holds beyond is malformed.
-inline constexpr uint32_t batch_arguments_max_level_1 = 1u << 20;
 inline constexpr uint8_t databases = 16;
 
 // For whom a command is executed (server/state/acl/users.h). The initial value stands for the default

@@ -28,8 +28,8 @@ class Increments : public ::testing::Test {
     ChangedKeys changes = state.take_changes(true);
     SnapshotSource source(state);
     source.cut_into_blocks(blocks_);
-    changes.since() && state.has(Feature::increments) ? source.keep_to(std::move(changes))
-                                                      : parts_.clear();
+    changes.since() && state.has(Feature::baseline) ? source.keep_to(std::move(changes))
+                                                    : parts_.clear();
     std::string part;
     while (const auto piece = source.next(1 + random_.below(3'000))) {
       part += piece->view();

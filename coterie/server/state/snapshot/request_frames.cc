@@ -62,8 +62,6 @@ Result<void> SnapshotLoader::Impl::complete_session() {
 }
 
 Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
-  if (!state.has(Feature::offers))
-    return std::unexpected(malformed("an offer below its feature level"));
   const auto until_ms = in.get<int64_t>();
   const std::string_view key = in.get_bytes();
   offer = Offer{Bytes(key), Bytes(in.get_bytes()), until_ms};
@@ -137,7 +135,7 @@ Result<void> SnapshotLoader::Impl::complete_client() {
 }
 
 Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
-  if (state.has(Feature::fingerprints) && state.once.restore_retired(in)) return {};
+  if (state.once.restore_retired(in)) return {};
   return std::unexpected(malformed("malformed retired ONCE clients"));
 }
 
@@ -145,7 +143,7 @@ Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
   bool good = false;
   if (kind == FrameKind::fence) {
     good = state.fences.read_named(in);
-  } else if (state.has(Feature::fingerprints)) {
+  } else {
     good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
                                            : state.fences.read_family(in);
   }

@@ -40,14 +40,6 @@ bool continues_key(FrameKind kind, bool is_by_trees) {
                      : kind == elements || kind == stored_blocks;
 }
 
-uint8_t last_type_at(uint16_t feature_level) {
-  if (level_has(feature_level, Feature::bloom_filters))
-    return static_cast<uint8_t>(ValueType::bloom_filter);
-  if (level_has(feature_level, Feature::json)) return static_cast<uint8_t>(ValueType::json);
-  return level_has(feature_level, Feature::long_strings)
-             ? static_cast<uint8_t>(ValueType::paged_string)
-             : value_types;
-}
 }  // namespace
 
 SnapshotLoader::SnapshotLoader(Keep keep, std::shared_ptr<StoredValues> values, uint32_t checkpoint)
@@ -212,9 +204,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::indexes:
       return malformed_unless(read_indexes(state, in), "an impossible index");
     case FrameKind::saved_index:
-      return malformed_unless(
-          state.has(Feature::compact_indexes) && saved_indexes.read(in, state.keyspace, parts),
-          "a malformed saved index");
+      return malformed_unless(saved_indexes.read(in, state.keyspace, parts),
+                              "a malformed saved index");
     case FrameKind::budget:
       return malformed_unless(read_budget(state, in), "impossible shares of memory");
     case FrameKind::prefixes:
@@ -239,8 +230,7 @@ Result<void> SnapshotLoader::Impl::take_structure(FrameKind kind, FrameReader& i
     case FrameKind::header:
       return take_header(in);
     case FrameKind::increment:
-      return malformed_unless(state.has(Feature::increments) && parts.read_increment(in),
-                              "a malformed increment");
+      return malformed_unless(parts.read_increment(in), "a malformed increment");
     case FrameKind::changed_ranges:
       return malformed_unless(parts.read_ranges(in), "malformed ranges of keys");
     case FrameKind::end:
@@ -285,7 +275,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
-  if (!state.has(Feature::cluster_settings) || state.settings != state.settings.defaults())
+  if (state.settings != state.settings.defaults())
     return std::unexpected(malformed("settings out of place"));
   COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes(), state.feature_level));
   state.settings = std::move(settings);
@@ -293,8 +283,7 @@ Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
-  if (!state.has(Feature::database_swaps) || state.creations.last_swap())
-    return std::unexpected(malformed("swaps out of place"));
+  if (state.creations.last_swap()) return std::unexpected(malformed("swaps out of place"));
   for (uint8_t each = 0; each < databases; ++each)
     state.creations.note_swap(each, Revision(in.get<uint64_t>()));
   if (state.creations.last_swap() > state.revision)
@@ -303,24 +292,20 @@ Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_users(FrameReader& in) {
-  if (!state.has(Feature::users) || state.users != nullptr)
-    return std::unexpected(malformed("users out of place"));
+  if (state.users != nullptr) return std::unexpected(malformed("users out of place"));
   COTERIE_TRY(users, Users::decode_shared(in.get_bytes()));
   state.users = std::move(users);
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_limits(FrameKind kind, FrameReader& in) {
-  if (state.has(Feature::quotas) &&
-      (kind == FrameKind::quotas ? read_quotas(state, in) : read_user_limits(state, in)))
-    return {};
+  if (kind == FrameKind::quotas ? read_quotas(state, in) : read_user_limits(state, in)) return {};
   return std::unexpected(malformed("malformed quotas or limits"));
 }
 
 Result<void> SnapshotLoader::Impl::take_code(FrameKind kind, FrameReader& in) {
   const bool script = kind == FrameKind::script;
-  if (state.has(Feature::scripts) && (script ? state.scripts.read(in) : state.libraries.read(in)))
-    return {};
+  if (script ? state.scripts.read(in) : state.libraries.read(in)) return {};
   return std::unexpected(malformed(script ? "an impossible script" : "an impossible library"));
 }
 
@@ -344,21 +329,18 @@ Result<void> SnapshotLoader::Impl::take_record(FrameKind kind, FrameReader& in) 
   record.deadline_ms = in.get<int64_t>();
   elements_missing = in.get<uint64_t>();
   record.key = Bytes(in.get_bytes());
-  const bool known = type >= 1 && type <= last_type_at(state.feature_level);
+  const bool known = type >= 1 && type <= static_cast<uint8_t>(ValueType::bloom_filter);
   if (!in.ok() || db >= databases || !known || elements_missing == 0) {
     return std::unexpected(malformed("a malformed key"));
   }
   record.value = Value(static_cast<ValueType>(type));
   if (record.value.is(ValueType::string) && elements_missing != 1)
     return std::unexpected(malformed("a malformed key"));
-  if (record.value.is(ValueType::stream) && !state.has(Feature::streams))
-    return std::unexpected(malformed("a stream where there can be none"));
-  if (timed_hash && (!record.value.is(ValueType::hash) || !state.has(Feature::field_expiry)))
+  if (timed_hash && !record.value.is(ValueType::hash))
     return std::unexpected(malformed("deadlines of fields where there can be none"));
   if (kind != FrameKind::record_by_trees) return take_elements(in);
-  return malformed_unless(
-      state.has(Feature::cold_collections) && stored.begin_trees(in, db, record, elements_missing),
-      "a malformed collection");
+  return malformed_unless(stored.begin_trees(in, db, record, elements_missing),
+                          "a malformed collection");
 }
 
 Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
@@ -375,10 +357,9 @@ Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_stored(FrameKind kind, FrameReader& in) {
   const bool is_read =
-      state.has(Feature::tiering) &&
-      (kind == FrameKind::stored_record
-           ? stored.read_record(in, db, record)
-           : stored.read_blocks(in, keep == Keep::all ? &record.value : nullptr, elements_missing));
+      kind == FrameKind::stored_record
+          ? stored.read_record(in, db, record)
+          : stored.read_blocks(in, keep == Keep::all ? &record.value : nullptr, elements_missing);
   if (!is_read)
     return std::unexpected(malformed("a stored value that is malformed or out of place"));
   return keep == Keep::all && elements_missing == 0 ? complete_record() : Result<void>();
@@ -432,8 +413,7 @@ Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
   const SessionId of(in.get<uint64_t>());
-  if (!state.has(Feature::subscriber_counts) || state.sessions.find(of) == nullptr ||
-      !state.subscribers.read(of, in))
+  if (state.sessions.find(of) == nullptr || !state.subscribers.read(of, in))
     return std::unexpected(malformed("malformed counts of subscribers"));
   return {};
 }

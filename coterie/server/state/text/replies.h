@@ -18,11 +18,6 @@ inline bool has_failed(std::string_view reply) { return reply.starts_with('-'); 
 
 inline bool is_out_of_memory_error(std::string_view reply) { return reply.starts_with("-OOM "); }
 
-// It was rejected because the feature level of its entry does not have the command.
-inline bool needs_higher_level(const Reply& reply) {
-  return reply.view().starts_with("-ERR unknown command number");
-}
-
 // "ERR syntax error". REQUIRES: has_failed(reply)
 inline std::string_view error_text(std::string_view reply) {
   return reply.substr(1, reply.size() - 3);

@@ -33,8 +33,6 @@ void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
     transaction.has_limit |= limit > 0;
     transaction.is_at_limit |= limit > 0 && static_cast<uint64_t>(used) > limit;
   };
-  if (!group.has(Feature::limits_in_transactions))
-    transaction.has_limit = transaction.is_at_limit = true;
   if (group.settings.memory_ceiling > 0) transaction.has_limit = transaction.has_ceiling = true;
   if (!offer) return;
   note(static_cast<int64_t>(offer->node_used), offer->node_limit);

@@ -42,7 +42,7 @@ struct LoggedTransaction {
   std::set<std::string> names;
   bool holds_all = false, guards_hold = true;
   bool is_void = false;  // it was staged, and a vote has been withdrawn
-  // By what its groups have offered. Below level 13 they offer nothing, and any refusal counts as right.
+  // By what its groups have offered.
   bool has_limit = false, has_ceiling = false, is_at_limit = false;
   uint64_t ceiling = 0;  // the lowest of its groups, which decides its working memory; 0: none
   state::StateData without_keys;

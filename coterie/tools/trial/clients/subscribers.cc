@@ -17,8 +17,7 @@ std::optional<std::string> miscounted_subscribers(sim::Simulation& simulation,
   using enum state::Subscription;
   for (const NodeId node : nodes) {
     auto* served = static_cast<ServedNode*>(simulation.process(node));
-    if (served == nullptr || served->node() == nullptr ||
-        !served->hub().subscription_reports().in_use())
+    if (served == nullptr || served->node() == nullptr || served->node()->catalog() == nullptr)
       continue;
     struct Clients {
       size_t real = 0, counted = 0;

@@ -163,7 +163,7 @@ TieredNodes::Reason TieredNodes::unsettled(NodeId node, const node::Replica& rep
   const bool all_have_it = std::ranges::none_of(replica.raft().membership().members, lacks_it);
   // Once it is in force, it lasts while a node has the flag or needs it.
   const bool may_last =
-      may_have_begun_ && replica.state().has(Feature::lasting_tiering) &&
+      may_have_begun_ && replica.state().has(Feature::baseline) &&
       (planned_ceiling(plan_, node) > 0 ||
        std::ranges::any_of(starts_, [](const auto& one) { return one.second.options.on; }));
   if (status.in_force ? !all_have_it && !may_last : all_have_it)

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/testing/inspect.h"
 #include "coterie/tools/trial/side/incidents.h"
@@ -266,7 +267,8 @@ void claim_incident(Stage& stage) {
 }
 
 void upgrade_incident(Stage& stage) {
-  const auto old_level = static_cast<uint16_t>(stage.random().between(3, feature_level_known - 1));
+  const auto old_level = static_cast<uint16_t>(
+      stage.random().between(first_level_of(Feature::baseline), feature_level_known - 1));
   const auto level_at = [&](NodeId node) { return stage.status(node).feature_level.in_force; };
   for (const NodeId node : Stage::founders) stage.options(node).replica.feature_level = old_level;
   stage.found();

@@ -272,18 +272,5 @@ TEST_F(LargeValues, AreFetchedOnlyAsFarAsMemoryAllows) {
   EXPECT_EQ(run({"exists", "c"}), ":0\r\n");
 }
 
-TEST(BeforeLevel13, OwnersKeepNothingAndLargeValuesAreFetched) {
-  MemoryCluster cluster(1, 4, 2, nullptr, 12);
-  cluster.node(2).has_replicas = false;
-  for (const char* key : {"a", "b"}) cluster.run({"sadd", key, std::string(10'000, 'x')});
-  const std::string source =
-      "redis.call('sadd', 'b', redis.call('sadd', 'a', 1)) "
-      "return redis.call('sinterstore', 'c', 'a', 'b')";
-  const node::Ticket ticket = cluster.submit({"eval", source, "2", "a", "b"}, 1, 2);
-  while (cluster.step()) ASSERT_EQ(cluster.state(GroupId(5)).dry_run_copies(), 0u);
-  EXPECT_EQ(cluster.await(ticket), ":2\r\n");
-  cluster.expect_clean();
-}
-
 }  // namespace
 }  // namespace coterie::shard

@@ -61,7 +61,8 @@ class Comparison {
   explicit Comparison(uint64_t seed)
       : random_(seed),
         plain_(seed),
-        cluster_(seed, 4, 2, nullptr, seed % 3 == 0 ? 12 : feature_level_known) {
+        cluster_(seed, 4, 2, nullptr,
+                 seed % 3 == 0 ? first_level_of(Feature::baseline) : feature_level_known) {
     one_.now_ms = MemoryCluster::start_ms;
     one_.feature_level = cluster_.log(state::control_group).feature_level;
     cluster_.node(2).has_replicas = seed % 2 == 0;

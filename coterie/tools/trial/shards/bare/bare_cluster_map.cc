@@ -103,8 +103,7 @@ node::StateSnapshot BareCluster::lose_group() {
   const node::ShardChange change{.kind = node::ShardChange::Kind::remove,
                                  .group = map.groups[1 + random_.below(map.groups.size() - 1)].id,
                                  .accepts_loss = true};
-  if (!store_map(shard::plan_loss_of_group(map, world_.facts, change, false, feature_level_known)))
-    return nullptr;
+  if (!store_map(shard::plan_loss_of_group(map, world_.facts, change, false))) return nullptr;
   group(change.group).down_until = Instant::never();
   fault_density_ = std::max(fault_density_, 0.1);  // a node with the old map waits in vain
   return node::snapshot_of(group(change.group).log.state());

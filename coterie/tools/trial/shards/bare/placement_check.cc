@@ -15,7 +15,6 @@ namespace {
 class PlannedCluster {
  public:
   explicit PlannedCluster(Random& random) : random_(random) {
-    facts_.memory_by_need = true;
     if (random.chance(0.3)) facts_.preferred_zone = some_zone();
     for (int64_t left = random.between(4, 7); left > 0; --left) add_node();
   }

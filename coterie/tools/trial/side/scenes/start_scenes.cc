@@ -216,36 +216,11 @@ A CONFIG GET appendonly => ["appendonly", "no"]
 A CONFIG SET save "60 1" => (error) *data end with it*
 
 # an old feature level
-: flags all feature-level 4
+: flags all feature-level 18
 : found 3
-A COTERIE ERASE => (error) ERR deleted data can be erased when the cluster has feature level 18*
-A COTERIE RESETTIME => (error) ERR log time can be reset from feature level 10 on*
-A COTERIE DRAIN 1 => (error) ERR nodes can be drained when the cluster has feature level 7*
 A CLIENT PAUSE 10 => (error) TRYAGAIN a cluster can be paused when all nodes run this version*
 A CLIENT UNPAUSE => OK
-F& REPLCONF listening-port 1 capa eof capa psync2 ; PSYNC ? -1
-F! 2 => OK (error) NOMASTERLINK a follower needs feature level 18*
-B@ ^i
-B& SUBSCRIBE news ; PSUBSCRIBE n* ; SSUBSCRIBE news
-B! 3 => [*] [*] [*]
-C SUBSCRIBE news => ["subscribe", "news", 1]
-A PUBLISH news one => 3
-A& MULTI ; SPUBLISH news two ; INCR k ; PUBLISH nobody x ; PUBLISH other x ; PUBLISH news x ; EXEC
-A! 7 => OK <QUEUED *5>[1, 1, 1, 0, 3]
-D@ ^i
-E@ ^j
-A CONFIG SET feature-level-max 12 => OK
-D CONFIG SET feature-level-max 12 => OK
-E CONFIG SET feature-level-max 12 => OK
-: settle
-A? PUBLISH news x => 3
-D& COTERIE BACKUP CONTINUOUS ; COTERIE BACKUP RECORD TAKEN 1700000000000
-D! 2 => OK OK
-A GET k => "1"
-A COTERIE SHARD ADD 2 => (error) ERR sharding would end the continuous backup that is connected from 127.0.0.1:1004 at node ^i*
-A COTERIE SHARD ADD 2 ENDBACKUP DRYRUN => !(error)*
-D- leaves
-A COTERIE SHARD ADD 2 DRYRUN => !(error)*
+A CONFIG SET feature-level-max 17 => (error) *at least 18*
 )text";
 
 }  // namespace coterie::trial

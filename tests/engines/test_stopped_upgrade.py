@@ -1,6 +1,6 @@
-"""A sharded cluster of the release fc6ad2ed is upgraded node by node under load, and its groups then share a journal.
+"""A sharded cluster of version 0.4 cannot be upgraded node by node. It is stopped, and a majority brings its data to this version.
 
-COTERIE_RELEASED_LEVEL_17 names that release's program. Without it, the program is built as in test_upgrade.py.
+COTERIE_RELEASED_0_4 names that version's program. Without it, the program is built as in test_upgrade.py.
 """
 
 import pathlib
@@ -10,31 +10,37 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 from harness import BINARY, Background, ClusterTest, Node, wait_until  # noqa: E402
 from sharded.numbered_writes import NumberedWrites  # noqa: E402
-from test_upgrade import released_program  # noqa: E402
-
-RELEASE_LEVEL = 17
+from test_upgrade import RELEASE_LEVEL, released_program  # noqa: E402
 
 
 def journal_of(node: Node) -> pathlib.Path:
     return node.data / "shared.journal"
 
 
-class JournalUpgrade(ClusterTest):
+class StoppedUpgrade(ClusterTest):
     def test_no_write_is_lost_in_the_upgrade_or_in_a_crash_after_it(self) -> None:
-        old = released_program("fc6ad2ed", "COTERIE_RELEASED_LEVEL_17")
+        old = released_program("fc6ad2ed", "COTERIE_RELEASED_0_4")
         cluster = self.cluster(start=False, shards=6)
         cluster.binary = old
         nodes = cluster.start().nodes
         writes = NumberedWrites(nodes)
         with Background(writes.run):
             writes.let_pass()
-            for number, program in (1, BINARY), (1, old), (1, BINARY), (2, BINARY), (3, BINARY):
-                self.assertEqual({(node.status()["feature_level"], journal_of(node).exists()) for node in nodes}, {(RELEASE_LEVEL, False)})
-                self.assertEqual(cluster[number].terminate(), 0)
-                writes.let_pass()
-                cluster.binary = program
-                cluster.wait_ready([cluster[number].start()]).wait_settled()
-                writes.let_pass()
+            self.assertEqual(cluster[1].terminate(), 0)
+            cluster.binary = BINARY
+            cluster[1].start()
+            wait_until(lambda: "stop all nodes" in cluster[1].log_text(), "the old nodes to be refused")
+            self.assertEqual(cluster[1].terminate(), 0)
+            cluster.binary = old
+            cluster.wait_ready([cluster[1].start()]).wait_settled()
+            writes.let_pass()
+            for node in nodes:
+                node.kill()
+            cluster.binary = BINARY
+            cluster.wait_ready([cluster[1].start(), cluster[2].start()])
+            writes.let_pass()
+            self.assertEqual(cluster[1].status()["feature_level"], RELEASE_LEVEL)
+            cluster.wait_ready([cluster[3].start()])
             wait_until(lambda: all(node.status()["feature_level"] > RELEASE_LEVEL for node in nodes), "the level to rise")
             wait_until(lambda: all(b"numbers" in journal_of(node).read_bytes() for node in nodes), "writes in each journal", step_s=0.2)
             writes.let_pass()
