@@ -336,6 +336,23 @@ TEST_F(WholeNodes, SaveAllTheirReplicasBeforeTheyAnswer) {
   EXPECT_EQ(changes(), 0);
 }
 
+TEST_F(WholeNodes, SaveAlthoughAGroupIsDroppedMeanwhile) {
+  shard();
+  const auto change = [&](node::ShardChange asked) {
+    simulation_.run_for(seconds(10));  // until the map has stopped changing
+    return ask(1, [&](node::Node& node) { return node.shards()->change(asked); });
+  };
+  ASSERT_TRUE(change({}).starts_with('$'));
+  ASSERT_TRUE(change({.kind = node::ShardChange::Kind::remove, .group = group}).starts_with('$'));
+  ASSERT_TRUE(simulation_.run_until(
+      [&] { return at(leader_).node->groups().map()->find(group) == nullptr; }, seconds(60)));
+  simulation_.stall_disk(NodeId(leader_));
+  const node::Ticket ticket = send(leader_, [](node::Node& node) { return node.save().value(); });
+  simulation_.run_for(seconds(6));
+  simulation_.resume_disk(NodeId(leader_));
+  EXPECT_EQ(await(leader_, ticket), "+OK\r\n");
+}
+
 TEST_F(WholeNodes, ClaimSyncedCopiesOnlyIfEveryWriteIsSynced) {
   shard();
   EXPECT_EQ(at(outsider_).node->count_replicas(true).text(), "*2\r\n:1\r\n:1\r\n");

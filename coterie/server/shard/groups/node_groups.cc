@@ -216,7 +216,11 @@ bool NodeGroups::save(Done done) {
     const CallId id = tickets_.take();
     if (!replica->save_for(id)) continue;
     ++saving->left;
-    expect(id, {group, 0, count});
+    const auto unless_dropped = [this, count, saved = group](Response reply) {
+      const bool was_dropped = map_ != nullptr && map_->find(saved) == nullptr;  // so it was empty
+      count(was_dropped ? Response(reply_ok()) : std::move(reply));
+    };
+    expect(id, {group, 0, unless_dropped});
   }
   return true;
 }
