@@ -31,6 +31,7 @@ class Standby(Feature):
             self.cluster[1].client().execute_command("ACL", "SETUSER", user, "on", f">{password}", "~*", "&*", "+@all")
             self.cluster[1].client().execute_command("ACL", "SETUSER", "default", "off")  # a standby needs the primary's safeguards
         self.cluster.client_options = primary.client_options
+        wait_until(lambda: not user or self.cluster[1].status()["members"][0]["protection"].get("login"), "the standby to report its password")
         self.made_for = self._settings()
         stage.coterie("standby", "create", *self._direction(stage.nodes[0], self.cluster[1]))
         self._follow(stage.nodes[0], self.cluster[1])
@@ -64,6 +65,8 @@ class Standby(Feature):
         """A follower keeps up with members and shards by itself, but not with a restored cluster or a new login."""
         if self.made_for != self._settings():
             self.set_up()
+        if self.stage.nodes[0].status()["feature_level"] > self.cluster[1].status()["feature_level"]:
+            self.cluster[1].client().config_set("feature-level-max", 0)  # the primary's upgrade is finished
 
     def _direction(self, source, target):
         return "--from", source.url(), "--url", target.url(), *self.stage.cluster.login_flags

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/features.h"
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/import_record.h"
@@ -190,8 +191,10 @@ Payload encode_standby_catalog(const StateData& primary) {
                                 limit.order_per_group});
     }
   }
+  // While an upgrade is under way, the standby may not know the settings of a later level either.
+  const uint16_t level = std::max(primary.feature_level, first_level_of(Feature::standbys));
   for (const ClusterSetting& setting : cluster_setting_table()) {
-    if (!is_copied_to_standby(setting)) continue;
+    if (!is_copied_to_standby(setting) || setting.feature_level > level) continue;
     catalog.settings.emplace_back(setting.name);
     catalog.settings.push_back(setting.print(primary.settings));
   }
