@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/entry.h"
 #include "coterie/base/features.h"
 #include "coterie/server/state/data/state_data.h"
 
