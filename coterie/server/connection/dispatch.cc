@@ -26,13 +26,6 @@ namespace {
 using state::CommandClass;
 using state::CommandDefinition;
 
-// Below feature level 5 the state answers PUBLISH with 0, and the nodes are asked for the number.
-bool counts_receivers_here(Services& services, const CommandDefinition& command) {
-  if (!publishes(command)) return false;
-  const node::Catalog* state = services.view().catalog();
-  return state == nullptr || !state->has(Feature::baseline);
-}
-
 // Whether a local command shows or resets what the commands before it have done to the data or to the
 // statistics. A transaction without commands for the log may hold such a command.
 bool observes_earlier_commands(const Client& client, const CommandDefinition& command) {
@@ -136,10 +129,7 @@ Outcome dispatch_write(Services& services, Client& client, const CommandDefiniti
     pipeline.block_in_log(command, args);
     return Outcome::done;
   }
-  std::unique_ptr<ReplyPlan> plan;
-  if (counts_receivers_here(services, command))
-    plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0]), published_to(command)});
-  pipeline.ask_log(command, client.info().db, args, std::move(plan));
+  pipeline.ask_log(command, client.info().db, args);
   return Outcome::done;
 }
 
@@ -181,8 +171,6 @@ void queue_in_transaction(Services& services, Client& client, const CommandDefin
   if (is_local(command)) {
     const auto queue = local_part(command).queue;
     queue != nullptr ? queue(services, transaction, words) : transaction.queue_local(words);
-  } else if (counts_receivers_here(services, command)) {
-    transaction.queue_publish(command, args);
   } else {
     transaction.queue_state(command, args);
   }

@@ -91,20 +91,6 @@ TEST(Subscriber, OfResp3MayDoEverything) {
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
 }
 
-TEST(Publish, GoesThroughTheLogAndCountsTheReceiversHere) {
-  FakeNode node;
-  TestClient publisher(node.hub), a(node.hub), b(node.hub);
-  a.call({"SUBSCRIBE", "news"});
-  b.call({"PSUBSCRIBE", "n*", "*s"});
-  publisher.ask({"PUBLISH", "news", "x"});
-  EXPECT_EQ(node.gateway.lines().back(), "log: publish news x");
-  node.gateway.answer(0, ":0\r\n");
-  EXPECT_EQ(publisher.take(), ":3\r\n");
-  publisher.ask({"PUBLISH", "news", "x"});
-  node.gateway.answer(1, "-UNKNOWN the outcome of this command is not known\r\n");
-  EXPECT_EQ(publisher.take(), "-UNKNOWN the outcome of this command is not known\r\n");
-}
-
 TEST(Subscribe, EndsWithTheConnection) {
   FakeNode node;
   auto client = std::make_unique<TestClient>(node.hub);

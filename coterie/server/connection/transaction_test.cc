@@ -182,16 +182,6 @@ TEST(Transaction, WaitsForReadsBeforeIt) {
   EXPECT_EQ(client.take(), "$-1\r\n+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
 }
 
-TEST(Transaction, CountsTheReceiversOfWhatItPublishes) {
-  FakeNode node;
-  TestClient client(node.hub), subscriber(node.hub);
-  subscriber.call({"SUBSCRIBE", "c"});
-  client.send("MULTI\r\nPUBLISH c m\r\nPUBLISH d m\r\nINCR n\r\nEXEC\r\n");
-  client.take();
-  node.gateway.answer(0, "*3\r\n:0\r\n:0\r\n:1\r\n");
-  EXPECT_EQ(client.take(), "*3\r\n:1\r\n:0\r\n:1\r\n");
-}
-
 TEST(Watch, SendsTheRevisionsItSaw) {
   FakeNode node;
   TestClient client(node.hub);

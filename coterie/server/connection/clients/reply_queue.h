@@ -21,10 +21,6 @@
 namespace coterie::server {
 
 // What is to be done with an answer from the node before it becomes a reply.
-struct PublishPlan {
-  std::string channel;  // the reply is the number of its subscribers
-  Subscription kind = Subscription::channel;
-};
 struct WatchPlan {
   std::vector<WatchedKey> keys;  // to be watched at the revisions that the answer holds
 };
@@ -38,7 +34,7 @@ struct ExecPlan {
 struct FunctionPlan {
   std::function<Reply(Reply answer)> reply_to;
 };
-using ReplyPlan = std::variant<PublishPlan, WatchPlan, ExecPlan, FunctionPlan>;
+using ReplyPlan = std::variant<WatchPlan, ExecPlan, FunctionPlan>;
 
 // How a command went to the node.
 enum class Route : uint8_t {

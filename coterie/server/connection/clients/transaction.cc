@@ -54,17 +54,6 @@ void Transaction::queue_state(const state::CommandDefinition& command,
   add_item({}, size);
 }
 
-void Transaction::queue_publish(const state::CommandDefinition& command,
-                                std::span<const std::string_view> args) {
-  if (broken_) return;
-  queue_state(command, args);
-  items_.back().kind = TransactionItem::Kind::publish;
-  items_.back().published_to = published_to(command);
-  items_.back().words.emplace_back(args[0]);
-  bytes_ += args[0].size();
-  only_state_ = false;
-}
-
 void Transaction::queue_local_with_read(std::span<const std::string_view> words, uint16_t read,
                                         std::span<const std::string_view> args) {
   if (broken_) return;
@@ -90,8 +79,7 @@ void Transaction::queue_local(std::span<const std::string_view> words) {
 }
 
 Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
-            const std::function<void(const TransactionItem&, ReplyBuilder&)>& local,
-            const std::function<int64_t(const TransactionItem&)>& receivers) {
+            const std::function<void(const TransactionItem&, ReplyBuilder&)>& local) {
   const auto elements = state::array_elements(answer.view());
   if (!elements) return answer;
   std::string_view rest = *elements;
@@ -103,13 +91,8 @@ Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
       continue;
     }
     const size_t size = resp::first_reply_bytes(rest);
-    const std::string_view element = rest.substr(0, size);
+    out.raw(rest.substr(0, size));
     rest.remove_prefix(size);
-    if (item.kind == TransactionItem::Kind::publish && element.starts_with(':')) {
-      out.integer(receivers(item));
-    } else {
-      out.raw(element);
-    }
   }
   return out.take();
 }

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "coterie/base/reply.h"
-#include "coterie/server/connection/clients/client_subscriptions.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command.h"
 
@@ -22,26 +21,15 @@ namespace coterie::server {
 // One queued command, as far as its reply needs to know.
 struct TransactionItem {
   enum class Kind : uint8_t {
-    state,    // its reply is the next element of the answer
-    publish,  // likewise; replaced by the number of subscribers of words[0]
-    local,    // words: to be executed here
+    state,  // its reply is the next element of the answer
+    local,  // words: to be executed here
   };
   Kind kind = Kind::state;
-  Subscription published_to = Subscription::channel;
   std::vector<std::string> words;
   // Of a local command about keys that a data group has: the encoding of the read that is asked after
   // the transaction, which is then replaced by its answer.
   Payload of_group = {};
 };
-
-// Of the commands for the state, PUBLISH and SPUBLISH.
-inline bool publishes(const state::CommandDefinition& command) {
-  return (command.flags & state::flag_pubsub) != 0;
-}
-inline Subscription published_to(const state::CommandDefinition& command) {
-  return command.number == state::number::publish ? Subscription::channel
-                                                  : Subscription::shard_channel;
-}
 
 class Transaction {
  public:
@@ -59,8 +47,6 @@ class Transaction {
   void begin(uint8_t db);
   void refuse();  // marks it broken and frees what was queued
   void queue_state(const state::CommandDefinition& command, std::span<const std::string_view> args);
-  void queue_publish(const state::CommandDefinition& command,
-                     std::span<const std::string_view> args);
   void queue_local(std::span<const std::string_view> words);
   // As queue_local(), for a command that needs the answer to this read (LocalCall::group_answer).
   void queue_local_with_read(std::span<const std::string_view> words, uint16_t read,
@@ -90,11 +76,9 @@ class Transaction {
 };
 
 // The reply of EXEC: `answer`, the array of what the state answered, with the replies of the other
-// commands in their places. `local` executes such a command and appends its reply; `receivers`
-// counts the subscribers of a channel here. An answer that is no array (an error, or null: a
-// watched key has changed) is the reply as it is.
+// commands in their places. `local` executes such a command and appends its reply. An answer that
+// is no array (an error, or null: a watched key has changed) is the reply as it is.
 Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
-            const std::function<void(const TransactionItem& item, ReplyBuilder& out)>& local,
-            const std::function<int64_t(const TransactionItem& publish)>& receivers);
+            const std::function<void(const TransactionItem& item, ReplyBuilder& out)>& local);
 
 }  // namespace coterie::server

@@ -34,16 +34,6 @@ const std::set<ClientId>* Subscriptions::subscribers(std::string_view channel,
   return found == of(kind).end() ? nullptr : &found->second;
 }
 
-int64_t Subscriptions::receivers(std::string_view channel, Subscription kind) const {
-  const std::set<ClientId>* direct = subscribers(channel, kind);
-  size_t count = direct == nullptr ? 0 : direct->size();
-  if (kind == Subscription::shard_channel) return static_cast<int64_t>(count);
-  each_matching(channel, [&](std::string_view, const std::set<ClientId>& clients) {
-    count += clients.size();
-  });
-  return static_cast<int64_t>(count);
-}
-
 std::vector<std::string> Subscriptions::channels_matching(std::string_view pattern,
                                                           Subscription kind) const {
   std::vector<std::string> names;

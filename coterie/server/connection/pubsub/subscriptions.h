@@ -36,9 +36,6 @@ class Subscriptions {
       if (matches(pattern, channel)) visit(std::string_view(pattern), clients);
     }
   }
-  // How many deliveries a message to this channel makes: a client counts once a subscription that
-  // matches.
-  int64_t receivers(std::string_view channel, Subscription kind) const;
 
   // What the names take, each once, as the replicated counts reckon it.
   static uint64_t bytes_of(std::string_view name) {

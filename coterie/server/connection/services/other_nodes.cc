@@ -23,9 +23,8 @@ struct Merge {
 };
 
 enum class Purpose : uint8_t {
-  report,   // an error of any node is the reply
-  publish,  // the message is out whatever the others say, and must not wait for them long
-  act,      // not within MULTI: the others would act though EXEC fails
+  report,  // an error of any node is the reply
+  act,     // not within MULTI: the others would act though EXEC fails
 };
 
 // Of the nodes whose answers are missing, the one that matters most.
@@ -107,11 +106,6 @@ void count_patterns(const Merge& merge) {
   merge.out.integer(count);
 }
 
-template <Subscription kind>
-void count_receivers(const Subscriptions& subscriptions, LocalCall& call) {
-  call.reply.integer(subscriptions.receivers(call.words[1], kind));
-}
-
 void join_lines(const Merge& merge) {
   std::string text = merge.own.text;
   for (const Value& other : merge.others) text += other.text;
@@ -170,11 +164,6 @@ bool kill_names_its_target(const KnownUsers& users, Words words) {
   return names_one_node(words);
 }
 
-// Without the message, which goes through the log.
-std::vector<std::string> publish_words(const std::string& channel, Subscription kind) {
-  return {kind == Subscription::channel ? "publish" : "spublish", channel, ""};
-}
-
 }  // namespace
 
 struct MergeRule {
@@ -210,14 +199,6 @@ const MergeRule inquiries{Purpose::act, nullptr, nullptr, nullptr,
 
 namespace {
 
-const MergeRule* rule_of_publish(Subscription kind) {
-  static constexpr MergeRule to_channel{Purpose::publish, add_numbers,
-                                        count_receivers<Subscription::channel>};
-  static constexpr MergeRule to_shard{Purpose::publish, add_numbers,
-                                      count_receivers<Subscription::shard_channel>};
-  return kind == Subscription::channel ? &to_channel : &to_shard;
-}
-
 OtherNodes::ReplyId next_reply_of(const Client& client) {
   return {client.info().id, client.pipeline().replies().end_sequence()};
 }
@@ -225,8 +206,7 @@ OtherNodes::ReplyId next_reply_of(const Client& client) {
 // nullptr: the command concerns only the node that is asked.
 const MergeRule* rule_of(const state::CommandDefinition& command) {
   if (is_local(command)) return local_part(command).merge_rule;
-  if (kills_scripts(command)) return &merge_rules::outcomes;
-  return publishes(command) ? rule_of_publish(published_to(command)) : nullptr;
+  return kills_scripts(command) ? &merge_rules::outcomes : nullptr;
 }
 
 }  // namespace
@@ -308,8 +288,7 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
                      std::vector<std::string> words) {
   auto found = of_this_turn_.find(words);
   if (found == of_this_turn_.end()) {
-    const node::Ticket ticket = context_.administration().ask_others(
-        words, rule->purpose == Purpose::publish ? node::question_timeout_min : answer_timeout);
+    const node::Ticket ticket = context_.administration().ask_others(words, answer_timeout);
     auto question = std::make_shared<Question>(Question{rule, words});
     question->in_touch = context_.administration().others_in_touch({});
     question->asked = context_.administration().others_in_touch(answer_timeout);
@@ -351,19 +330,12 @@ void OtherNodes::answer_when_complete(Client& client, Reply own) {
 
 void OtherNodes::ask(ReplyId id, const ReplyPlan& plan) {
   if (context_.nodes() == 1) return;
-  if (const auto* publish = std::get_if<PublishPlan>(&plan)) {
-    const auto words = publish_words(publish->channel, publish->kind);
-    add(id, 0, rule_of_publish(publish->kind), words);
-  }
   const auto* exec = std::get_if<ExecPlan>(&plan);
   if (exec == nullptr) return;
   const size_t open_max = open_.size() + questions_per_transaction_max;
   for (size_t place = 0; place < exec->items.size(); ++place) {
     const TransactionItem& item = exec->items[place];
-    if (item.kind == TransactionItem::Kind::publish) {
-      const auto words = publish_words(item.words[0], item.published_to);
-      if (open_.size() < open_max) add(id, place, rule_of_publish(item.published_to), words);
-    } else if (item.kind == TransactionItem::Kind::local) {
+    if (item.kind == TransactionItem::Kind::local) {
       const std::vector<std::string_view> words(item.words.begin(), item.words.end());
       const MergeRule* rule = rule_of(*context_.commands().find(words));
       if (rule == nullptr) continue;
@@ -528,8 +500,7 @@ Payload OtherNodes::on_question(LocalCall& call) {
   if (call.reply.size() == 0) return {};  // it is deferred
   PayloadBuilder answer;
   resp::append_converted(answer, call.reply.view(), resp::Protocol::resp3);
-  // Signed whatever the feature level here: the node that asks may have applied more. Older versions
-  // read only the first value.
+  // Signed, so that the node that asks can stand in for those that have not answered.
   if (rule->counted != nullptr && context_.node())
     answer.append(reply_integer(static_cast<int64_t>(context_.node().value)).view());
   return answer.take();

@@ -1,9 +1,9 @@
 // Commands whose reply is about the clients of the whole cluster: PUBSUB, CLIENT LIST, KILL and
-// UNBLOCK, and below feature level 5 the count of PUBLISH. Their functions answer for one node. The
-// same words go to the other nodes as a question (server/node/control/questions.h), each runs the same function, and
-// the replies are merged: numbers are added, lists joined. For a node that is linked to this one and
-// does not answer in time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node that has lost
-// its link or is silent for seconds counts as down, except for CLIENT KILL USER.
+// UNBLOCK. Their functions answer for one node. The same words go to the other nodes as a question
+// (server/node/control/questions.h), each runs the same function, and the replies are merged:
+// numbers are added, lists joined. For a node that is linked to this one and does not answer in
+// time, PUBSUB uses its replicated counts, and CLIENT gets an error. A node that has lost its link
+// or is silent for seconds counts as down, except for CLIENT KILL USER.
 #pragma once
 
 #include <cstdint>
@@ -56,7 +56,7 @@ class OtherNodes {
   // in if the command, or a command of the transaction, is one of those above.
   void answer(Client& client, const state::CommandDefinition& command, Words words, Reply own);
   void answer(Client& client, const ReplyPlan& plan, Reply own);
-  // Asks the others about a PUBLISH or an EXEC that goes through the log: they answer meanwhile.
+  // Asks the others about an EXEC that goes through the log: they answer meanwhile.
   void ask(ReplyId id, const ReplyPlan& plan);
   // Takes this node's reply. True: `reply` is now the whole. False: the whole comes later, through
   // Client::on_answer.

@@ -81,10 +81,7 @@ Reply reply_to_exec(Services& services, Client& client, const ExecPlan& plan, co
     }
     out.raw(reply.view());
   };
-  const auto receivers = [&](const TransactionItem& publish) {
-    return services.subscriptions().receivers(publish.words[0], publish.published_to);
-  };
-  Reply reply = weave(answer, plan.items, local, receivers);
+  Reply reply = weave(answer, plan.items, local);
   if (!protocol_changed) return reply;
   ReplyBuilder marked(reply.size() + 8);
   marked.raw(resp::protocol_mark(first));
@@ -99,10 +96,6 @@ Reply resolve(Services& services, Client& client, ReplyPlan& plan, Reply answer)
     return reply_to_exec(services, client, *exec, answer);
   if (auto* watch = std::get_if<WatchPlan>(&plan))
     return reply_to_watch(client.watches(), *watch, answer, services.limits());
-  if (const auto* publish = std::get_if<PublishPlan>(&plan)) {
-    if (is_error(answer)) return answer;
-    return reply_integer(services.subscriptions().receivers(publish->channel, publish->kind));
-  }
   return std::get<FunctionPlan>(plan).reply_to(std::move(answer));
 }
 
