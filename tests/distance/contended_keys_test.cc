@@ -16,7 +16,7 @@ constexpr uint64_t clients = 20;
 
 // The tags a, b and c are in different groups.
 struct Contenders : MemoryCluster {
-  Contenders() : MemoryCluster(1, 4) {
+  explicit Contenders(node::ClientSink* sink = nullptr) : MemoryCluster(1, 4, 2, sink) {
     run({"mset", "a", "", "b", "", "c", "", "d", ""});
     expect_clean();
   }
@@ -40,6 +40,28 @@ TEST(ContendedKeys, ClientsShareATransactionAndGetTheirOwnReplies) {
     EXPECT_EQ(cluster.await(ticket), fmt::format("*2\r\n:{0}\r\n:{0}\r\n", client));
   EXPECT_EQ(cluster.transactions() - before, 2u);
   cluster.expect_clean();
+}
+
+// Some client of the node tracks keys, and it has sent the request with this ticket.
+struct OneTrackingClient final : node::ClientSink {
+  void on_reply(node::Ticket, Reply) override {}
+  void on_published(const Payload&, const Payload&) override {}
+  state::Activity* key_activity() override { return &activity; }
+  bool tracks_keys(node::Ticket asked) override { return asked == ticket; }
+
+  state::Activity activity;
+  node::Ticket ticket = 0;
+};
+
+TEST(ContendedKeys, OnlyTheClientThatTracksKeysStaysAlone) {
+  OneTrackingClient sink;
+  sink.activity.lists_accesses = true;
+  Contenders cluster(&sink);
+  const uint64_t before = cluster.transactions();
+  for (uint64_t client = 1; client <= clients; ++client) sink.ticket = cluster.count(client);
+  cluster.expect_clean();
+  EXPECT_EQ(cluster.transactions() - before, 3u);
+  EXPECT_EQ(cluster.run({"get", "{a}hits"}), "$2\r\n20\r\n");
 }
 
 TEST(ContendedKeys, NobodyFailsBecauseOfAnother) {
@@ -122,45 +144,6 @@ std::unique_ptr<Attempt> hold_usual(MemoryCluster& cluster, Waiting waiting) {
   attempt->lock(locks, waiting, [](const Attempt::LockResult&) {});
   cluster.settle();
   return attempt;
-}
-
-TEST(ContendedQueues, WorkersJoinATransactionThatStillWaitsForItsLocks) {
-  Contenders cluster;
-  cluster.run({"rpush", "{b}usual", "1", "2", "3"});
-  auto holder = hold_usual(cluster, Waiting::by_rank);
-  const uint64_t before = cluster.transactions();
-  std::vector<node::Ticket> tickets;
-  for (uint64_t client = 1; client <= 3; ++client) {
-    tickets.push_back(cluster.submit(pop, client));
-    cluster.settle();
-  }
-  const node::Ticket other = cluster.submit({"blpop", "{b}usual", "{c}other", "0.1"}, 4);
-  cluster.settle();
-  holder.reset();
-  for (size_t i = 0; i < 3; ++i)
-    EXPECT_TRUE(cluster.await(tickets[i]).ends_with(fmt::format("\n{}\r\n", i + 1)));
-  EXPECT_EQ(cluster.await(other), null_array().text());
-  EXPECT_EQ(cluster.transactions() - before, 2u);
-  cluster.expect_clean();
-}
-
-TEST(ContendedQueues, ALatecomerTakesNoJobThatHasExpiredBeforeItCame) {
-  Contenders cluster;
-  const Words usual_first{"blpop", "{b}usual", "{a}spare", "3"};
-  cluster.run({"rpush", "{a}spare", "3", "4"});
-  cluster.run({"rpush", "{b}usual", "1", "2"});
-  cluster.run({"pexpire", "{b}usual", "50"});
-  cluster.down = cluster.owner_of("a");
-  cluster.has_leader_while_down = true;
-  const node::Ticket early = cluster.submit(usual_first, 1);
-  cluster.settle();
-  cluster.pass(milliseconds(100));
-  const node::Ticket late = cluster.submit(usual_first, 2);
-  cluster.settle();
-  cluster.log(std::exchange(cluster.down, {})).now_ms -= 100;  // its leader's clock is behind
-  EXPECT_NE(cluster.await(early), "");
-  EXPECT_NE(cluster.await(late).find("{a}spare"), std::string::npos) << cluster.reply(late);
-  cluster.expect_clean();
 }
 
 const Words script_on_both{"eval", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])",

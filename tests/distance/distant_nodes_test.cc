@@ -35,34 +35,6 @@ class DistantNodes : public ::testing::Test, public LinkedNodes {
     return (simulation.now() - before + far / 2).ns / far.ns;
   }
   size_t groups_led_by(uint64_t id) { return node(id).groups().led_here().size(); }
-  // Within a turn of node 1.
-  Ticket set(uint64_t client, const std::string& key) {
-    const std::string_view args[] = {key, "1"};
-    return node(1).router().write({1'000 + client}, *state::find_command("set"), 0, args, {});
-  }
-  // 48 clients of node 1 write in a closed loop. Returns how many writes share an entry.
-  double writes_in_an_entry() {
-    const auto entries = [this] {
-      uint64_t sum = 0;
-      for (const auto& [group, index] : node(1).groups().group_indexes()) sum += index.value;
-      return sum;
-    };
-    const uint64_t before = entries();
-    int writes = 0;
-    std::vector<Ticket> tickets(48);
-    const auto write_again = [&] {
-      for (uint64_t i = 0; i < tickets.size(); ++i) {
-        if (tickets[i] == 0 || !process(1).replies[tickets[i]].empty())
-          tickets[i] = set(i, std::to_string(++writes));
-      }
-    };
-    for (int step = 0; step < 2'000; ++step) {
-      simulation.poke(NodeId(1), write_again);
-      simulation.run_for(microseconds(50));
-    }
-    simulation.run_for(milliseconds(50));
-    return writes / static_cast<double>(entries() - before);
-  }
 };
 
 TEST_F(DistantNodes, EachWritesAndReadsInOneRoundTripAndCountsItsCommandsOnce) {
@@ -89,20 +61,6 @@ TEST_F(DistantNodes, AnIndexGrowsByManyStepsInARoundTrip) {
   EXPECT_EQ(run(1, {"ft.create", "index", "schema", "t", "tag"}), ok);
   simulation.run_for(far * (keys / 10));
   EXPECT_NE(run(1, {"ft.info", "index"}).find("+indexing\r\n:0"), std::string::npos);
-}
-
-TEST_F(DistantNodes, WritesLeaveInWavesOnlyForNearLeaders) {
-  shard(4);
-  set_round_trip(near);
-  EXPECT_GT(writes_in_an_entry(), 11);
-  set_round_trip(milliseconds(8));
-  simulation.poke(NodeId(1), [this] {
-    for (uint64_t client = 0; client < 48; ++client) set(client, std::to_string(client));
-  });
-  simulation.run_for(milliseconds(2));
-  const Instant before = simulation.now();
-  EXPECT_EQ(run(1, {"mset", "a", "1", "b", "1", "c", "1", "d", "1"}), ok);
-  EXPECT_LT((simulation.now() - before).ms(), 12);
 }
 
 TEST_F(DistantNodes, ReadWhileTheDisksOfBothFollowersHang) {

@@ -2,7 +2,6 @@
 
    Each of two groups has one key, and two transactions increment both. Transaction 0 has the lower rank, so transaction 1 may wait for it.
    Faults strike one of them: its coordinator dies or loses patience, or a resolver suspects it wrongly.
-   A coordinator with one vote may delegate the verdict to the other group.
 
    A group is a reliable log, so each of its operations is one atomic step. */
 #include "mistakes.pml"
@@ -10,7 +9,7 @@
 #define AT(t, g) ((t) * 2 + (g))
 #define FAULTS 3
 
-mtype = { Stage, Delegate, Withdraw, Commit, Abort, Forget };  /* the last three are parts of Settle */
+mtype = { Stage, Withdraw, Commit, Abort, Forget };  /* the last three are parts of Settle */
 mtype = { waiting, staged, counted, applied };
 mtype = { yes, no };
 mtype = { starting, voting, withdrawing, settling, over };
@@ -19,14 +18,12 @@ mtype = { starting, voting, withdrawing, settling, over };
 byte value[2];
 bool barred[2];   /* the epoch has risen above the one that the coordinators name */
 mtype record[4];  /* by transaction and group; 0: the group does not know the transaction */
-bool decides[4];  /* it waits, and the group has its Delegate */
 
 /* The coordinators. */
 chan link[4] = [5] of { mtype };
 mtype vote[4];
 mtype answer[4];  /* to Withdraw or Commit */
 mtype phase[2] = starting;
-bool delegated[4];
 
 /* Not part of the protocol. */
 mtype told[2];  /* what each client has heard */
@@ -49,14 +46,8 @@ inline release(t_, g_, next) {
   :: else
   fi;
   record[AT(t_, g_)] = next;
-  decides[AT(t_, g_)] = false;
   if
-  :: record[AT(1 - t_, g_)] == waiting ->
-     cast(1 - t_, g_, yes);
-     if
-     :: decides[AT(1 - t_, g_)] -> increment(1 - t_, g_); record[AT(1 - t_, g_)] = applied; decides[AT(1 - t_, g_)] = false
-     :: else -> record[AT(1 - t_, g_)] = staged
-     fi
+  :: record[AT(1 - t_, g_)] == waiting -> cast(1 - t_, g_, yes); record[AT(1 - t_, g_)] = staged
   :: else
   fi
 }
@@ -123,7 +114,6 @@ end:
        link[AT(t, g)] ? operation;
        if
        :: operation == Stage -> apply_stage()
-       :: operation == Delegate -> decides[AT(t, g)] = record[AT(t, g)] == waiting; apply_verdict(g, true)
        :: operation == Withdraw -> apply_withdraw()
        :: operation == Commit -> apply_verdict(g, true); answer[AT(t, g)] = (phase[t] == settling -> yes : 0)
        :: operation == Abort -> apply_verdict(g, false)
@@ -136,17 +126,7 @@ end:
 
 inline tell_both(operation_) { link[AT(t, 0)] ! operation_; link[AT(t, 1)] ! operation_ }
 
-inline delegate_to(g_) { delegated[AT(t, g_)] = true; link[AT(t, g_)] ! Delegate }
-
-inline withdraw_from(g_) {
-  if
-  :: delegated[AT(t, 1 - g_)] && !MISTAKE("withdraws-after-delegating") -> answer[AT(t, g_)] = no
-  :: else -> link[AT(t, g_)] ! Withdraw
-  fi
-}
-
 inline enter(phase_) {
-  delegated[AT(t, 0)] = false; delegated[AT(t, 1)] = false;
   phase[t] = phase_;
   vote[AT(t, 0)] = 0; vote[AT(t, 1)] = 0; answer[AT(t, 0)] = 0; answer[AT(t, 1)] = 0
 }
@@ -163,7 +143,6 @@ inline lose_messages(g_) {
 #define MAY_DIE (MAY_FAIL && phase[t] != starting && phase[t] != over)
 #define BOTH(array, what) (array[AT(t, 0)] == what && array[AT(t, 1)] == what)
 #define EITHER(array, what) (array[AT(t, 0)] == what || array[AT(t, 1)] == what)
-#define MAY_DELEGATE(g) (phase[t] == voting && BOTH(delegated, false) && !vote[AT(t, g)] && (vote[AT(t, 1 - g)] == yes || MISTAKE("delegates-early")))
 
 /* Each option is one reaction to the answers that have arrived. */
 proctype coordinator(byte t) {
@@ -182,9 +161,7 @@ end:
        phase[t] == settling && (BOTH(answer, yes) || MISTAKE("forgets-early"));
        tell_both(Forget); enter(over)
      }
-  :: d_step { MAY_FAIL && phase[t] == voting; faults--; phase[t] = withdrawing; withdraw_from(0); withdraw_from(1) }
-  :: d_step { MAY_DELEGATE(0); delegate_to(0) }
-  :: d_step { MAY_DELEGATE(1); delegate_to(1) }
+  :: d_step { MAY_FAIL && phase[t] == voting; faults--; phase[t] = withdrawing; tell_both(Withdraw) }
   :: d_step { MAY_DIE; faults--; enter(over) }
   :: d_step { MAY_DIE; faults--; enter(over); lose_messages(0); lose_messages(1) }
   od

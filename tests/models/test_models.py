@@ -76,8 +76,6 @@ class StagedCommit(ModelTest, unittest.TestCase):
         "forgets-early": "stale_read",
         "withdraws-counted-vote": "stale_read",
         "commits-while-withdrawing": "stale_read",
-        "delegates-early": "stale_read",
-        "withdraws-after-delegating": "stale_read",
         "absent-means-withdrawn": "failed_but_applied",
         "aborts-when-in-doubt": "(failed_but_applied|stale_read)",
         "waits-for-any-rank": "deadlock",
@@ -110,13 +108,6 @@ class Handover(ModelTest, unittest.TestCase):
         "replaces-the-table": "executed_twice",
         "serves-before-inheriting": "executed_twice",
     }
-
-
-class Pop(ModelTest, unittest.TestCase):
-    model = "pop.pml"
-    options = ["-w24"]
-    anomalies = dict.fromkeys(["pops-without-locks", "checks-only-before-waiting", "no-epoch", "ignores-urgent-job", "releases-without-decision",
-                               "releases-after-failed-commit", "releases-by-timeout"], "urgent_job_passed_over")
 
 
 class Read(ModelTest, unittest.TestCase):

@@ -85,14 +85,10 @@ std::vector<Trap> traps() {
           {"shard-snapshot-wants-rising-revisions", creations, {}},
           {"shard-scan-misses-acknowledged-write", pipelines, {}},
           {"shard-staged-script-keys-unlocked", pipelines, {}},
-          {"shard-delegate-ignores-other-votes", pipelines, {}},
-          {"shard-delegates-too-early", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
           {"shard-rehash-without-lock", accounts, {}},
           {"shard-scan-misses-rehash", census, {}},
-          {"distance-pop-ignores-earlier-queue", waiters, {}},
-          {"distance-pop-outlives-locks", waiters, {}},
           {"shard-feed-ends-in-halves", feeds, {}}};
 }
 

@@ -36,7 +36,6 @@ constexpr SurveyBug survey_bugs[] = {
     {"survey-cluster-size-not-followed", "members", 6},
     {"survey-cut-keeps-first-membership", "members", 3},
     {"survey-defragments-group-without-replica", "members", 3},
-    {"survey-delegate-serves-nobody", "contention", 140},
     {"survey-drains-outlive-restore", "elections", 38},
     {"survey-drop-spares-unindexed-keys", "visitors", 60},
     {"survey-erased-member-stays-indexed", "commands", 327},

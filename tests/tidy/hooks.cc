@@ -18,8 +18,9 @@ constexpr std::string_view places_of_hooks[] = {
     "node/eventual/backlog.", "node/tiering/value_files.", "node/tiering/value_store.",
     // Commits
     "node/requests/session.", "node/replica/proposal_queue.", "shard/router/coordinator.",
-    "shard/router/resolver.", "shard/router/settlements.", "shard/router/vote_tally.",
-    "shard/router/write_driver.", "state/group_executor_locks.", "state/group_executor_staging."};
+    "shard/router/resolver.", "shard/router/settlements.", "shard/router/parallel_commit.",
+    "shard/router/two_phase_commit.", "state/group_executor_locks.",
+    "state/group_executor_staging."};
 
 bool may_have_hooks(const std::string& path) {
   return path.starts_with("coterie/base/mutant") ||

@@ -155,6 +155,11 @@ void Hub::on_gap(node::Gap gap) {
        std::to_string(closed));
 }
 
+bool Hub::tracks_keys(node::Ticket ticket) {
+  const Client* client = requests().requester(ticket);
+  return client != nullptr && client->info().tracking;
+}
+
 void Hub::on_key_accesses() {
   logins().end_of_applying();
   scheduler().follow_cluster_pause();

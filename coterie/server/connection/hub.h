@@ -52,6 +52,7 @@ class Hub final : public node::ClientSink, public Services {
   void on_published(const Payload& channel, const Payload& message) override;
   void on_gap(node::Gap gap) override;
   state::Activity* key_activity() override { return &activity(); }
+  bool tracks_keys(node::Ticket ticket) override;
   state::LongScripts* long_scripts() override { return &scheduler().long_scripts(); }
   void on_key_accesses() override;
   node::DrainProgress drain_progress() const override;

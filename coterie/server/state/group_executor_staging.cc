@@ -6,7 +6,6 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/pauses.h"
 #include "coterie/server/state/data/standby.h"
-#include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/feed_readers.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/script_copies.h"
@@ -262,9 +261,7 @@ Reply GroupExecutor::settle(const Settle& settle) {
 void GroupExecutor::decide(const TransactionId& id, const Terms& others) {
   const Terms own = decode_staged_part(find_staged(state_, id)->parts).terms;
   const Terms votes[] = {own, COTERIE_MUTANT("shard-delegate-ignores-other-votes") ? own : others};
-  const Verdict verdict = verdict_of(id, votes);
-  if (state_.observer != nullptr) state_.observer->decided(verdict);
-  carry_out(verdict);
+  carry_out(verdict_of(id, votes));
 }
 
 Reply GroupExecutor::delegate(const Delegate& delegate) {

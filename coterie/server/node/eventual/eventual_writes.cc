@@ -146,7 +146,7 @@ void EventualWrites::take_own_reply(Backlog::Answers& replies) {
   const Failure failure = own->second.failure();
   const bool is_too_much =
       route_ && (failure == Failure::rejected || failure == Failure::out_of_memory);
-  is_too_large_ = writes_sent_ == 1 && last_error_.starts_with(state::too_large_across_groups);
+  is_too_large_ = writes_sent_ == 1 && own->second.cause() == Cause::large_request;
   if (is_too_much) writes_max_ = std::max<size_t>(writes_sent_ / 2, 1);
   if (last_error_.empty()) writes_max_ = 2 * std::min(writes_max_, eventual_request_writes_max);
   if (!last_error_.empty() && !(is_too_much && writes_sent_ > 1))

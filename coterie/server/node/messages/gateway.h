@@ -69,6 +69,8 @@ class ClientSink {
   virtual void on_gap(Gap /*gap*/) {}
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
   virtual state::Activity* key_activity() { return nullptr; }
+  // Whether the client of this request may have tracking on. Asked only while Activity::lists_accesses.
+  virtual bool tracks_keys(Ticket /*ticket*/) { return true; }
   // Where the node notes long scripts; it outlives the node. nullptr: nobody can kill them.
   virtual state::LongScripts* long_scripts() { return nullptr; }
   // Before the replies of a turn: its lists are to be taken. The origins of accesses are tickets.

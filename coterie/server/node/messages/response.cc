@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "coterie/server/state/text/replies.h"
+
 namespace coterie::node {
 
 Response Response::unknown(std::string_view detail) {
@@ -21,6 +23,22 @@ void Response::decode_error() {
   for (const auto& [code, failure] : codes) {
     if (own == code) failure_ = failure;
   }
+}
+
+Cause Response::cause() const {
+  constexpr std::pair<std::string_view, Cause> beginnings[] = {
+      {"CLUSTERDOWN not executed: a value is damaged", Cause::damaged_value},
+      {"CLUSTERDOWN not executed: ", Cause::no_majority},
+      {"DISKFULL the disks of a majority", Cause::full_disks},
+      {"STALE ", Cause::staleness},
+      {"ERR the reply is too large", Cause::large_reply},
+      {state::too_large_across_groups, Cause::large_request},
+      {"ONCE", Cause::once_table}};
+  if (!is_error(*this)) return Cause::other;
+  for (const auto& [beginning, cause] : beginnings) {
+    if (view().substr(1).starts_with(beginning)) return cause;
+  }
+  return Cause::other;
 }
 
 }  // namespace coterie::node

@@ -1,5 +1,6 @@
 // A reply together with the fate of its request. Whoever gives up on a request says so by a type, and
-// the router and the connections decide by that type, never by the words of an error.
+// the router and the connections decide by that type, never by the words of an error. Logs and frames
+// hold a reply only as RESP, so response.cc is the one place that finds the type of such an error again.
 #pragma once
 
 #include <string_view>
@@ -20,6 +21,18 @@ enum class Failure : uint8_t {
   other,
 };
 
+// Tells some failures apart, for the few callers that have a remedy for one of them.
+enum class Cause : uint8_t {
+  other,
+  no_majority,
+  damaged_value,  // the group has answered, and would only do the same again
+  full_disks,
+  staleness,  // no replica is as recent as the read demands
+  large_reply,
+  large_request,  // for a transaction across groups
+  once_table,     // ONCE has refused the number, or no longer has its reply
+};
+
 class Response : public Reply {  // NOLINT(cppcoreguidelines-slicing): of its own assignment
  public:
   Response() = default;
@@ -35,6 +48,7 @@ class Response : public Reply {  // NOLINT(cppcoreguidelines-slicing): of its ow
   static Response unknown(std::string_view detail = {});
 
   Failure failure() const { return failure_; }
+  Cause cause() const;
 
  private:
   void decode_error();

@@ -398,7 +398,6 @@ void Session::replied(const state::SessionReply& reply, Now now) {
 void Session::set_aside(size_t position) {
   Request& request = requests_[position];
   waiting_[first_number_ + position] = request.wanted ? request.ticket : 0;
-  if (request.wanted && options_.lists_waits) new_waits_.push_back(request.ticket);
   release(request);
   request.answered = true;
 }

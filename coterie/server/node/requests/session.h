@@ -50,7 +50,6 @@ struct SessionOptions {
   Duration keepalive_interval = seconds(10);
   uint64_t window = state::Limits::session_window;  // numbers sent and not yet answered
   uint64_t window_bytes = state::Limits::session_window_bytes;
-  bool lists_waits = false;  // for Session::take_new_waits()
 };
 
 class Session {
@@ -111,8 +110,6 @@ class Session {
 
   // Replies for tickets, gathered since the last call.
   std::vector<std::pair<Ticket, Response>> take_answers() { return std::exchange(answers_, {}); }
-  // The tickets whose requests have begun to wait in the state since the last call.
-  std::vector<Ticket> take_new_waits() { return std::exchange(new_waits_, {}); }
   // The unsent requests of clients get this error: the cluster's disks are full, the node stops.
   void answer_unsent(std::string_view error);
   // The same for those that `refuses` picks by their encoding. The session's own requests stay.
@@ -123,10 +120,6 @@ class Session {
   SessionId id() const { return id_; }
   // The numbers of requests that were sent and whose replies somebody still waits for.
   std::vector<uint64_t> awaited() const;
-  // Requests that are not applied yet: those that were sent, and the others.
-  size_t under_way() const { return sent_; }
-  size_t unsent() const { return requests_.size() - sent_; }
-  size_t gathered_bytes() const { return turn_.size(); }  // since the last flush()
   // How many requests wait in the state.
   size_t waiting() const;
   uint64_t last_sent() const { return next_number() - 1; }
@@ -205,7 +198,6 @@ class Session {
   bool replies_full_ = false;  // the state keeps no more until some are acknowledged
   Instant block_sent_{0};      // when a block of this session last went out
   std::vector<std::pair<Ticket, Response>> answers_;
-  std::vector<Ticket> new_waits_;
 };
 
 }  // namespace coterie::node

@@ -49,8 +49,7 @@ GroupLink::GroupLink(Transport& transport, node::ClientSink& clients, const Link
                 .replica = replica_,
                 .request_timeout = options.request_timeout,
                 .resend_interval = node::in_proportion(node::SessionOptions().resend_interval,
-                                                       options.election_timeout),
-                .lists_waits = true}),
+                                                       options.election_timeout)}),
       name_{options.run, 0} {}
 
 void GroupLink::follow(const state::GroupRecord& record) {
@@ -162,31 +161,7 @@ void GroupLink::keep_alive(Now now) {
   if (end_->unacknowledged_bytes() == 0) end_->send(encode_message(LinkRequests()));
 }
 
-// A leader on this node is as far away as its nearest follower.
-bool GroupLink::is_near(const Groups& groups, Instant now) const {
-  if (!is_reachable(now)) return false;
-  if (leader_ != options_.node) return !groups.is_distant(leader_);
-  return candidates_.size() == 1 || std::ranges::any_of(candidates_, [&](NodeId node) {
-           return node != leader_ && !groups.is_distant(node);
-         });
-}
-
-void GroupLink::add_to(WriteWaves::Load& load) const {
-  ++load.groups;
-  load.unsent += session_.unsent();
-  load.unsent_bytes += session_.gathered_bytes();
-  load.under_way += session_.under_way();
-  if (is_awaited_ && session_.under_way() > 0) ++load.awaited;
-}
-
-// A group that is still busy with an earlier wave is slower than the others, and must not set their pace.
-bool GroupLink::release_writes() {
-  if (std::exchange(holds_writes_, false)) touch();
-  return is_awaited_ = session_.under_way() == 0 && session_.unsent() > 0;
-}
-
 bool GroupLink::session_may_send() const {
-  if (holds_writes_) return false;
   return !keep_alive_at_ || !session_.id() || session_.pending() > 0 ||
          kept_reply_bytes_ > idle_reply_bytes_max;
 }
@@ -297,11 +272,20 @@ void GroupLink::on_own_replies(OwnReplies&& replies, Now now) {
   take_own_replies(now);
 }
 
-// Messages precede the replies of their entry, and so do the invalidations of tracked keys.
+bool GroupLink::answers_tracking_client(const OwnReplies& own) const {
+  if (!interests().accesses) return false;
+  // The first command of a call stands for all: a client that tracks keys shares no call with others.
+  return std::ranges::any_of(own.replies, [this](const state::SessionReply& reply) {
+    const node::Ticket ticket = ticket_of({false, reply.number});
+    return ticket != 0 && clients_.tracks_keys(ticket);
+  });
+}
+
+// Messages precede the replies of their entry, and so do the invalidations for a client that tracks keys.
 void GroupLink::take_own_replies(Now now) {
   for (; !own_replies_.empty(); own_replies_.pop_front()) {
     OwnReplies& own = own_replies_.front();
-    if (own.session != session_.id() || interests().accesses) continue;
+    if (own.session != session_.id() || answers_tracking_client(own)) continue;
     if (own.published > told_) {
       COTERIE_COVERAGE_MARK("early commit: a reply waits for the messages before it");
       return;
@@ -541,29 +525,6 @@ void GroupLink::end_turn(Now now, Answers& answers) {
   if (sends && reads_sent_ < reads_.size()) touch();
   if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
   if (end_) due_at_ = std::min(due_at_, end_->next_deadline());
-}
-
-Instant pace_writes(WriteWaves& waves, const GroupLinks& links, const Groups& groups, Instant now) {
-  WriteWaves::Load load;
-  boost::container::small_vector<GroupLink*, 16> near;
-  for (const auto& [group, link] : links) {
-    if (!link->has_writes()) continue;
-    if (link->is_near(groups, now)) {
-      link->add_to(load);
-      near.push_back(link.get());
-    } else {
-      link->release_writes();
-    }
-  }
-  const Instant opens_at = waves.opens_at(load, now);
-  if (now < opens_at) {
-    for (GroupLink* link : near) link->hold_writes();
-    return near.empty() ? Instant::never() : opens_at;
-  }
-  load.awaited = 0;
-  for (GroupLink* link : near) load.awaited += link->release_writes() ? 1u : 0u;
-  waves.sent(load, now);
-  return Instant::never();
 }
 
 }  // namespace coterie::shard

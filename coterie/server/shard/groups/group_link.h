@@ -29,7 +29,6 @@
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/shard/groups/message_order.h"
 #include "coterie/server/shard/groups/stream_end.h"
-#include "coterie/server/shard/groups/write_waves.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::state {
@@ -93,14 +92,6 @@ class GroupLink {
   void excuse(Duration time, Now now);         // see node/replica/long_work.h
   void extend_limits(Duration time, Now now);  // as node::Session::extend_limits()
 
-  // For WriteWaves. Writes that are held stay unsent until release_writes(), which returns whether the
-  // next wave should wait for this group.
-  bool has_writes() const { return session_.pending() > 0 || holds_writes_; }
-  bool is_near(const Groups& groups, Instant now) const;
-  void add_to(WriteWaves::Load& load) const;
-  void hold_writes() { holds_writes_ = true; }
-  bool release_writes();
-
   // A node has a link to every group, and most have nothing to do in most turns.
   bool is_due(Instant now) const { return now >= due_at_; }
   void tick(Now now);
@@ -108,7 +99,6 @@ class GroupLink {
   void take_answers(Answers& answers);
   void end_turn(Now now, Answers& answers);  // the last two once more
   Instant next_deadline() const { return due_at_; }
-  std::vector<CallId> take_new_waits() { return session_.take_new_waits(); }
 
   NodeId leader(Instant now) const { return is_reachable(now) ? leader_ : NodeId(); }
   SessionId session() const { return session_.id(); }
@@ -154,6 +144,7 @@ class GroupLink {
   void ask_follower(Instant now);
   Instant asks_at() const;
   bool session_may_send() const;
+  bool answers_tracking_client(const OwnReplies& own) const;
 
   Transport& transport_;
   node::ClientSink& clients_;
@@ -165,7 +156,6 @@ class GroupLink {
   TakerOf taker_of_;
   node::Session session_;
   Instant due_at_{INT64_MIN};
-  bool holds_writes_ = false, is_awaited_ = false;
   std::optional<Instant> keep_alive_at_;
   uint64_t kept_reply_bytes_ = 0;  // which the group keeps until the session's next block
   ClusterId identity_;
@@ -203,8 +193,5 @@ class GroupLink {
 };
 
 using GroupLinks = boost::container::flat_map<GroupId, std::unique_ptr<GroupLink>>;
-
-// Holds or releases the writes of all links, before they are flushed. Returns when it is due again.
-Instant pace_writes(WriteWaves& waves, const GroupLinks& links, const Groups& groups, Instant now);
 
 }  // namespace coterie::shard

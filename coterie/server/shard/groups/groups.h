@@ -88,8 +88,6 @@ class Groups {
   // to the node's statistics.
   using TraceTaker = std::function<void(size_t position, CallTrace&&)>;
   virtual void divert_traces(CallId /*call*/, TraceTaker&& /*taker*/) {}
-  // If this write to a data group comes to wait in the state, `notify` may be called before the reply.
-  virtual void on_wait(CallId /*call*/, std::function<void()>&& /*notify*/) {}
 
   // The newest map that this node knows. nullptr: the cluster is not sharded. Valid within the turn.
   virtual const state::ShardMap* map() const = 0;

@@ -29,17 +29,15 @@ std::optional<Reply> refusal_of_transaction(uint16_t command,
   return state::encode_answer(state::Locked{.outcome = state::Locked::Outcome::moved});
 }
 
-// Only the errors of sessions and reads: a script may fail with any other text.
+// Only the errors of sessions and reads get the group's name, and not those of commands.
 Response name_group(GroupId group, Response reply) {
-  if (!is_error(reply)) return reply;
+  using enum node::Cause;
+  const node::Cause cause = reply.cause();
+  if (reply.failure() != Failure::unknown && cause != no_majority && cause != damaged_value &&
+      cause != full_disks)
+    return reply;
   const std::string_view error = reply.view().substr(1, reply.size() - 3);
-  for (const std::string_view known :
-       {"CLUSTERDOWN not executed: ", "UNKNOWN the outcome of this command is not known",
-        "DISKFULL the disks of a majority"}) {
-    if (error.starts_with(known))
-      return {reply.failure(), reply_error(fmt::format("{} (group {})", error, group))};
-  }
-  return reply;
+  return {reply.failure(), reply_error(fmt::format("{} (group {})", error, group))};
 }
 }  // namespace
 
@@ -266,11 +264,8 @@ void NodeGroups::call_back() {
   if (map_) news_.release_messages();
   take_local_answers();
   const Instant now = world_.now().monotonic;
-  std::vector<CallId> waits;
   for (const auto& [group, link] : links_) {
-    if (!link->is_due(now)) continue;
-    link->take_answers(answers_);
-    for (const CallId id : link->take_new_waits()) waits.push_back(id);
+    if (link->is_due(now)) link->take_answers(answers_);
   }
   for (auto& [id, reply] : std::exchange(answers_, {})) {
     const auto found = calls_.find(id);
@@ -278,10 +273,6 @@ void NodeGroups::call_back() {
     const Call call = std::move(found->second);
     calls_.erase(found);
     if (call.done) call.done(map_ ? name_group(call.group, std::move(reply)) : std::move(reply));
-  }
-  for (const CallId id : waits) {
-    if (const auto found = calls_.find(id); found != calls_.end() && found->second.on_wait)
-      std::exchange(found->second.on_wait, nullptr)();
   }
 }
 
@@ -515,7 +506,6 @@ void NodeGroups::tend(Instant now) {
 
 void NodeGroups::run_replicas() {
   const Now now = world_.now();
-  pace_writes(waves_, links_, *this, now.monotonic);
   for (const auto& [group, link] : links_) {
     if (!link->is_due(now.monotonic)) continue;
     link->flush(now);
@@ -545,7 +535,6 @@ Instant NodeGroups::finish_turn() {
     file_.save(control_.cluster(), *map_, now.monotonic);
     next = std::min(next, file_.next_deadline());
   }
-  next = std::min(next, pace_writes(waves_, links_, *this, now.monotonic));
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());

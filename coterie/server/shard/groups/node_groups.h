@@ -45,9 +45,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void cancel(CallId call) override;
   bool unblock(CallId call) override;
   void divert_traces(CallId call, TraceTaker&& taker) override;
-  void on_wait(CallId call, std::function<void()>&& notify) override {
-    calls_.at(call).on_wait = std::move(notify);
-  }
   bool is_distant(NodeId node) const override { return world_.network().latency(node).is_distant; }
   Duration round_trip_to(NodeId node) const override {
     return world_.network().latency(node).round_trip;
@@ -134,7 +131,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
     node::Ticket ticket = 0;  // of its first command
     std::vector<node::Ticket> further_tickets = {};
     TraceTaker takes_traces = {};
-    std::function<void()> on_wait = {};
   };
   struct Received {
     NodeId from;
@@ -202,7 +198,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Reconciler reconciler_{*this, *this, control_, replicas_};
   MessageOrder messages_{clients_, control_.options().replica.request_timeout / 2};
   GroupLinks links_;
-  WriteWaves waves_;
   GroupNews news_{*this, links_, messages_};
   TimeExcuses excuses_{world_, *this, control_, replicas_, links_};
   RestKeeper rest_{world_, control_, beats_, replicas_, links_};

@@ -30,7 +30,8 @@ bool NodeGroups::read_here(GroupId group, const GroupRead& read, const RemoteRea
   if (replica == nullptr || !replica->can_read(read.catalog)) return false;
   // Only the leader's stream has reads and later changes in their order, as tracking needs them.
   const state::Activity* activity = clients_.key_activity();
-  if (activity != nullptr && activity->lists_accesses) return false;
+  if (activity != nullptr && activity->lists_accesses && clients_.tracks_keys(read.ticket))
+    return false;
   // A replica that is still catching up serves only if there is no leader.
   const bool stale = remote.stale && replica->service().keeps(*remote.stale) &&
                      (replica->freshness().complete_at || !leader(group));

@@ -6,7 +6,6 @@
 
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/rehearsal/split_commands.h"
-#include "coterie/server/shard/router/backlog_pop.h"
 #include "coterie/server/shard/router/lock_plan.h"
 #include "coterie/server/shard/router/read_driver.h"
 #include "coterie/server/shard/router/rehearsed_read.h"
@@ -16,11 +15,10 @@
 
 namespace coterie::shard {
 
-BlockingRun::BlockingRun(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs,
-                         const Request& request, Plan plan, Listener listener)
+BlockingRun::BlockingRun(Routing& routing, WriteCombiner& combiner, const Request& request,
+                         Plan plan, Listener listener)
     : routing_(routing),
       combiner_(combiner),
-      backlogs_(backlogs),
       request_(request),
       plan_(std::move(plan)),
       listener_(std::move(listener)),
@@ -73,25 +71,11 @@ bool BlockingRun::seems_empty() const {
   });
 }
 
-// A worker that was woken takes a transaction, because that wakes the next one if it leaves the element.
-std::unique_ptr<Run> BlockingRun::pop_from_backlog() {
-  constexpr unsigned backlog_tries_max = 6;
-  if (next_ != Next::look || wait_until_ || !request_.pops ||
-      request_.command->split != state::Split::first_pop || ++backlog_tries_ > backlog_tries_max)
-    return nullptr;
-  const auto done = [this](Outcome outcome) {
-    if (!outcome.replies.empty()) return end(std::move(outcome));
-    schedule(outcome.needs_rehearsal ? Next::take : Next::look, began_);
-  };
-  return BacklogPop::begin(routing_, backlogs_, plan_, awaited_keys(), {done, listener_.changed});
-}
-
 void BlockingRun::begin_try() {
-  try_ = pop_from_backlog();
-  if (try_ != nullptr) return;
   Listener listener{[this](Outcome outcome) { on_try(std::move(outcome)); }, listener_.changed};
   // A read would have its keys tracked, which a pop does not.
-  if (next_ == Next::look && request_.pops && routing_.tracking() == nullptr && seems_empty()) {
+  if (next_ == Next::look && request_.pops() && !routing_.is_tracked(plan_.tickets) &&
+      seems_empty()) {
     try_ = std::make_unique<ReadDriver>(routing_, plan_, std::move(listener),
                                         std::in_place_type<RehearsedRead>);
   } else {
@@ -104,7 +88,6 @@ void BlockingRun::begin_try() {
 void BlockingRun::on_try(Outcome outcome) {
   if (outcome.replies.empty() && next_ == Next::look && !is_timeout(outcome.failure))
     return schedule(Next::take, began_);
-  if (outcome.seen != nullptr) backlogs_.learn(request_.view().db(), *outcome.seen);
   if (outcome.seen == nullptr || !is_null(outcome.replies[0])) return end(std::move(outcome));
   await_push(*outcome.seen);
 }

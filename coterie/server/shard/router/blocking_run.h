@@ -1,9 +1,8 @@
 // A blocking command with keys in several groups. It is tried, waits without locks until one of its keys is
 // pushed to, and is tried again. Its timeout counts from its start.
 //
-// A pop whose keys seem empty is first tried as a read, so idle workers lock nothing. One from a queue
-// with a backlog is tried at that queue's group (backlog_pop.h). Other tries are transactions, which the
-// workers and stream consumers of a node share (write_combiner.h).
+// A pop whose keys seem empty is first tried as a read, so idle workers lock nothing. Other tries are
+// transactions, which the workers and stream consumers of a node share (write_combiner.h).
 #pragma once
 
 #include <memory>
@@ -11,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/server/shard/router/backlogs.h"
 #include "coterie/server/shard/router/open_calls.h"
 #include "coterie/server/shard/router/request.h"
 #include "coterie/server/shard/router/run.h"
@@ -22,8 +20,8 @@ namespace coterie::shard {
 class BlockingRun final : public Run {
  public:
   // The references outlive it.
-  BlockingRun(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs, const Request& request,
-              Plan plan, Listener listener);
+  BlockingRun(Routing& routing, WriteCombiner& combiner, const Request& request, Plan plan,
+              Listener listener);
 
   void turn(Instant now) override;
   Instant next_deadline() const override { return try_ ? try_->next_deadline() : due_at_; }
@@ -40,7 +38,6 @@ class BlockingRun final : public Run {
   std::vector<std::string_view> awaited_keys() const;
   bool seems_empty() const;
   void begin_try();
-  std::unique_ptr<Run> pop_from_backlog();
   void on_try(Outcome outcome);
   Instant end_of_wait(int64_t time_ms) const;
   void await_push(const SeenKeys& seen);
@@ -48,7 +45,6 @@ class BlockingRun final : public Run {
 
   Routing& routing_;
   WriteCombiner& combiner_;
-  Backlogs& backlogs_;
   const Request& request_;
   Plan plan_;
   Listener listener_;
@@ -56,7 +52,6 @@ class BlockingRun final : public Run {
   Next next_ = Next::look;
   Instant due_at_{INT64_MIN};
   std::optional<Instant> wait_until_;  // known after the first try
-  unsigned backlog_tries_ = 0;
   std::unique_ptr<Run> try_;
   OpenCalls calls_{routing_};
 };

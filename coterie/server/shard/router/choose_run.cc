@@ -5,57 +5,53 @@
 #include <utility>
 
 #include "coterie/server/shard/router/blocking_run.h"
+#include "coterie/server/shard/router/parallel_commit.h"
 #include "coterie/server/shard/router/read_driver.h"
 #include "coterie/server/shard/router/rehearsed_read.h"
+#include "coterie/server/shard/router/seal_run.h"
 #include "coterie/server/shard/router/search_read.h"
 #include "coterie/server/shard/router/split_read.h"
+#include "coterie/server/shard/router/two_phase_commit.h"
 #include "coterie/server/shard/router/write_combiner.h"
-#include "coterie/server/shard/router/write_driver.h"
 
 namespace coterie::shard {
 
-std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs,
+std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
                                 std::span<const Request* const> requests, Run::Plan plan,
                                 Run::Listener listener) {
   const auto read = [&](auto method) {
     return std::make_unique<ReadDriver>(routing, std::move(plan), std::move(listener), method);
   };
   const Request& first = *requests[0];
-  if (first.is_seal) {
-    auto seals = std::make_unique<SealTally>(plan.requests);
-    return std::make_unique<WriteDriver>(routing, std::move(plan), std::move(listener),
-                                         std::move(seals));
-  }
+  if (first.kind == Request::Kind::seal)
+    return std::make_unique<SealRun>(routing, plan, std::move(listener));
   if (std::ranges::all_of(requests, &Request::reads_without_locks)) {
     if (first.command->split == state::Split::findings) return read(std::in_place_type<SearchRead>);
     if (SplitRead::can_carry(first, routing)) return read(std::in_place_type<SplitRead>);
     return read(std::in_place_type<RehearsedRead>);
   }
-  if (first.blocking)
-    return std::make_unique<BlockingRun>(routing, combiner, backlogs, first, std::move(plan),
+  if (first.blocks())
+    return std::make_unique<BlockingRun>(routing, combiner, first, std::move(plan),
                                          std::move(listener));
   return combiner.start(requests, std::move(plan), std::move(listener));
 }
 
 std::unique_ptr<Run> choose_write(Routing& routing, std::span<const Request* const> requests,
                                   Run::Plan plan, Run::Listener listener) {
-  const auto write = [&](auto... part) {
-    return std::make_unique<WriteDriver>(routing, std::move(plan), std::move(listener),
-                                         std::move(part)...);
-  };
   size_t joined = 0;
   while (joined < requests.size() &&
-         (requests[joined]->is_plain || requests[joined]->may_be_joined))
+         (requests[joined]->is_plain || requests[joined]->may_be_batched()))
     ++joined;
   if (routing.coordinator.catalog() != 0) {
     // A rehearsal takes twice as many commits, but may carry more than twice as many requests.
     if (StagePlan stages(routing, requests);
         stages.requests() > 0 && 2 * stages.requests() >= joined)
-      return write(std::move(stages));
+      return std::make_unique<ParallelCommit>(routing, plan, std::move(listener),
+                                              std::move(stages));
   }
   plan.requests.resize(std::max<size_t>(joined, 1));
   plan.tickets.resize(plan.requests.size());
-  return write();
+  return std::make_unique<TwoPhaseCommit>(routing, std::move(plan), std::move(listener));
 }
 
 }  // namespace coterie::shard

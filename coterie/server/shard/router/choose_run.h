@@ -10,15 +10,14 @@
 
 namespace coterie::shard {
 
-class Backlogs;
 class WriteCombiner;
 
 // `requests`: those of the plan, which outlive the run.
-std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner, Backlogs& backlogs,
+std::unique_ptr<Run> choose_run(Routing& routing, WriteCombiner& combiner,
                                 std::span<const Request* const> requests, Run::Plan plan,
                                 Run::Listener listener);
 
-// For the combiner: a driver that carries as many requests from the front as one transaction can.
+// For the combiner: a run that carries as many requests from the front as one transaction can.
 std::unique_ptr<Run> choose_write(Routing& routing, std::span<const Request* const> requests,
                                   Run::Plan plan, Run::Listener listener);
 

@@ -116,13 +116,18 @@ void Coordinator::send_queued_catalogs() {
     sent_catalog_bytes_ += bytes;
     const auto done = [this, key, bytes, is_left_out](const Response& reply) {
       sent_catalog_bytes_ -= bytes;
-      is_left_out && !is_error(reply) ? queued_catalogs_.push_back(key)
-                                      : answer_catalog(key.first, key.second, reply);
+      if (is_left_out && !is_error(reply)) {
+        queued_catalogs_.push_back(key);
+      } else {
+        answer_catalog(key.first, key.second, reply);
+      }
       if (!closed_) send_queued_catalogs();
     };
-    is_left_out ? catch_up_with(groups_, key.first, done)
-                : send_operation(groups_, key.first,
-                                 state::SetCatalog{key.first, catalog(), contents}, done);
+    if (is_left_out) {
+      catch_up_with(groups_, key.first, done);
+    } else {
+      send_operation(groups_, key.first, state::SetCatalog{key.first, catalog(), contents}, done);
+    }
   }
 }
 
@@ -168,7 +173,7 @@ Attempt::Attempt(Coordinator& coordinator, GroupId home, Duration patience)
 Attempt::~Attempt() {
   *alive_ = false;
   coordinator_.end(id_);
-  if (phase_ < Phase::deciding && !is_lent_ && !coordinator_.closed_) release_all();
+  if (phase_ < Phase::deciding && !coordinator_.closed_) release_all();
 }
 
 void Attempt::advance(Phase from, Phase to) {
@@ -232,7 +237,9 @@ void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
   if (locked) coordinator_.epochs_[group] = locked->epoch;
   if (locked && locked->outcome == LockOutcome::behind) {
     return coordinator_.send_catalog(group, [this, alive = alive_, group](const Reply& sent) {
-      if (*alive) is_error(sent) ? on_locked(group, GroupReply<state::Locked>(sent)) : ask(group);
+      if (!*alive) return;
+      if (is_error(sent)) return on_locked(group, GroupReply<state::Locked>(sent));
+      ask(group);
     });
   }
   asked_.erase(group);
@@ -311,8 +318,7 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
   if (reply.failure == Failure::unknown && !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
     return end_commit(Fate::unknown, error);
   if (!decision || !decision->committed) {
-    if (decision || !is_lent_ || COTERIE_MUTANT("distance-lent-locks-released-undecided"))
-      release_all();
+    release_all();
     return end_commit(Fate::aborted, decision ? Reply() : error);
   }
   advance(Phase::deciding, Phase::applying);

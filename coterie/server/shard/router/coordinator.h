@@ -136,9 +136,6 @@ class Attempt {
   // Has commit() call `done` as soon as the home has decided, if locks hide all that the other groups have
   // yet to apply. Readers must then know of earlier_writes.h.
   void answer_early() { answers_early_ = true; }
-  // The home may from now on execute requests that rely on the locks (state::PopTerms). So only its
-  // decision releases them, which is left to the resolvers if commit() cannot get it.
-  void lend_to_home() { is_lent_ = true; }
   // Tracking then knows whose changes these are, as NOLOOP needs it.
   void commit_for(uint64_t ticket) { ticket_ = ticket; }
 
@@ -189,7 +186,7 @@ class Attempt {
   uint64_t ticket_ = 0;
   Phase phase_ = Phase::fresh;
   Failure failure_ = Failure::none;
-  bool answers_early_ = false, locks_slots_ = false, has_waited_ = false, is_lent_ = false;
+  bool answers_early_ = false, locks_slots_ = false, has_waited_ = false;
   std::vector<state::Part> others_;
   std::function<void(Fate, Reply)> committed_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/server/shard/router/write_driver.h"
+#include "coterie/server/shard/router/two_phase_commit.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/state.h"
@@ -94,7 +94,7 @@ void FeedCollector::begin_collections() {
       begin_collections();
     };
     collections_[entries.feed] =
-        std::make_unique<WriteDriver>(routing_, std::move(plan), Run::Listener{done, [] {}});
+        std::make_unique<TwoPhaseCommit>(routing_, std::move(plan), Run::Listener{done, [] {}});
   }
   if (collections_.empty()) end_round();
 }

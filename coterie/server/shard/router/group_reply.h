@@ -21,11 +21,6 @@ inline bool is_timeout(Failure failure) {
   return failure == Failure::unreachable || failure == Failure::unknown;
 }
 
-// The group has answered, and would only do the same again, although the error has the code of a silent one.
-inline bool tells_of_damage(const Reply& reply) {
-  return reply.view().starts_with("-CLUSTERDOWN not executed: a value is damaged");
-}
-
 // `Answer` is what the request expects: one of the answers in operations.h, a Vote, a PartAnswer,
 // or uint64_t.
 template <class Answer>

@@ -57,8 +57,8 @@ void Lane::end_round() {
 
 void Lane::answer(Request& request, Response reply) {
   const bool given_up = is_timeout(reply.failure());
-  has_moved_ |= !given_up && (request.bounds == nullptr || !reply.view().starts_with("-STALE "));
-  abandoned_ |= !request.wanted && !request.only_reads && given_up;
+  has_moved_ |= !given_up && (request.bounds == nullptr || reply.cause() != node::Cause::staleness);
+  abandoned_ |= !request.wanted && !request.only_reads() && given_up;
   refusals_ = 0;
   if (request.is_scan() && !is_error(reply)) {
     if (request.continue_scan(reply, routing_)) return;
@@ -82,7 +82,7 @@ Instant Lane::too_stale_at(const Request& request) const {
 
 bool Lane::is_waiting() const {
   if (run_ != nullptr) return run_->is_waiting();
-  return !batches_.empty() && batches_[0].requests[0]->blocking && batches_[0].call != 0;
+  return !batches_.empty() && batches_[0].requests[0]->blocks() && batches_[0].call != 0;
 }
 
 Instant Lane::next_deadline() const {
@@ -95,7 +95,7 @@ void Lane::cancel(node::Ticket ticket) {
   if (found == queue_.end() || found->ticket != ticket)  // see take_back()
     found = std::ranges::find(queue_, ticket, &Request::ticket);
   found->wanted = false;
-  if (!found->blocking || found != queue_.begin() || open_ == 0) return;
+  if (!found->blocks() || found != queue_.begin() || open_ == 0) return;
   if (run_ != nullptr && !run_->is_committing()) {
     run_.reset();
     end_call();
@@ -107,10 +107,10 @@ void Lane::cancel(node::Ticket ticket) {
 
 std::optional<node::Recalled> Lane::recall(node::Ticket ticket) {
   const auto found = std::ranges::lower_bound(queue_, ticket, {}, &Request::ticket);
-  if (found == queue_.end() || found->ticket != ticket || found->answered || found->blocking ||
+  if (found == queue_.end() || found->ticket != ticket || found->answered || found->blocks() ||
       found->scan != nullptr)
     return {};
-  node::Recalled recalled{found->bytes, found->stale};
+  node::Recalled recalled{found->bytes, found->is_stale()};
   if (std::cmp_greater_equal(found - queue_.begin(), reach_)) {
     if (found + 1 != queue_.end()) return {};
     owner_.release(*found);
@@ -128,7 +128,7 @@ std::optional<node::Recalled> Lane::recall(node::Ticket ticket) {
 }
 
 bool Lane::unblock(node::Ticket ticket) {
-  if (queue_.empty() || queue_.front().ticket != ticket || !queue_.front().blocking) return false;
+  if (queue_.empty() || queue_.front().ticket != ticket || !queue_.front().blocks()) return false;
   owner_.schedule(*this);
   if (run_ != nullptr) return run_->unblock();
   return !batches_.empty() && routing_.groups.unblock(batches_[0].call);
@@ -186,7 +186,7 @@ void Lane::look_at_overdue(Instant now) {
 void Lane::drop_finished() {
   const auto is_finished = [&](const Request& request) {
     if (request.answered || request.wanted) return request.answered;
-    return request.blocking || request.past_log || abandoned_;
+    return request.blocks() || request.is_past_log() || abandoned_;
   };
   do {
     const auto end = queue_.begin() + static_cast<ptrdiff_t>(std::min(queue_.size(), reach_));
@@ -205,7 +205,7 @@ void Lane::begin_round(Instant now) {
   COTERIE_ASSERT(batches_.empty() && open_ == 0);
   Request& first = queue_.front();
   const Instant deadline = deadline_of(first) + routing_.groups.slow_sync() * syncs_of_a_request;
-  look_at_ = first.blocking
+  look_at_ = first.blocks()
                  ? Instant::never()
                  : std::min(deadline, std::max(too_stale_at(first), now + overdue_interval));
   catalog_ = routing_.coordinator.catalog();
@@ -216,15 +216,19 @@ void Lane::begin_round(Instant now) {
     return answer(first, end_of_scan());
   notice_new_feeds();
   if (first.awaits_feeds) return await_feeds(first);
-  if (first.reads_view) return read_view(first);
-  if (first.awaits_writes && first.awaited != first.group(routing_)) return await_writes(first);
+  if (first.reads_view()) return read_view(first);
+  if (first.awaited && first.awaited != first.group(routing_)) return await_writes(first);
   if (!first.knows_scripts(routing_) && !prepare_scripts(first)) return;
   if (const size_t count = requests_for_one_run(queue_, routing_); count > 0)
     return begin_run(count);
   gather_batches();
   for (size_t i = 0; i < batches_.size(); ++i) {
     routing_.coordinator.flush(batches_[i].group);
-    batches_[i].requests[0]->past_log ? send_reads(i) : send_through_log(i);
+    if (batches_[i].requests[0]->is_past_log()) {
+      send_reads(i);
+    } else {
+      send_through_log(i);
+    }
   }
 }
 
@@ -259,7 +263,8 @@ void Lane::notice_new_feeds() {
     if (routing_.names_new_feed({&request.bytes, 1}, request.feeds_version)) {
       request.awaits_feeds = true;
       request.feeds_version = UINT64_MAX;
-      request.is_plain = request.may_be_staged = request.may_be_joined = request.pops = false;
+      request.is_plain = false;
+      request.company = Request::Company::none;
     }
     request.feeds_version = std::max(request.feeds_version, version);
   }
@@ -274,7 +279,7 @@ void Lane::await_feeds(Request& request) {
 
 void Lane::read_view(Request& request) {
   const bool is_known = knows_view(routing_.groups, request);
-  if (!is_known && !std::exchange(request.view_sought, true)) {
+  if (!is_known && std::exchange(request.kind, Request::Kind::view) == Request::Kind::new_view) {
     return routing_.catch_up(of_round([this, &request](const Response& reply) {
       if (is_error(reply)) answer(request, reply);
     }));
@@ -289,14 +294,14 @@ void Lane::read_view(Request& request) {
       of_round([this, &request, route, is_known](Response bytes) {
         if (!is_known && knows_view(routing_.groups, request)) return;  // it needs another route
         RoutedReply reply(std::move(bytes));
-        reply.answer ? on_refusal(request, route.group, *reply.answer)
-                     : answer(request, route.reply_for(std::move(reply.bytes)));
+        if (reply.answer) return on_refusal(request, route.group, *reply.answer);
+        answer(request, route.reply_for(std::move(reply.bytes)));
       }));
 }
 
-// Also below the level of staged commits: a node that has just started does not know the level yet.
 void Lane::await_writes(Request& request) {
-  const GroupId group = request.awaited = request.group(routing_);
+  const GroupId group = request.group(routing_);
+  request.awaited = group;
   if (!group) return;
   routing_.coordinator.await_earlier_writes({&group, 1}, deadline_of(request),
                                             of_round([this, &request](const Response& reply) {
@@ -329,8 +334,8 @@ void Lane::begin_run(size_t count) {
                  .tickets = {},
                  .deadline = deadline_of(first),
                  .shown = first.shown,
-                 .blocking = first.blocking,
-                 .stale = first.stale,
+                 .blocking = first.blocks(),
+                 .stale = first.is_stale(),
                  .bounds = first.bounds,
                  .too_stale_at = too_stale_at(first)};
   plan.requests.reserve(count);
@@ -341,11 +346,11 @@ void Lane::begin_run(size_t count) {
     plan.requests.push_back(queue_[i].bytes);
     plan.tickets.push_back(queue_[i].ticket);
     plan.feeds_version = std::min(plan.feeds_version, queue_[i].feeds_version);
-    if (queue_[i].has_scripts) plan.script_flushes = routing_.script_flushes();
+    if (queue_[i].has_scripts()) plan.script_flushes = routing_.script_flushes();
   }
   reach_ = count;
   ++open_;
-  run_ = choose_run(routing_, owner_.combiner(), owner_.backlogs(), requests, std::move(plan),
+  run_ = choose_run(routing_, owner_.combiner(), requests, std::move(plan),
                     {[this, count](Run::Outcome outcome) { on_run(count, std::move(outcome)); },
                      [this] { owner_.schedule(*this); }});
 }
@@ -356,11 +361,11 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
   run_.reset();
   std::vector<std::pair<Request*, Response>> replies;
   for (size_t i = 0; i < count; ++i) {
-    if (outcome.needs_rehearsal) {
-      queue_[i].needs_rehearsal = true;
-      queue_[i].is_plain |=
-          outcome.needs_one_clock && queue_[i].command->number != state::number::exec;
-    } else if (outcome.too_much && count > 1) {
+    if (outcome.needs_locks()) {
+      queue_[i].needs_locks = true;
+      queue_[i].is_plain |= outcome.again == Run::Outcome::Again::with_one_clock &&
+                            queue_[i].command->number != state::number::exec;
+    } else if (outcome.again == Run::Outcome::Again::one_by_one && count > 1) {
       // They were together only to save time.
       queue_[i].stays_apart |= i >= outcome.apart.first && i < outcome.apart.second;
     } else if (outcome.replies.empty() || i < outcome.replies.size()) {

@@ -21,7 +21,6 @@
 
 namespace coterie::shard {
 
-class Backlogs;
 class WriteCombiner;
 
 class Lane {
@@ -33,7 +32,6 @@ class Lane {
     virtual void schedule(Lane& lane) = 0;      // its turn() is due, or its deadline has changed
     virtual void collect_feeds(Done done) = 0;  // as FeedCollector::collect
     virtual WriteCombiner& combiner() = 0;
-    virtual Backlogs& backlogs() = 0;
 
    protected:
     ~Owner() = default;

@@ -14,8 +14,8 @@ using state::Refusal;
 void Lane::gather_batches() {
   const Request& first = queue_.front();
   const auto stands_alone = [](const Request& request) {
-    return request.blocking || request.sends_scripts || !request.shown.empty() ||
-           request.awaits_writes || request.is_scan() || request.cannot_catch_up;
+    return request.blocks() || request.scripts >= Request::Scripts::sent ||
+           !request.shown.empty() || request.awaited || request.is_scan();
   };
   size_t count = 0, bytes = 0;
   for (Request& request : queue_) {
@@ -23,11 +23,12 @@ void Lane::gather_batches() {
     bytes += request.bytes.size();
     if (count > 0) {
       if (!group || stands_alone(first) || stands_alone(request) || count == round_requests_max ||
-          bytes > round_bytes_max || request.past_log != first.past_log)
+          bytes > round_bytes_max || request.is_past_log() != first.is_past_log())
         return;
       // What the control group executes, such as FUNCTION LOAD, concerns all groups.
-      const bool may_overtake =
-          first.order_per_group && request.order_per_group && !first.control && !request.control;
+      const bool may_overtake = first.order_per_group && request.order_per_group &&
+                                first.route != Request::Route::control &&
+                                request.route != Request::Route::control;
       if (group != batches_[0].group && !may_overtake) return;
       if (!request.knows_scripts(routing_)) return;
     }
@@ -46,9 +47,9 @@ void Lane::send_through_log(size_t number) {
   state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
   header.surveyed = first.surveyed;
   header.told = routing_.coordinator.told_time();
-  if (first.cannot_catch_up && routing_.control_is_down()) {
+  if (first.scripts == Request::Scripts::stranded && routing_.control_is_down()) {
     header.scripts_complete = true;  // so EVAL runs all the same, and EVALSHA may get NOSCRIPT
-  } else if (first.sends_scripts) {
+  } else if (first.scripts == Request::Scripts::sent) {
     header.scripts = script_sources(first, routing_.groups.catalog()).found;
     header.scripts_complete = true;
   }
@@ -79,7 +80,7 @@ void Lane::on_routed(Batch& batch, RoutedReply reply) {
   // A failure is about the request as a whole, unless it is a blocking command's.
   if (reply.failure != Failure::none) {
     obstacle_ = batch.group;
-    if (reply.failure == Failure::withdrawn && !first.blocking) return;
+    if (reply.failure == Failure::withdrawn && !first.blocks()) return;
     for (Request* request : batch.requests) answer(*request, reply.bytes);
     return;
   }
@@ -135,7 +136,7 @@ void Lane::send_reads(size_t number) {
                                               view.db(),
                                               args,
                                               view.caller(),
-                                              request.stale,
+                                              request.is_stale(),
                                               catalog_,
                                               request.ticket,
                                               at_any_replica,
@@ -181,18 +182,22 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
     case Refusal::moved:
       COTERIE_COVERAGE_MARK("move: a request is sent again because its slot has left");
       ++routing_.counters.redirected;
-      request.cannot_catch_up = request.has_scripts && routing_.control_is_down();
+      if (request.has_scripts() && routing_.control_is_down()) {
+        request.scripts = Request::Scripts::stranded;
+      } else if (request.scripts == Request::Scripts::stranded) {
+        request.scripts = Request::Scripts::cached;
+      }
       if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
       return;
     case Refusal::locked:
       return on_lock(request, outcome.holder);
     case Refusal::spans:
       // One that has only met locks tries again if it has too many keys to take its own.
-      if (request.may_be_staged && !request.has_scripts &&
+      if (request.may_be_staged() && !request.has_scripts() &&
           request.keys > routing_.locked_keys_max()) {
         ++refusals_;
       } else {
-        request.needs_transaction = true;
+        request.route = Request::Route::transaction;
       }
       return;
     case Refusal::behind:
@@ -204,8 +209,8 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
                                       request.bytes.size(),
                                       of_round([](const Reply& /*reply*/) {}));
     case Refusal::needs_script:
-      request.past_log = false;
-      request.sends_scripts = true;
+      request.way = Request::Way::log;
+      request.scripts = Request::Scripts::sent;
       return;
     case Refusal::interrupted:
       return on_interruption(request, outcome);
@@ -229,12 +234,12 @@ void Lane::on_lock(Request& request, uint64_t holder) {
   constexpr unsigned tries_max = 20;
   if (request.command->has(state::trait_of_views)) {
     ++refusals_;
-  } else if (request.stale && request.reads_without_locks()) {
-    request.needs_transaction = true;
+  } else if (request.is_stale() && request.reads_without_locks()) {
+    request.route = Request::Route::transaction;
   } else if (request.lock_wait.meets(holder) && request.lock_wait.tries() <= tries_max) {
     refusals_ = request.lock_wait.tries();
   } else {
-    request.past_log = false;
+    request.way = Request::Way::log;
   }
 }
 
@@ -244,7 +249,7 @@ void Lane::give_up_waiting(Batch& batch) {
   routing_.groups.cancel(std::exchange(batch.call, 0));
   --open_;
   for (Request* request : batch.requests) {
-    answer(*request, request->only_reads
+    answer(*request, request->only_reads()
                          ? Response(not_executed(routing_.trouble_with(batch.group)))
                          : outcome_unknown(batch.group));
   }

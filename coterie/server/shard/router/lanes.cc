@@ -21,9 +21,8 @@ Request request_of(const node::GroupRequest& asked, const node::Asker& asker) {
   PayloadBuilder bytes;
   state::encode_command(bytes, asked.command->number, asked.db, asked.args, asked.caller);
   Request request{.ticket = asked.ticket, .command = asked.command, .bytes = bytes.take()};
-  request.past_log = asked.way != node::GroupRequest::Way::log;
-  request.stale = asked.way == node::GroupRequest::Way::stale_read;
-  if (request.stale && asker.bounds != nullptr) request.bounds = *asker.bounds;
+  request.way = asked.way;
+  if (request.is_stale() && asker.bounds != nullptr) request.bounds = *asker.bounds;
   return request;
 }
 
@@ -41,7 +40,7 @@ uint64_t large_waiting_bytes(const Request& request, const Routing& routing) {
 
 // This node may not have heard of a new feed yet, so the commands of FEED do not depend on that.
 bool Lanes::names_a_feed(const Request& request) const {
-  if (request.stale || scope_.all_groups || scope_.keys.empty()) return false;
+  if (request.is_stale() || scope_.all_groups || scope_.keys.empty()) return false;
   if (request.command->has(state::trait_of_feeds)) return true;
   const node::Catalog* control = routing_.groups.catalog();
   return control != nullptr && state::names_feed(control->data(), request.view().db(), scope_);
@@ -63,10 +62,12 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   if (request.command->number == state::import_number && !args.empty() &&
       !state::same_word(args[0], "step"))
     imports_.expect(request.ticket);
-  request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
+  if (class_of_request(*request.command, args) == state::CommandClass::blocking)
+    request.kind = Request::Kind::blocking;
   request.order_per_group = asker.order_per_group;
   request.awaits_feeds = names_a_feed(request);
-  if (!request.awaits_feeds && !request.stale) request.feeds_version = routing_.feeds_version();
+  if (!request.awaits_feeds && !request.is_stale())
+    request.feeds_version = routing_.feeds_version();
   request.locate(scope_, routing_);
   if (asker.direct && !scope_.all_groups && (scope_.everything || scope_.cursor_slot)) {
     request.shown.assign(asker.shown.begin(), asker.shown.end());
@@ -75,7 +76,7 @@ bool Lanes::admit(Request& request, const node::Asker& asker,
   }
   if (!turn_began_) turn_began_ = routing_.groups.now().monotonic;
   request.arrived = *turn_began_;
-  if (!request.blocking) {
+  if (!request.blocks()) {
     request.counted_bytes = sizeof(Request) + request.bytes.size() + request.bytes_across_groups();
     pending_bytes_ += request.counted_bytes;
     return true;
@@ -133,7 +134,9 @@ void Lanes::on_replies(std::vector<std::pair<node::Ticket, Response>>& replies) 
 
 void Lanes::end_streamed(Lane& lane) {
   lane.end_streamed();
-  if (!lane.is_streaming()) lane.has_queue() ? schedule(lane) : retire_if_empty(lane);
+  if (lane.is_streaming()) return;
+  if (lane.has_queue()) return schedule(lane);
+  retire_if_empty(lane);
 }
 
 // False: the reply is no refusal.
@@ -191,7 +194,6 @@ void Lanes::turn() {
   turn_began_.reset();
   routing_.observe_outages(now);
   routing_.surveyor.turn(now);
-  backlogs_.turn(now);
   for (; !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {
     Lane& lane = *timers_.begin()->second;
     lane.timer.reset();
@@ -264,8 +266,7 @@ std::optional<node::GroupIndexes> Lanes::group_indexes() const {
 Instant Lanes::next_deadline() const {
   if (routing_.groups.map() == nullptr) return Instant::never();
   const Instant next = std::min({routing_.coordinator.next_deadline(), resolver_.next_deadline(),
-                                 routing_.surveyor.next_deadline(), collector_.next_deadline(),
-                                 backlogs_.next_deadline()});
+                                 routing_.surveyor.next_deadline(), collector_.next_deadline()});
   return timers_.empty() ? next : std::min(next, timers_.begin()->first);
 }
 

@@ -12,7 +12,6 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "coterie/server/node/messages/ticket_table.h"
-#include "coterie/server/shard/router/backlogs.h"
 #include "coterie/server/shard/router/feed_collector.h"
 #include "coterie/server/shard/router/import_totals.h"
 #include "coterie/server/shard/router/lane.h"
@@ -70,7 +69,7 @@ class Lanes final : private Lane::Owner {
     answers_.emplace_back(ticket, std::move(reply));
   }
   void release(const Request& request) override {
-    (request.blocking ? blocking_bytes_ : pending_bytes_) -= request.counted_bytes;
+    (request.blocks() ? blocking_bytes_ : pending_bytes_) -= request.counted_bytes;
     by_ticket_.erase(request.ticket);
   }
   void schedule(Lane& lane) override {
@@ -78,7 +77,6 @@ class Lanes final : private Lane::Owner {
   }
   void collect_feeds(Done done) override { collector_.collect(std::move(done)); }
   WriteCombiner& combiner() override { return combiner_; }
-  Backlogs& backlogs() override { return backlogs_; }
 
   Lane& lane_of(uint64_t connection);
   bool admit(Request& request, const node::Asker& asker, std::span<const std::string_view> args);
@@ -93,7 +91,6 @@ class Lanes final : private Lane::Owner {
   Resolver resolver_;
   FeedCollector collector_{routing_};
   WriteCombiner combiner_{routing_};
-  Backlogs backlogs_{routing_};
   // Never walked where order matters.
   boost::unordered_flat_map<uint64_t, std::unique_ptr<Lane>> lanes_;
   std::vector<Lane*> due_;

@@ -159,7 +159,7 @@ std::optional<WriteStep> LockPlan::judge(const Attempt::LockResult& result) {
   const GroupId refuser = result.refused_by;
   // The group answers reads, so the next attempt would begin at once, and meet the same error.
   if (result.failure == Failure::disks_full || result.failure == Failure::rejected ||
-      tells_of_damage(result.error))
+      Response(result.error).cause() == node::Cause::damaged_value)
     return WriteStep{Run::Outcome::one_by_one(result.failure, result.error), refuser};
   if (!result.error.empty()) return WriteStep{write_step::AwaitGroup{refuser}};
   // Nothing else makes a group refuse a lock without keys in this way.

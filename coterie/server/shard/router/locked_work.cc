@@ -97,7 +97,7 @@ void LockedWork::learn(const Attempt::LockResult& result, Attempt& attempt) {
   if (locks_.round() == 1) {
     locked_since_ = routing_.groups.now().monotonic;
     rehearsal_.emplace(routing_.parked_fibers, known_, plan_.requests,
-                       routing_.reporting(routing_.tracking() != nullptr));
+                       routing_.reporting(routing_.is_tracked(plan_.tickets)));
   }
   if (std::exchange(rules_, rules) != rules) rehearsal_->abandon();
   for (const auto& [group, locked] : result.granted) {
@@ -257,19 +257,8 @@ std::shared_ptr<const SeenKeys> LockedWork::seen_keys(int64_t time_ms) const {
   SeenKeys all{{}, time_ms};
   for (const auto& [request, args] : result_.wait_args)
     all.wait_args[plan_.tickets[request]] = args;
-  for (const auto& [name, key] : known_.keys)
-    all.keys[name] = {key.group, seen(name), has_backlog(name, key)};
+  for (const auto& [name, key] : known_.keys) all.keys[name] = {key.group, seen(name)};
   return std::make_shared<const SeenKeys>(std::move(all));
-}
-
-// Of a large value only the size is known, and a reply tells that of an element.
-bool LockedWork::has_backlog(const std::string& name, const Knowledge::Key& key) const {
-  constexpr uint64_t backlog_elements_min = 16;
-  const uint64_t least = plan_.requests.size() + backlog_elements_min;
-  if (key.large) return key.bytes >= least * result_.replies[0].size();
-  const uint8_t db = state::CommandView::trusted(plan_.requests[0].view()).db();
-  const state::Record* record = known_.values.find(db, state::KeyPlace(name), known_.time_ms);
-  return record != nullptr && record->value.elements() >= least;
 }
 
 uint64_t LockedWork::seen(const std::string& key) const {

@@ -27,6 +27,7 @@ class LockedWork {
       : routing_(routing), plan_(plan), locks_(routing, plan, known_) {}
 
   LockPlan& locks() { return locks_; }
+  const LockPlan& locks() const { return locks_; }
   Knowledge& known() { return known_; }
 
   LockPlan::Locks begin_attempt();
@@ -48,7 +49,6 @@ class LockedWork {
   std::optional<WriteStep> take_offers(const Attempt::LockResult& result);
   void learn(const Attempt::LockResult& result, Attempt& attempt);
   uint64_t seen(const std::string& key) const;  // for a Guard
-  bool has_backlog(const std::string& name, const Knowledge::Key& key) const;
   void choose_time(Attempt& attempt);
   void announce_long_script();
   WriteStep after_trouble(const OwnerQueries::Trouble& trouble) const;

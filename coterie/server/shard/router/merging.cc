@@ -33,7 +33,7 @@ Stretch longest_stretch(std::deque<Request>& queue, Routing& routing, MayJoin ma
     const GroupId group = request.group(routing);
     ++stretch.requests;
     stretch.rounds += !group ? write_rounds_max : group != previous ? 1 : 0;
-    stretch.only_reads &= request.only_reads;
+    stretch.only_reads &= request.only_reads();
     stretch.only_writes &= request.command->kind != state::CommandClass::read;
     previous = group;
   }
@@ -45,10 +45,10 @@ size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
   const Stretch reads = longest_stretch(queue, routing, [&](const Request& request) {
     return request.command->reach == state::Reach::keys &&
            request.command->kind != state::CommandClass::internal && !request.awaits_feeds &&
-           request.stale == queue.front().stale && request.reads_without_locks() &&
+           request.is_stale() == queue.front().is_stale() && request.reads_without_locks() &&
            (is_split ? SplitRead::can_carry(request, routing)
                      : request.command == queue.front().command && request.is_plain &&
-                           routing.tracking() == nullptr);
+                           !routing.is_tracked({&request.ticket, 1}));
   });
   return reads.rounds > 1 ? reads.requests : 0;
 }
@@ -57,27 +57,30 @@ size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
 
 size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing) {
   const Request& first = queue.front();
-  if (first.is_seal) {
+  if (first.kind == Request::Kind::seal) {
     size_t seals = 1;
-    while (seals < std::min(queue.size(), shared_requests_max) && queue[seals].is_seal) ++seals;
+    while (seals < std::min(queue.size(), shared_requests_max) &&
+           queue[seals].kind == Request::Kind::seal)
+      ++seals;
     return seals;
   }
   const size_t alone = first.group(routing) ? 0 : 1;
   if (queue.size() == 1 || (alone == 0 && first.order_per_group)) return alone;
   const bool needs_no_locks = first.reads_without_locks();
-  if (needs_no_locks && first.past_log) return std::max(alone, reads_for_one_run(queue, routing));
+  if (needs_no_locks && first.is_past_log())
+    return std::max(alone, reads_for_one_run(queue, routing));
   const Stretch stretch = longest_stretch(queue, routing, [&](Request& request) {
     return request.is_plain ||
-           (request.may_be_staged &&
-            (!request.needs_rehearsal || (request.may_be_joined && !request.group(routing))) &&
-            !request.sends_scripts && request.knows_scripts(routing));
+           (request.may_be_staged() &&
+            (!request.needs_locks || (request.may_be_batched() && !request.group(routing))) &&
+            request.scripts != Request::Scripts::sent && request.knows_scripts(routing));
   });
   if (needs_no_locks && stretch.only_reads)
     return std::max(alone, reads_for_one_run(queue, routing));
   // One commit beats two, but a few reads are better off without locks.
-  const size_t rounds_max = stretch.only_writes && !first.needs_rehearsal ? 1
-                            : first.past_log && alone == 0                ? read_rounds_max
-                                                                          : write_rounds_max;
+  const size_t rounds_max = stretch.only_writes && !first.needs_locks ? 1
+                            : first.is_past_log() && alone == 0       ? read_rounds_max
+                                                                      : write_rounds_max;
   return stretch.rounds > rounds_max ? stretch.requests : alone;
 }
 

@@ -131,7 +131,8 @@ void OwnerQueries::take(GroupId group, const Query& query, const Response& reply
   const GroupReply<state::Rehearsed> got(reply);
   if (!got.answer) {
     const bool is_refused = got.failure == Failure::rejected ||
-                            got.failure == Failure::out_of_memory || tells_of_damage(reply);
+                            got.failure == Failure::out_of_memory ||
+                            reply.cause() == node::Cause::damaged_value;
     trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group,
                 static_cast<const Reply&>(reply), got.failure};
     return;

@@ -66,9 +66,7 @@ void ReadDriver::turn(Instant now) {
     obstacle_ = routing_.leaderless().back();
   const Duration excused =
       routing_.groups.busy_time() - busy_before_ + routing_.groups.slow_sync() * syncs_of_a_request;
-  if (now >= plan_.deadline + excused)
-    return perform(
-        Outcome::failed(Failure::unreachable, not_executed(routing_.trouble_with(obstacle_))));
+  if (now >= plan_.deadline + excused) return perform(timed_out(routing_, obstacle_));
   if (plan_.stale && !stale_ && routing_.outages.is_down(lost)) do_without_leaders(now);
   if (now >= plan_.too_stale_at && routing_.outages.is_down(lost))
     return perform(Outcome::one_by_one(Failure::other, too_stale_error(lost, *plan_.bounds)));
@@ -138,7 +136,7 @@ void ReadDriver::perform(Outcome outcome) {
   enter(Phase::ended);
   look_at_ = Instant::never();
   if (!outcome.replies.empty()) ++routing_.counters.reads;
-  if (outcome.needs_rehearsal && plan_.requests.size() > 1) outcome = Outcome::one_by_one();
+  if (outcome.needs_locks() && plan_.requests.size() > 1) outcome = Outcome::one_by_one();
   std::exchange(listener_.done, nullptr)(std::move(outcome));
 }
 
@@ -215,8 +213,7 @@ void ReadDriver::on_reply(GroupId group, GroupReply<state::PartAnswer> reply) {
     if (!stale_ && !answer->has_locks)
       routing_.mark_of(group) = {answer->mark.applied, answer->mark.revision};
     rounds_.take(group, *std::move(answer));
-  } else if (!reply.bytes.view().starts_with("-ERR the reply is too large") ||
-             !rounds_.take_overflow(group)) {
+  } else if (reply.bytes.cause() != node::Cause::large_reply || !rounds_.take_overflow(group)) {
     obstacle_ = group;
     const auto refused = state::decode_answer<state::RoutedOutcome>(reply.bytes);
     if (!refused) return perform(method_->outcome_of(reply.failure, reply.bytes));

@@ -74,38 +74,56 @@ void move_cursor(Request& scan, std::string_view cursor) {
   scan.bytes = out.take();
 }
 
+Request::Kind kind_of(const Request& request, const state::Scope& scope) {
+  using enum Request::Kind;
+  const state::CommandDefinition& command = *request.command;
+  if (request.blocks()) return blocking;
+  if (!scope.seal.empty()) return seal;
+  if (command.reach == state::Reach::view_copy &&
+      arity_fits(command, request.view().argc() + command.name_words))
+    return new_view;
+  const bool only_reads = command.number == state::number::exec
+                              ? all_only_read_keys(request.view().arg(1))
+                              : only_reads_keys(command);
+  return only_reads ? read : write;
+}
+
+Request::Company company_of(const Request& request, const state::Scope& scope) {
+  using enum Request::Company;
+  const state::CommandDefinition& command = *request.command;
+  if (scope.needs_transaction) return none;
+  if (request.blocks()) {
+    const bool pops =
+        command.split == state::Split::first_pop || command.split == state::Split::move_element;
+    const bool may_share = pops ? !request.awaits_feeds : command.split == state::Split::streams;
+    return may_share ? any_client : none;
+  }
+  if (!request.slot || scope.cursor_slot || scope.control || request.is_stale() ||
+      request.awaits_feeds ||
+      (command.kind == state::CommandClass::internal && command.number != state::number::exec))
+    return none;
+  return scope.wrappers.empty() && scope.guards.empty() ? any_client : own_pipeline;
+}
+
 }  // namespace
 
 void Request::locate(const state::Scope& scope, Routing& routing) {
   find_slots(*this, scope, routing.prefix_rules(), routing.slot_uses.data());
   keys = scope.keys.size();
-  control = scope.control;
-  is_seal = !scope.seal.empty();
-  if (is_seal) slot.reset();
-  needs_transaction = scope.needs_transaction;
-  reads_view = command->reach == state::Reach::view_copy &&
-               arity_fits(*command, view().argc() + command->name_words);
+  kind = kind_of(*this, scope);
+  if (kind == Kind::seal) slot.reset();
+  if (scope.control) route = Route::control;
+  if (scope.needs_transaction) route = Route::transaction;
   // The id of a view does not tell whether a replica has applied its opening.
-  if (command->has(state::trait_of_views)) stale = false;
-  only_reads = command->number == state::number::exec ? all_only_read_keys(view().arg(1))
-                                                      : !blocking && only_reads_keys(*command);
-  awaits_writes = (!stale || bounds != nullptr) &&
-                  (scope.cursor_slot || command->number == state::number::keys_in_slot ||
-                   command->number == state::number::key_usage);
-  has_scripts = !scope.sources.empty() || !scope.digests.empty();
-  is_plain = command->reach == state::Reach::keys && !needs_transaction && !blocking && !stale &&
-             !awaits_feeds && command->kind != state::CommandClass::internal;
-  may_be_staged =
-      slot && !scope.cursor_slot && !control && !needs_transaction && !blocking && !stale &&
-      !awaits_feeds &&
-      (command->kind != state::CommandClass::internal || command->number == state::number::exec);
-  pops =
-      blocking && !needs_transaction && !awaits_feeds &&
-      (command->split == state::Split::first_pop || command->split == state::Split::move_element);
-  const bool reads_streams =
-      blocking && !needs_transaction && command->split == state::Split::streams;
-  may_be_joined =
-      pops || reads_streams || (may_be_staged && scope.wrappers.empty() && scope.guards.empty());
+  if (command->has(state::trait_of_views) && is_stale()) way = Way::read;
+  if ((!is_stale() || bounds != nullptr) &&
+      (scope.cursor_slot || command->number == state::number::keys_in_slot ||
+       command->number == state::number::key_usage))
+    awaited = GroupId();
+  if (!scope.sources.empty() || !scope.digests.empty()) scripts = Scripts::cached;
+  is_plain = command->reach == state::Reach::keys && !scope.needs_transaction && !blocks() &&
+             !is_stale() && !awaits_feeds && command->kind != state::CommandClass::internal;
+  company = company_of(*this, scope);
 }
 
 // Most requests only wait in their lanes, so a few keys are not counted.
@@ -113,12 +131,12 @@ uint64_t Request::bytes_across_groups() const {
   constexpr uint64_t free_keys = 64;
   if (other_slots.empty()) return 0;
   return state::bytes_above(keys, free_keys) *
-         (only_reads ? bytes_of_routed_key : bytes_of_locked_key);
+         (only_reads() ? bytes_of_routed_key : bytes_of_locked_key);
 }
 
 GroupId Request::group(Routing& routing) const {
-  if (needs_transaction || awaits_feeds || reads_view) return {};
-  if (control) return state::control_group;
+  if (route == Route::transaction || awaits_feeds || reads_view()) return {};
+  if (route == Route::control) return state::control_group;
   if (slot && rules_version != routing.prefix_rules_version())
     return under_newest_rules(*this, routing).group(routing);
   const GroupId owner = routing.owner_of(slot.value_or(0));
@@ -136,12 +154,12 @@ GroupId Request::group_without_leader(Routing& routing) const {
 
 bool Request::reads_without_locks() const {
   // If a function turns out to write, its run gives way to a transaction.
-  const bool is_expected_to_read = past_log && command->reach == state::Reach::script;
-  return (only_reads || is_expected_to_read) && !needs_rehearsal;
+  const bool is_expected_to_read = is_past_log() && command->reach == state::Reach::script;
+  return (only_reads() || is_expected_to_read) && !needs_locks;
 }
 
 bool Request::knows_scripts(const Routing& routing) {
-  if (!has_scripts || scripts_known_at == routing.script_flushes()) return true;
+  if (!has_scripts() || scripts_known_at == routing.script_flushes()) return true;
   const ScriptSources sources = script_sources(*this, routing.groups.catalog());
   if (!sources.new_ones.empty() || sources.some_unknown) return false;
   scripts_known_at = routing.script_flushes();
@@ -149,7 +167,8 @@ bool Request::knows_scripts(const Routing& routing) {
 }
 
 void Request::list_reads(state::Activity& tracking) const {
-  if (!command->has(state::flag_readonly) && !has_scripts && command->number != state::number::exec)
+  if (!command->has(state::flag_readonly) && !has_scripts() &&
+      command->number != state::number::exec)
     return;
   std::vector<std::string_view> args;
   view().args(args);

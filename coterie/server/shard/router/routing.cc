@@ -168,6 +168,12 @@ state::Activity* Routing::tracking() const {
   return activity != nullptr && activity->lists_accesses ? activity : nullptr;
 }
 
+bool Routing::is_tracked(std::span<const node::Ticket> tickets) const {
+  return tracking() != nullptr && std::ranges::any_of(tickets, [this](node::Ticket ticket) {
+           return options.clients->tracks_keys(ticket);
+         });
+}
+
 Reporting Routing::reporting(bool with_reads) const {
   Reporting wanted{.clock = [this] { return groups.now().monotonic; }, .reads = with_reads};
   if (options.clients != nullptr && options.clients->observer() != nullptr)

@@ -83,6 +83,9 @@ class Routing {
   void observe_outages(Instant now);  // due in every turn
   // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
   state::Activity* tracking() const;
+  // Whether the client of one of these requests tracks keys. Only such requests must forgo the shortcuts
+  // that would let a reply overtake an invalidation.
+  bool is_tracked(std::span<const node::Ticket> tickets) const;
   Reporting reporting(bool with_reads) const;          // for a rehearsal
   Payload encoded(const state::RoutedHeader& header);  // nearly all requests have the same
   // Until the next try, after so many that a group has refused because its slots are moving.

@@ -1,5 +1,5 @@
-// What a lane (lane.h) runs when its next requests have keys in several groups. There is one driver for
-// reads (read_driver.h) and one for writes (write_driver.h). choose_run.h picks one, and what it works with.
+// A run is one execution of requests whose keys are in several groups, on behalf of a lane (lane.h). Each
+// protocol is a kind of run, and choose_run.h picks one.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/shard/router/group_reply.h"
+#include "coterie/server/shard/router/routing.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -25,8 +26,7 @@ inline constexpr Duration replica_search_time = milliseconds(300);
 struct SeenKeys {
   struct Key {
     GroupId group;
-    uint64_t seen = 0;         // as in state::Guard
-    bool has_backlog = false;  // it has elements for many more such commands
+    uint64_t seen = 0;  // as in state::Guard
   };
   std::map<std::string, Key> keys;
   int64_t time_ms = 0;
@@ -42,8 +42,8 @@ class Run {
     Instant deadline;
     std::vector<GroupId> shown = {};  // commands about all keys concern these groups; empty: all
     bool blocking = false;
-    std::vector<node::Ticket> counted =
-        {};  // these have been tried before, and are in the statistics
+    // The requests that have been tried before, and are in the statistics already.
+    std::vector<node::Ticket> counted = {};
     // Instead of requests: these entries are to be brought into the stream of their feed.
     std::optional<state::WaitingEntries> collects = {};
     bool stale = false;  // these three as in Request
@@ -55,29 +55,35 @@ class Run {
     uint64_t script_flushes = UINT64_MAX;
   };
   struct Outcome {
+    // A run that has had no effect can ask for its requests to be tried again in another way.
+    enum class Again : uint8_t {
+      never,
+      // The run was too large, memory is short, or a group is down. `error` is only for a request that was
+      // alone.
+      one_by_one,
+      with_locks,      // by two-phase commit
+      with_one_clock,  // likewise, but only because a command asks for the time
+    };
+
     Response response(size_t request) const {
       const Reply& reply = replies.empty() ? error : replies[request];
       return failure != Failure::none ? Response(failure, reply) : Response(reply);
     }
     static Outcome failed(Failure failure, Reply error) { return {{}, std::move(error), failure}; }
     static Outcome one_by_one(Failure failure = Failure::none, Reply error = {}) {
-      return {{}, std::move(error), failure, true};
+      return {{}, std::move(error), failure, Again::one_by_one};
     }
-    static Outcome with_locks() { return {.replies = {}, .needs_rehearsal = true}; }
+    static Outcome with_locks() { return {.replies = {}, .again = Again::with_locks}; }
+    bool needs_locks() const { return again >= Again::with_locks; }
 
     // For the first requests. The lane sends the others again. Empty: `error` holds for all.
     std::vector<Reply> replies;
     Reply error = {};
     Failure failure = Failure::none;  // of `error`, or of all replies if their fate is unknown
-    // It had no effect because of its size, a lack of memory, or a group that is down. Its requests
-    // may still succeed one by one, and `error` is only for a request that was alone.
-    bool too_much = false;
-    // It had no effect, and its requests need locks and a rehearsal.
-    bool needs_rehearsal = false;
-    bool needs_one_clock = false;               // they need it only because they ask for the time
+    Again again = Again::never;
     std::shared_ptr<const SeenKeys> seen = {};  // with the replies to blocking commands
-    std::pair<size_t, size_t> apart = {0,
-                                       SIZE_MAX};  // with `too_much`: from which request to which
+    // With Again::one_by_one: the first request that must be sent alone, and the end of those.
+    std::pair<size_t, size_t> apart = {0, SIZE_MAX};
   };
   struct Listener {
     std::function<void(Outcome)> done;  // called once, in a later call; it may destroy the run
@@ -93,11 +99,13 @@ class Run {
   virtual bool is_committing() const { return false; }
   virtual bool includes_control_group() const { return false; }
   virtual bool is_waiting() const { return false; }  // for other clients
-  // Appends the plan's only request, if an equal one has not got its locks yet. False: nothing has changed.
-  // The outcome may lack its reply all the same.
-  virtual bool join(const Plan& /*plan*/) { return false; }
   // As node::Gateway::unblock, but the answer is given in the next turn.
   virtual bool unblock() { return false; }
 };
+
+// The outcome of a run whose time is over before it had any effect. `obstacle`: as Run::obstacle().
+inline Run::Outcome timed_out(const Routing& routing, GroupId obstacle) {
+  return Run::Outcome::failed(Failure::unreachable, not_executed(routing.trouble_with(obstacle)));
+}
 
 }  // namespace coterie::shard

@@ -34,7 +34,7 @@ bool is_split_by_key(const state::CommandDefinition& command) {
 
 bool SplitRead::can_carry(const Request& request, Routing& routing) {
   const state::CommandDefinition& command = *request.command;
-  if (!request.only_reads || command.kind == state::CommandClass::write) return false;
+  if (!request.only_reads() || command.kind == state::CommandClass::write) return false;
   if (command.reach == state::Reach::everything) return true;
   return command.reach == state::Reach::keys &&
          (is_split_by_key(command) || request.group(routing) ||
@@ -72,7 +72,7 @@ ReadStep SplitRead::read_keys() {
   Parts parts;
   places_.clear();
   is_split_.assign(plan_.requests.size(), false);
-  const bool is_tracked = routing_.tracking() != nullptr && plan_.requests.size() > 1;
+  const bool is_tracked = routing_.is_tracked(plan_.tickets) && plan_.requests.size() > 1;
   std::vector<std::string_view> keys;
   size_t request = 0;
   // 0: its keys are in several groups.

@@ -47,7 +47,8 @@ class StagePlan::Builder {
 
   // False: it cannot be staged, and the plan is of no further use.
   bool add(const Request& request) {
-    if (!request.may_be_staged || request.needs_rehearsal || request.needs_transaction ||
+    if (!request.may_be_staged() || request.needs_locks ||
+        request.route == Request::Route::transaction ||
         request.bytes.size() > staged_request_bytes_max)
       return false;
     const state::CommandView view = request.view();

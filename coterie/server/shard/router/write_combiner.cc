@@ -81,7 +81,8 @@ class WriteCombiner::Member final : public Run {
   void turn(Instant now) override {
     if (batch_ == nullptr && !queued_for_) return combiner_.admit(*this);
     if (now < next_deadline()) return;
-    batch_ != nullptr ? batch_->driver->turn(now) : combiner_.begin_batch(*this);
+    if (batch_ == nullptr) return combiner_.begin_batch(*this);
+    batch_->driver->turn(now);
   }
   Instant next_deadline() const override {
     if (batch_ != nullptr)
@@ -120,13 +121,13 @@ class WriteCombiner::Member final : public Run {
 
 Instant WriteCombiner::time() const { return routing_.groups.now().monotonic; }
 
-// Tracking attributes all changes of a transaction to one client. During an outage, nobody should queue
-// behind a transaction that waits for the lost group.
+// Tracking attributes all changes of a transaction to one client, so a client that tracks keys stays alone.
+// During an outage, nobody should queue behind a transaction that waits for the lost group.
 std::unique_ptr<Run> WriteCombiner::start(std::span<const Request* const> requests, Run::Plan plan,
                                           Run::Listener listener) {
   if (requests.size() > member_requests_max || bytes_of_plan(plan) > member_bytes_max ||
-      !std::ranges::all_of(requests, &Request::may_be_joined) || routing_.tracking() != nullptr ||
-      !routing_.leaderless().empty())
+      !std::ranges::all_of(requests, &Request::may_be_batched) ||
+      routing_.is_tracked(plan.tickets) || !routing_.leaderless().empty())
     return choose_write(routing_, requests, std::move(plan), std::move(listener));
   return std::make_unique<Member>(*this, requests, std::move(plan), std::move(listener));
 }
@@ -136,6 +137,13 @@ void WriteCombiner::forget_if_unused(uint64_t key, Instant now) {
   if (found != keys_.end() && found->second.users == 0 && found->second.queue.empty() &&
       found->second.contended_until <= now)
     keys_.erase(found);
+}
+
+// The first member in the key's queue may now be able to begin.
+void WriteCombiner::pass_on(uint64_t key, Instant now) {
+  const std::list<Member*>& queue = keys_.at(key).queue;
+  if (queue.empty()) return forget_if_unused(key, now);
+  queue.front()->listener_.changed();
 }
 
 void WriteCombiner::admit(Member& member) {
@@ -166,40 +174,23 @@ void WriteCombiner::admit(Member& member) {
     return std::exchange(member.listener_.done, nullptr)(std::move(outcome));
   }
   if (!taken) return begin_batch(member);
-  if (join_batch(member, keys_.at(*taken))) return;
   std::list<Member*>& queue = keys_.at(*taken).queue;
   member.queued_for_ = taken;
   member.place_ = queue.insert(queue.end(), &member);
-}
-
-// Workers come back one by one, and would otherwise wait for all other nodes twice.
-bool WriteCombiner::join_batch(Member& member, const Key& key) {
-  const std::shared_ptr<Batch> batch = key.last_batch.lock();
-  if (batch == nullptr || !key.queue.empty() || batch->members.size() >= shared_requests_max ||
-      (batch->members.size() + 1) * bytes_of_plan(member.plan_) > round_bytes_max ||
-      !batch->driver->join(member.plan_))
-    return false;
-  enlist(member, batch);
-  return true;
 }
 
 void WriteCombiner::enlist(Member& member, const std::shared_ptr<Batch>& batch) {
   COTERIE_ASSERT(member.batch_ == nullptr);
   member.batch_ = batch;
   batch->members.push_back(&member);
-  for (const NamedKey& named : member.keys_) {
-    Key& key = keys_[named.hash];
-    ++key.users;
-    if (!member.stays_alone_) key.last_batch = batch;
-  }
+  for (const NamedKey& named : member.keys_) ++keys_[named.hash].users;
   if (member.queued_for_) leave_queue(member);
 }
 
 void WriteCombiner::leave_queue(Member& member) {
   const uint64_t hash = *std::exchange(member.queued_for_, std::nullopt);
-  std::list<Member*>& queue = keys_.at(hash).queue;
-  queue.erase(member.place_);
-  queue.empty() ? forget_if_unused(hash, time()) : queue.front()->listener_.changed();
+  keys_.at(hash).queue.erase(member.place_);
+  pass_on(hash, time());
 }
 
 GroupId WriteCombiner::hot_group_of(const Member& member) const {
@@ -267,7 +258,7 @@ std::vector<WriteCombiner::Member*> WriteCombiner::end_batch(Batch& batch) {
       Key& key = keys_.at(hash);
       if (--key.users > 0) continue;
       if (members.size() > 1 || !key.queue.empty()) key.free_at = free_at;
-      key.queue.empty() ? forget_if_unused(hash, now) : key.queue.front()->listener_.changed();
+      pass_on(hash, now);
     }
   }
   return members;
@@ -279,7 +270,7 @@ void WriteCombiner::on_outcome(Batch& batch, Run::Outcome outcome) {
     return std::exchange(members[0]->listener_.done, nullptr)(std::move(outcome));
   const std::vector<Reply> replies = std::exchange(outcome.replies, {});
   const bool holds_for_all =
-      replies.empty() && (outcome.needs_rehearsal || outcome.failure == Failure::unknown);
+      replies.empty() && (outcome.needs_locks() || outcome.failure == Failure::unknown);
   std::span<const Reply> rest = replies;
   for (Member* member : members) {
     const auto own = rest.first(std::min(rest.size(), member->requests_.size()));

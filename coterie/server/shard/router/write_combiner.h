@@ -38,12 +38,10 @@ class WriteCombiner {
     Instant free_at{INT64_MIN};
     Instant contended_until{INT64_MIN};
     std::list<Member*> queue;
-    std::weak_ptr<Batch> last_batch;
   };
 
   Instant time() const;
   void admit(Member& member);
-  bool join_batch(Member& member, const Key& key);
   void enlist(Member& member, const std::shared_ptr<Batch>& batch);
   void leave_queue(Member& member);
   GroupId hot_group_of(const Member& member) const;  // REQUIRES: it is in a batch
@@ -52,6 +50,7 @@ class WriteCombiner {
   void on_outcome(Batch& batch, Run::Outcome outcome);
   void withdraw(Member& member);
   void forget_if_unused(uint64_t key, Instant now);
+  void pass_on(uint64_t key, Instant now);
 
   Routing& routing_;
   boost::unordered_flat_map<uint64_t, Key> keys_;         // by a hash of the name; never walked

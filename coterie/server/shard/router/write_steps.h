@@ -1,4 +1,4 @@
-// What the parts that plan and judge a write ask the WriteDriver to do next. They make no calls themselves.
+// What LockedWork and its LockPlan ask a TwoPhaseCommit to do next. They make no calls themselves.
 #pragma once
 
 #include <cstdint>
@@ -12,24 +12,6 @@
 namespace coterie::shard {
 
 namespace write_step {
-struct Wait {};  // for further replies
-
-// For staged parts.
-struct Delegate {
-  GroupId group;
-  state::Terms others;
-};
-struct Withdraw {};
-struct Settle {
-  state::Verdict verdict;  // that commits
-};
-// Both only if the attempt can never be committed.
-struct StageAgain {};
-struct Abort {
-  Run::Outcome outcome;
-};
-
-// With locks.
 struct Retry {
   enum class Cause : uint8_t {
     conflict,
@@ -57,10 +39,9 @@ struct Commit {
 }  // namespace write_step
 
 struct WriteStep {
-  std::variant<write_step::Wait, write_step::Delegate, write_step::Withdraw, write_step::Settle,
-               write_step::StageAgain, write_step::Abort, write_step::Retry, write_step::AwaitGroup,
-               write_step::RaiseBudget, write_step::LockMore, write_step::AskOwners,
-               write_step::Yield, write_step::Commit, Run::Outcome>
+  std::variant<write_step::Retry, write_step::AwaitGroup, write_step::RaiseBudget,
+               write_step::LockMore, write_step::AskOwners, write_step::Yield, write_step::Commit,
+               Run::Outcome>
       action;
   GroupId obstacle = {};  // the group that has made it necessary, if any
 };

@@ -20,7 +20,6 @@ namespace coterie::state {
 
 struct DeniedRequest;  // server/state/acl/denial.h
 class FollowerMarks;   // server/state/changes/follower_marks.h
-struct Verdict;        // server/state/sharding/staging.h
 
 // Whose request is executed.
 struct RequestOrigin {
@@ -67,8 +66,6 @@ class Observer {
   // The commands between these two are undone, and may be applied later without a call (stage_dry_run.h).
   virtual void begin_dry_run() {}
   virtual void end_dry_run() {}
-  // The group is about to carry out a verdict that was delegated to it.
-  virtual void decided(const Verdict& /*verdict*/) {}
 
   // For one that is told of commands that another node has executed: it looks at the arguments only of
   // those that have taken so long.

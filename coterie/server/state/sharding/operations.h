@@ -48,6 +48,7 @@ struct TransactionId {
 // --- Commands of clients.
 
 // For a pop such as BLPOP that one group executes, although some of its keys are in others (pop_terms.h).
+// Only nodes of version 0.5 send it.
 struct PopTerms {
   uint32_t keys = 0;  // it is executed only if one of so many keys from the first exists
   std::vector<uint32_t> absent = {};  // the positions of those in other groups, ascending

@@ -1,5 +1,5 @@
 // Whether a group may execute a pop such as BLPOP alone, although some of its keys are in other groups
-// (docs/internals/transactions.md). To the command those keys look absent.
+// (docs/formats/shards.md). To the command those keys look absent. Only nodes of version 0.5 ask for that.
 #pragma once
 
 #include <cstdint>

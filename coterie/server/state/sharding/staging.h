@@ -93,8 +93,8 @@ struct Settle {
   std::vector<TransactionId> forgets = {};
 };
 
-// All other participants have voted, so this group settles the transaction as soon as it has voted too
-// (docs/internals/transactions.md). The coordinator must not withdraw the other votes any more.
+// All other participants have voted, so this group settles the transaction as soon as it has voted too.
+// Only nodes of version 0.5 send it.
 struct Delegate {
   TransactionId id;
   Terms others = {};

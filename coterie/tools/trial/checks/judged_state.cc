@@ -272,12 +272,6 @@ void JudgedState::end_dry_run() {
   trial_.reset();
 }
 
-void JudgedState::decided(const state::Verdict& verdict) {
-  clear_origin();
-  catch_up();  // with the group's own vote
-  group_.follow(state::Settle{{verdict}});
-}
-
 void JudgedState::begin(state::ObservedCall& call) {
   if (frames_.empty() && !trial_) {
     catch_up();

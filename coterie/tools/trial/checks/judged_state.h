@@ -110,7 +110,6 @@ class JudgedState final : private state::Observer {
   }
   void begin_dry_run() override;
   void end_dry_run() override;
-  void decided(const state::Verdict& verdict) override;
   void suspend(state::ObservedCall&) override {}
   void resume(state::ObservedCall&) override {}
   void refused(const state::CommandDefinition&, std::string_view) override {}

@@ -51,9 +51,6 @@ class MemoryCluster {
     void divert_traces(CallId call, TraceTaker&& taker) override {
       takers_[call] = std::move(taker);
     }
-    void on_wait(CallId call, std::function<void()>&& notify) override {
-      on_wait_[call] = std::move(notify);
-    }
     bool has_lost(NodeId node) const override { return cluster_.closed_links.contains(node); }
     uint64_t links_lost() const override { return cluster_.closed_links.size(); }
     const state::State* state_of(GroupId group) const override {
@@ -114,7 +111,6 @@ class MemoryCluster {
     std::map<CallId, std::pair<GroupId, Done>> calls_;
     std::map<CallId, GroupId> groups_of_;
     std::map<CallId, TraceTaker> takers_;
-    std::map<CallId, std::function<void()>> on_wait_;
     std::map<GroupId, std::deque<Call>> queues_;
     std::map<GroupId, SessionId> sessions_;
     std::map<std::pair<GroupId, uint64_t>, CallId> numbers_;  // of requests without a reply
@@ -300,8 +296,6 @@ class MemoryCluster {
     }
     if (++entries_ == unanswered_entry) node.answer(call.id, Response::unknown());
     take_effects(group);
-    if (const auto notify = node.on_wait_.extract(call.id); notify && node.calls_.contains(call.id))
-      notify.mapped()();
   }
 
   static Reply serve_read(const state::State& state, const Node::Call& call) {

@@ -191,7 +191,6 @@ void BareCluster::execute_write(Link& link, GroupId id) {
   const uint64_t number = log.next_number(link.session);
   link.waiting[number] = call.id;
   spread(id, log.run(link.session, call.command));
-  if (link.waiting.contains(number)) link.arrivals.push_back({nullptr, call.id});
 }
 
 void BareCluster::spread(GroupId id, const state::ApplyEffects& effects) {

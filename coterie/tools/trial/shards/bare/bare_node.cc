@@ -42,10 +42,7 @@ void BareNode::take(const Arrival& arrival) {
     control_ = arrival.control;
     return catalogs_.state_changed();
   }
-  const auto open = calls_.find(arrival.call);
-  if (open == calls_.end()) return;
-  if (!arrival.reply.empty()) return calls_.extract(open).mapped().done(arrival.reply);
-  if (const auto notify = std::exchange(open->second.on_wait, nullptr)) notify();
+  if (const auto open = calls_.extract(arrival.call)) open.mapped().done(arrival.reply);
 }
 
 void BareNode::take(const BareWorld::Message& message) {
@@ -94,10 +91,6 @@ bool BareNode::unblock(shard::CallId call) {
     return false;
   link.writes.push_back({call});
   return true;
-}
-
-void BareNode::on_wait(shard::CallId call, std::function<void()>&& notify) {
-  calls_.at(call).on_wait = std::move(notify);
 }
 
 const state::State* BareNode::replica(GroupId group) const {

@@ -53,7 +53,7 @@ class BareNode final : public shard::Groups {
     Instant asked = {};
     uint64_t catalog = 0;  // of a read
   };
-  // One of: a new state of the control group, a reply, or, if both are empty, the news that the call waits.
+  // Either a new state of the control group, or a reply.
   struct Arrival {
     node::StateSnapshot control = nullptr;
     shard::CallId call = 0;
@@ -85,7 +85,6 @@ class BareNode final : public shard::Groups {
   shard::CallId read(GroupId group, const shard::GroupRead& read, shard::Done done) override;
   void cancel(shard::CallId call) override;
   bool unblock(shard::CallId call) override;
-  void on_wait(shard::CallId call, std::function<void()>&& notify) override;
   const state::ShardMap* map() const override { return state::shard_map(control_->data()); }
   const node::Catalog* catalog() const override { return &catalogs_.newest(control_->data()); }
   node::StateSummary summary(GroupId group) const override;
@@ -106,7 +105,6 @@ class BareNode final : public shard::Groups {
   struct OpenCall {
     GroupId group;
     shard::Done done;
-    std::function<void()> on_wait = {};
   };
 
   const state::State* replica(GroupId group) const;  // nullptr: it has none
