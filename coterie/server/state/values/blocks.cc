@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/digest.h"
 #include "coterie/server/state/containers/mover.h"
+#include "coterie/server/state/format/block_end.h"
 #include "coterie/server/state/values/leaf_storage.h"
 
 namespace coterie::state {
@@ -19,14 +19,6 @@ constexpr int64_t work_of_block = 512, work_of_block_read = 16 << 10;
 constexpr unsigned neighbours_in_a_row_max = 4;
 
 StoredValue& block_of_leaf(const tree::Node* leaf) { return *tree::stored_leaf(leaf).block; }
-
-// A block has half the usual size at least. From there on each byte is equally likely to end it.
-bool ends_block(std::string_view name, uint64_t element_bytes, uint64_t bytes,
-                uint64_t usual_bytes) {
-  constexpr uint64_t seed = 117;
-  const uint64_t half = usual_bytes / 2;
-  return bytes >= 3 * usual_bytes || (bytes >= half && hash_of(name, seed) % half < element_bytes);
-}
 
 class BlockCutter {
  public:
@@ -65,7 +57,7 @@ class BlockCutter {
         const uint64_t own = type_.encoded_bytes(element) + block_element_allowance;
         ++end;
         bytes += own;
-        if (ends_block(element.name, own, bytes, values_.block_bytes)) return {end, true};
+        if (element_ends_block(element.name, own, bytes, values_.block_bytes)) return {end, true};
       }
     }
   }

@@ -5,8 +5,8 @@
 // A pointer to an element of a stored leaf is valid until StoredValues::recent_blocks other blocks have been
 // used, or StoredValues::trim() is called. A visit keeps the leaf at which it stands.
 //
-// Where a block ends depends on the elements alone (content-defined chunking: Muthitacharoen, Chen & Mazières
-// 2001, "A Low-bandwidth Network File System"). So all replicas of a collection have blocks of the same names.
+// Where a block ends depends on the elements alone (format/block_end.h). So all replicas of a collection have
+// blocks of the same names.
 #pragma once
 
 #include <cstdint>
