@@ -140,6 +140,7 @@ enum class Feature : uint16_t {
   once_commands = 19,  // ONCE remembers which command had a number
   stateless_libraries = 19,
   redis_8_results = 19,
+  moved_renames = 19,  // a move of slots has an edit that renames a key
   erased_names = 19,
   lone_lost_values = 19,
 };

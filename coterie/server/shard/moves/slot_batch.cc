@@ -95,7 +95,7 @@ void SlotBatch::begin_round() {
   // The target would find keys that are not in its slots.
   if (import_ != 0 && state::version_of(keyspace.prefix_rules()) != state::version_of(plan_.rules))
     return end({});
-  sender_.begin_round(keyspace);
+  sender_.begin_round(keyspace, replica->data().has(Feature::moved_renames));
   if (import_ == 0) return commit();  // the keys stay in this group, and have only been counted
   names_->begin_round(replica->data());
   ++rounds_;

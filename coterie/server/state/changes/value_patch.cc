@@ -1,16 +1,14 @@
-// See value_patch.h.
+// See value_patch.h. It encodes the changes of diff/differ.h.
 #include "coterie/server/state/changes/value_patch.h"
 
 #include <algorithm>
 #include <set>
 #include <string>
-#include <vector>
 
 #include <fmt/format.h>
 
 #include "coterie/server/state/commands/string_handlers.h"
-#include "coterie/server/state/containers/tree_difference.h"
-#include "coterie/server/state/json/difference.h"
+#include "coterie/server/state/diff/differ.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/values/stream.h"
@@ -19,167 +17,54 @@ namespace coterie::state {
 
 namespace {
 
-// The names of the elements that differ, in an order that does not depend on who found them.
-class ChangedNames {
- public:
-  explicit ChangedNames(uint64_t bytes_max) : room_(bytes_max) {}
-
-  // False: their fields would exceed the limit.
-  bool add(std::string_view name) {
-    if (names_.emplace(name).second) bytes_ += name.size() + 16;
-    return bytes_ <= room_;
+// False: the value lacks it. A field that has expired is absent.
+bool add_named_element(RecordFields& fields, const Value& value, std::string_view name,
+                       int64_t now_ms) {
+  if (value.is(ValueType::set))
+    return value.set().contains(name) && (fields.add_element(name, ""), true);
+  if (value.is(ValueType::sorted_set)) {
+    const auto score = value.sorted_set().score(name);
+    if (score) fields.add_score(name, *score);
+    return score.has_value();
   }
-  const std::set<std::string>& all() const { return names_; }
+  const auto text = value.fields().find(name, now_ms);
+  if (text) fields.add_element(name, text->view());
+  return text.has_value();
+}
 
- private:
-  std::set<std::string> names_;
-  uint64_t bytes_ = 0, room_;
-};
-
-void add_removed_name(RecordFields& fields, std::string_view name) { fields.add_removed(name); }
-
-// Calls add(name) for each. False: `fields` has exceeded the limit.
-template <class Add>
-bool add_each_name(RecordFields& fields, const ChangedNames& names, uint64_t bytes_max, Add&& add) {
-  return std::ranges::all_of(names.all(), [&](const std::string& name) {
-    if (!add(name)) add_removed_name(fields, name);
+// A new deadline counts as a change too: the field may have been expired, and so left out of an earlier entry.
+bool patch_elements(RecordFields& fields, const ChangeNote& note, const Value& after,
+                    int64_t now_ms, uint64_t bytes_max) {
+  std::set<std::string> names;  // in an order that does not depend on who found them
+  uint64_t bytes = 0;
+  const auto add_name = [&](std::string_view name) {
+    if (names.emplace(name).second) bytes += name.size() + 16;
+    return bytes <= bytes_max;
+  };
+  for (const std::string& name : note.named) {
+    if (element_differs(*note.before, after, name) && !add_name(name)) return false;
+  }
+  if (note.named.empty()) {
+    WorkBudget unlimited;
+    const auto encode = [&](const ValueChange& one) {
+      return add_name(std::get<ElementChange>(one).name);
+    };
+    if (!Differ::between(*note.before, after)->resume(unlimited, encode)) return false;
+  }
+  return std::ranges::all_of(names, [&](const std::string& name) {
+    if (!add_named_element(fields, after, name, now_ms)) fields.add_removed(name);
     return fields.bytes() <= bytes_max;
   });
 }
 
-bool patch_hash(RecordFields& fields, const ChangeNote& note, const HashValue& after,
-                int64_t now_ms, uint64_t bytes_max) {
-  const HashValue& before = note.before->fields();
-  ChangedNames names(bytes_max);
-  // A new deadline counts too: the field may have been expired, and so left out of an earlier entry.
-  const auto consider = [&](std::string_view name) {
-    const auto old_value = before.find(name, INT64_MIN), new_value = after.find(name, INT64_MIN);
-    return (old_value && new_value && old_value->view() == new_value->view() &&
-            before.deadline_ms(name) == after.deadline_ms(name)) ||
-           names.add(name);
-  };
-  const auto of_element = [&](const HashField& one) { return consider(one.field.view()); };
-  const auto same = [](const HashField& a, const HashField& b) {
-    return a.field == b.field && a.value == b.value;
-  };
-  const auto same_expiring = [&](const ExpiringField& a, const ExpiringField& b) {
-    return a.deadline_ms == b.deadline_ms && same(a, b);
-  };
-  bool fits = true;
-  if (!note.named.empty()) {
-    fits = std::ranges::all_of(note.named, consider);
-  } else if (before.is_packed() || after.is_packed()) {
-    for (const HashValue* hash : {&before, &after})
-      hash->visit(0, hash->size(),
-                  [&](const FieldText& one) { fits = fits && consider(one.field.view()); });
-  } else {
-    const auto &old_expiring = before.expiring_tree(), &new_expiring = after.expiring_tree();
-    fits = TreeDifference(before.persistent_tree(), after.persistent_tree())
-               .visit_candidates(same, of_element) &&
-           TreeDifference(old_expiring, new_expiring).visit_candidates(same_expiring, of_element);
-  }
-  return fits && add_each_name(fields, names, bytes_max, [&](std::string_view name) {
-           const auto value = after.find(name, now_ms);
-           if (value) fields.add_element(name, value->view());
-           return value.has_value();
-         });
-}
-
-bool patch_set(RecordFields& fields, const ChangeNote& note, const SetValue& after,
-               uint64_t bytes_max) {
-  const SetValue& before = note.before->set();
-  ChangedNames names(bytes_max);
-  const auto consider = [&](const auto& member) {
-    return before.contains(member.view()) == after.contains(member.view()) ||
-           names.add(member.view());
-  };
-  bool fits = true;
-  if (!note.named.empty()) {
-    fits = std::ranges::all_of(note.named,
-                               [&](std::string_view name) { return consider(ElementText(name)); });
-  } else if (before.is_packed() || after.is_packed()) {
-    for (const SetValue* set : {&before, &after})
-      set->visit_while(0, [&](const ElementText& one) { return fits = fits && consider(one); });
-  } else {
-    fits = TreeDifference(before.tree(), after.tree()).visit_candidates(std::equal_to(), consider);
-  }
-  return fits && add_each_name(fields, names, bytes_max, [&](std::string_view name) {
-           return after.contains(name) && (fields.add_element(name, ""), true);
-         });
-}
-
-bool patch_sorted_set(RecordFields& fields, const ChangeNote& note, const SortedSetValue& after,
-                      uint64_t bytes_max) {
-  const SortedSetValue& before = note.before->sorted_set();
-  ChangedNames names(bytes_max);
-  const auto consider = [&](std::string_view name) {
-    return before.score(name) == after.score(name) || names.add(name);
-  };
-  bool fits = std::ranges::all_of(note.named, consider);
-  if (note.named.empty()) {
-    const auto old_members = before.by_member(), new_members = after.by_member();
-    const auto same = [](const ScoredMember& a, const ScoredMember& b) {
-      return a.score == b.score && a.member == b.member;
-    };
-    fits = TreeDifference(old_members, new_members)
-               .visit_candidates(
-                   same, [&](const ScoredMember& one) { return consider(one.member.view()); });
-  }
-  return fits && add_each_name(fields, names, bytes_max, [&](std::string_view name) {
-           const auto score = after.score(name);
-           if (score) fields.add_score(name, *score);
-           return score.has_value();
-         });
-}
-
-// How many elements at one end are equal, if `length` are known to be; but no more than `most`.
-uint64_t common_length(const ListValue& before, const ListValue& after, uint64_t length,
-                       uint64_t most, bool of_back) {
-  std::vector<ElementText> old_run, new_run;
-  // The texts of a longer run could leave the cache.
-  const uint64_t step_max = before.has_stored_leaves() || after.has_stored_leaves() ? 2 : 1'024;
-  for (uint64_t step = 2; length < most; step = std::min(2 * step, step_max)) {
-    const uint64_t count = std::min(step, most - length);
-    const auto read_run = [&](const ListValue& list, std::vector<ElementText>& run) {
-      run.clear();
-      list.visit(of_back ? list.size() - length - count : length, count,
-                 [&](const ElementText& one) { run.push_back(one); });
-    };
-    read_run(before, old_run);
-    read_run(after, new_run);
-    for (size_t i = 0; i < count; ++i, ++length) {
-      const size_t at = of_back ? old_run.size() - 1 - i : i;
-      if (old_run[at].view() != new_run[at].view()) return length;
-    }
-  }
-  return length;
-}
-
-// One splice: what lies between the longest common beginning and the longest common end. The end
-// that the event has not touched is taken first, so that equal elements need not be compared.
+// The end that the event has not touched is taken first, so that equal elements need not be compared.
 bool patch_list(RecordFields& fields, const ListValue& before, const ListValue& after,
                 std::string_view event, uint64_t bytes_max) {
-  uint64_t front = 0, back = 0;
-  if (!before.is_packed() && !after.is_packed()) {
-    const TreeDifference difference(before.tree(), after.tree());
-    front = difference.same_front();
-    back = difference.same_back();
-  }
-  const uint64_t shorter = std::min(before.size(), after.size());
-  const auto extend = [&](uint64_t& length, uint64_t most, bool of_back) {
-    length = common_length(before, after, std::min(length, most), most, of_back);
-  };
-  const bool back_first = event == "lpush" || event == "lpop";
-  uint64_t &first = back_first ? back : front, &second = back_first ? front : back;
-  extend(first, shorter - second, back_first);
-  if (first + second == shorter && before.size() == after.size()) first = shorter;
-  extend(first, shorter, back_first);
-  extend(second, shorter - first, !back_first);
-
-  const uint64_t added = after.size() - front - back;
+  const ListSplice splice = enclosing_splice(before, after, event == "lpush" || event == "lpop");
+  const uint64_t front = splice.first.after, added = splice.added;
   if (added > bytes_max / 16) return false;
   fields.add_number("start", static_cast<int64_t>(front));
-  fields.add_number("removed", static_cast<int64_t>(before.size() - front - back));
+  fields.add_number("removed", static_cast<int64_t>(splice.removed));
   if (added == 0) return true;
   auto rank = static_cast<int64_t>(front);
   after.visit_while(front, [&](const ElementText& element) {
@@ -190,28 +75,29 @@ bool patch_list(RecordFields& fields, const ListValue& before, const ListValue& 
 }
 
 // Those of `before`, from an id on, that `after` lacks.
-bool add_deleted_entries(RecordFields& fields, const StreamEntries& before,
-                         const StreamEntries& after, StreamId first, uint64_t bytes_max) {
+bool add_deleted_entries(RecordFields& fields, const Value& before, const Value& after,
+                         StreamId first, uint64_t bytes_max) {
   std::set<StreamId> deleted;
-  const auto same = [](const StreamBlock& a, const StreamBlock& b) {
-    return a.base == b.base && a.packed == b.packed;
-  };
-  const auto consider = [&](const StreamBlock& block) {
-    if (block.last_added < first) return true;
-    StreamBlockReader reader(block);
+  WorkBudget unlimited;
+  Differ::between(before, after)->resume(unlimited, [&](const ValueChange& change) {
+    const auto* blocks = std::get_if<BlockChange>(&change);
+    if (blocks == nullptr) return false;  // the blocks come first
+    if (blocks->old == nullptr || blocks->old->last_added < first) return true;
+    StreamBlockReader reader(*blocks->old);
     for (StreamEntry entry; reader.next(entry);) {
-      if (entry.id >= first && !after.find(entry.id)) deleted.insert(entry.id);
+      if (entry.id >= first && !after.stream().get().entries.find(entry.id))
+        deleted.insert(entry.id);
     }
     return deleted.size() <= bytes_max / 16;
-  };
-  if (!TreeDifference(before.blocks(), after.blocks()).visit_candidates(same, consider))
-    return false;
+  });
+  if (deleted.size() > bytes_max / 16) return false;
   for (const StreamId id : deleted) fields.add_removed(fmt::format("{}-{}", id.ms, id.sequence));
   return true;
 }
 
-bool patch_stream(RecordFields& fields, const Stream& before, const Stream& after,
+bool patch_stream(RecordFields& fields, const Value& old_value, const Value& new_value,
                   uint64_t bytes_max) {
+  const Stream &before = old_value.stream().get(), &after = new_value.stream().get();
   if (after.entries.size() == 0) return false;
   const auto newer = StreamRange::after(before.last_id);
   const uint64_t added = after.entries.count(newer, UINT64_MAX);
@@ -222,7 +108,7 @@ bool patch_stream(RecordFields& fields, const Stream& before, const Stream& afte
     kept -= before.entries.count({{}, *first.previous()}, UINT64_MAX);
   }
   if (kept + added != after.entries.size() &&
-      !add_deleted_entries(fields, before.entries, after.entries, after.first_id(), bytes_max))
+      !add_deleted_entries(fields, old_value, new_value, after.first_id(), bytes_max))
     return false;
   after.entries.visit(newer, StreamOrder::rising, [&](const StreamEntry& entry) {
     return fields.add_stream_entry(entry), fields.bytes() <= bytes_max;
@@ -260,15 +146,12 @@ bool add_patch_fields(RecordFields& fields, const ChangeNote& note, const Value&
   if (holds_string(after)) return patch_string(fields, note, after, bytes_max);
   if (!note.before || note.before->type() != after.type()) return false;
   const Value& before = *note.before;
-  if (after.has_fields()) return patch_hash(fields, note, after.fields(), now_ms, bytes_max);
-  if (after.is(ValueType::set)) return patch_set(fields, note, after.set(), bytes_max);
-  if (after.is(ValueType::sorted_set))
-    return patch_sorted_set(fields, note, after.sorted_set(), bytes_max);
   if (after.is(ValueType::list))
     return patch_list(fields, before.list(), after.list(), note.event.view(), bytes_max);
-  if (after.is(ValueType::stream))
-    return patch_stream(fields, before.stream().get(), after.stream().get(), bytes_max);
-  return patch_document(fields, before.json().root(), after.json().root(), bytes_max);
+  if (after.is(ValueType::stream)) return patch_stream(fields, before, after, bytes_max);
+  if (after.is(ValueType::json))
+    return patch_document(fields, before.json().root(), after.json().root(), bytes_max);
+  return patch_elements(fields, note, after, now_ms, bytes_max);
 }
 
 }  // namespace coterie::state

@@ -127,7 +127,7 @@ class CowTree {
   uint64_t digest() const;
   // True when both are one tree in memory: nothing was changed since one was copied from the other.
   bool shares_all_with(const CowTree& other) const { return root_ == other.root_; }
-  const tree::Node* root() const { return root_; }  // for tree_difference.h; nullptr: it is empty
+  const tree::Node* root() const { return root_; }  // for the differ; nullptr: it is empty
   bool has_stored_leaves() const { return N::storable && tree::stored_part(root_).leaves > 0; }
   // For values/blocks.h, which exchanges leaves for others with the same elements.
   tree::Node*& root_for_write() { return root_; }

@@ -18,7 +18,7 @@ struct Piece {
 // Work on a piece pauses after so many elements. A piece that is put aside meanwhile counts too, or
 // the backlog, and with it the share of one turn, would grow with the size of the first.
 constexpr size_t reclaim_work_max = 2'048, work_of_new_piece = 32;
-thread_local size_t work = 0;
+thread_local size_t reclaim_work = 0;
 
 // Objects of static storage may be freed after the thread's own: then nothing is put aside any
 // more.
@@ -36,7 +36,7 @@ struct Backlog {
     pieces.pop_back();
     if (piece.free != nullptr) return piece.free(piece.garbage), true;
     const auto position = std::ssize(pieces);  // below what it puts aside, which is freed first
-    for (work = 0; work < reclaim_work_max;) {
+    for (reclaim_work = 0; reclaim_work < reclaim_work_max;) {
       if (piece.step(piece.garbage)) return true;
     }
     pieces.insert(pieces.begin() + position, piece);
@@ -54,7 +54,7 @@ constexpr size_t backlog_share = 64;
 void reclaim_later(void* garbage, void (*free)(void* garbage)) {
   if (thread_has_ended) return free(garbage);
   unfreed.pieces.push_back({garbage, free, nullptr});
-  work += work_of_new_piece;
+  reclaim_work += work_of_new_piece;
 }
 
 void reclaim_in_steps(void* garbage, bool (*step)(void* garbage)) {
@@ -63,10 +63,10 @@ void reclaim_in_steps(void* garbage, bool (*step)(void* garbage)) {
     return;
   }
   unfreed.pieces.push_back({garbage, nullptr, step});
-  work += work_of_new_piece;
+  reclaim_work += work_of_new_piece;
 }
 
-void note_freed(size_t elements) { work += elements; }
+void note_freed(size_t elements) { reclaim_work += elements; }
 
 void reclaim_some() {
   for (size_t count = 1 + unfreed.pieces.size() / backlog_share; count > 0 && unfreed.free_one();

@@ -1,12 +1,12 @@
 // Edits turn one version of some slots into another (docs/formats/shards.md#moving-slots). Each is a
-// frame as in a snapshot. They are found and written a bounded amount of *work* at a time: work counts
-// the bytes written, and something for each step that costs time without making many.
+// frame as in a snapshot.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 #include <type_traits>
 
+#include "coterie/server/state/diff/work_budget.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/values/stream_id.h"
 
@@ -18,6 +18,7 @@ enum class EditKind : uint8_t {
   open_new = 2,  // the edits up to `close_key` make its value
   open_old = 3,  // they change its value
   close_key = 4,
+  rename_key = 5,
   elements = 10,
   overwrite = 11,
   list_insert = 12,
@@ -41,16 +42,10 @@ enum class EditKind : uint8_t {
   leaf_elements = static_cast<uint8_t>(snapshot::FrameKind::leaf_elements),
 };
 
-class EditWriter {
+class EditWriter : public WorkBudget {
  public:
-  static constexpr uint64_t work_of_edit = 32, work_of_element = 8;
-
   EditWriter(PayloadBuilder& out, uint64_t work_max)
-      : out_(out), frame_(out), work_max_(work_max) {}
-
-  uint64_t work() const { return out_.size() + charged_; }
-  bool has_room() const { return work() < work_max_; }
-  void charge(uint64_t work) { charged_ += work; }
+      : WorkBudget(work_max, &out), out_(out), frame_(out) {}
 
   // The fields are numbers, stream ids and string views.
   template <class... Fields>
@@ -86,8 +81,6 @@ class EditWriter {
 
   PayloadBuilder& out_;
   snapshot::FrameWriter frame_;
-  uint64_t work_max_;
-  uint64_t charged_ = 0;
 };
 
 }  // namespace coterie::state

@@ -80,6 +80,7 @@ bool SlotReceiver::apply(EditKind edit, snapshot::FrameReader& in, int64_t now_m
   if (open_ && (open_->trees || edit == EditKind::begin_trees)) return fill_trees(edit, in);
   if (open_)
     return edit == EditKind::close_key ? close_key(now_ms) : apply_edit(edit, in, open_->value);
+  if (edit == EditKind::rename_key) return rename_key(in, now_ms);
   if (edit != EditKind::remove_key) return open_key(edit, in);
   const auto db = in.get<uint8_t>();
   return db < databases && take_out(db, KeyPlace(in.get_bytes())).has_value();
@@ -102,6 +103,19 @@ bool SlotReceiver::open_key(EditKind edit, snapshot::FrameReader& in) {
   open_ = {db, Bytes(place.key), *std::move(value), revision, deadline_ms};
   note_revision(revision);
   return true;
+}
+
+bool SlotReceiver::rename_key(snapshot::FrameReader& in, int64_t now_ms) {
+  const auto db = in.get<uint8_t>();
+  const KeyPlace from(in.get_bytes()), to(in.get_bytes());
+  const Revision revision(in.get<uint64_t>());
+  const Record* record = db < databases ? keyspace_.find(db, from, INT64_MIN) : nullptr;
+  if (record == nullptr || !slots_[keyspace_.slot_of(to)]) return false;
+  const int64_t deadline_ms = record->deadline_ms();
+  open_ = {db, Bytes(to.key), *take_out(db, from), revision, deadline_ms};
+  take_out(db, to);
+  note_revision(revision);
+  return close_key(now_ms);
 }
 
 bool SlotReceiver::fill_trees(EditKind edit, snapshot::FrameReader& in) {

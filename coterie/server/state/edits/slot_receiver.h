@@ -79,6 +79,7 @@ class SlotReceiver {
   bool take_whole_edits(std::string_view& bytes, int64_t now_ms);
   bool apply(EditKind edit, snapshot::FrameReader& in, int64_t now_ms);
   bool open_key(EditKind edit, snapshot::FrameReader& in);
+  bool rename_key(snapshot::FrameReader& in, int64_t now_ms);
   bool fill_trees(EditKind edit, snapshot::FrameReader& in);
   bool close_key(int64_t now_ms);
   void store_if_short();

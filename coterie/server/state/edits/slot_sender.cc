@@ -13,23 +13,10 @@ namespace coterie::state {
 
 namespace {
 
-// None: `out` has no more room. The trees keep what they have computed, so the next call gets further.
-std::optional<uint64_t> key_digest_in_steps(uint8_t db, const SharedRecord* record,
-                                            EditWriter& out) {
+// None: `out` has no more room.
+std::optional<uint64_t> key_digest_in_steps(uint8_t db, const Record* record, EditWriter& out) {
   if (record == nullptr) return 0;
-  constexpr uint64_t bytes_in_step = 256 << 10, bytes_in_work = 64;
-  const Value& value = (*record)->value;
-  const uint64_t element_bytes =
-      value.content_bytes() / std::max<uint64_t>(value.elements(), 1) + 64;
-  const auto allowed = static_cast<int64_t>(bytes_in_step / element_bytes + 1);
-  do {
-    tree::digest_allowance = {.elements = allowed};
-    const uint64_t digest = digest_of_key(db, **record);
-    const tree::DigestAllowance left = std::exchange(tree::digest_allowance, {});
-    if (!left.interrupted) return digest;
-    out.charge(static_cast<uint64_t>(allowed - left.elements) * element_bytes / bytes_in_work + 1);
-  } while (out.has_room());
-  return std::nullopt;
+  return digest_in_steps(record->value, out, [&] { return digest_of_key(db, *record); });
 }
 
 }  // namespace
@@ -54,23 +41,23 @@ Keyspace::SlotTable SlotSender::frozen_table(const Keyspace& keyspace, uint8_t d
   return table;
 }
 
-void SlotSender::begin_round(const Keyspace& keyspace) {
+void SlotSender::begin_round(const Keyspace& keyspace, bool may_rename) {
   COTERIE_ASSERT(round_ended());
-  std::vector<Table> sent = std::exchange(tables_, {});
+  const std::vector<KeyDiffer::Table>& sent = keys_differ_.tables();
+  std::vector<KeyDiffer::Table> tables;
   keys_ = 0;
   auto old = sent.begin();
   for (uint8_t db = 0; db < databases; ++db) {
     if (keyspace.records(db) == 0 && (old == sent.end() || old->db != db)) continue;
     for (const uint16_t slot : slots_) {
-      Table table{db, slot};
-      if (old != sent.end() && old->db == db && old->slot == slot)
-        table.before = std::move(old++->after);
+      KeyDiffer::Table table{db, slot};
+      if (old != sent.end() && old->db == db && old->slot == slot) table.before = old++->after;
       table.after = frozen_table(keyspace, db, slot);
       keys_ += table.after.size();
-      if (!table.before.empty() || !table.after.empty()) tables_.push_back(std::move(table));
+      if (!table.before.empty() || !table.after.empty()) tables.push_back(std::move(table));
     }
   }
-  next_table_ = 0;
+  keys_differ_ = KeyDiffer(std::move(tables), may_rename && !sent.empty());
   round_work_ = 0;
   written_ = false;
 }
@@ -91,47 +78,42 @@ Payload SlotSender::next(size_t work_max) {
 }
 
 void SlotSender::want_values(size_t work_max, WantedValues& wanted) const {
-  uint64_t bytes = 0, rank = at_.after;
+  uint64_t bytes = 0;
   const ValueEdits* begun = value_.get();
-  for (size_t i = next_table_; i < tables_.size() && bytes < work_max; ++i, rank = 0) {
-    if (rank >= tables_[i].after.size()) continue;
-    tables_[i].after.visit(rank, [&](const SharedRecord& record) {
-      bytes += begun != nullptr ? begun->want_values(record->value, work_max - bytes, wanted)
-                                : want_content(record->value, 0, work_max - bytes, wanted);
-      begun = nullptr;
-      return bytes < work_max;
-    });
-  }
+  keys_differ_.visit_ahead([&](const Record& record) {
+    bytes += begun != nullptr ? begun->want_values(record.value, work_max - bytes, wanted)
+                              : want_content(record.value, 0, work_max - bytes, wanted);
+    begun = nullptr;
+    return bytes < work_max;
+  });
 }
 
 uint64_t SlotSender::digest() const { return digest_of_keys(keys_, digest_sum_); }
 
 bool SlotSender::write(EditWriter& out) {
-  // A record that a frozen table shares is copied before it changes.
-  const auto same = [](const SharedRecord& a, const SharedRecord& b) { return a.get() == b.get(); };
-  for (; next_table_ < tables_.size(); ++next_table_, at_ = {}) {
-    Table& table = tables_[next_table_];
-    const auto put = [&](const SharedRecord* old, const SharedRecord* now) {
-      return write_key(out, table.db, old, now);
-    };
-    if (!table.before.shares_all_with(table.after) &&
-        !visit_changes(table.before, table.after, at_, out, same, put))
-      return false;
-    table.before.clear();
-  }
-  return true;
+  const auto rename = [&](const KeyDiffer::Rename& one) { return write_rename(out, one), true; };
+  return keys_differ_.resume(out, rename, [&](uint8_t db, const Record* old, const Record* now) {
+    return write_key(out, db, old, now);
+  });
 }
 
-bool SlotSender::write_key(EditWriter& out, uint8_t db, const SharedRecord* old,
-                           const SharedRecord* now) {
+// Earlier rounds have taken the digests of both values, so their trees are not read again.
+void SlotSender::write_rename(EditWriter& out, const KeyDiffer::Rename& rename) {
+  const auto& [db, from, to, replaced] = rename;
+  digest_sum_ += digest_of_key(db, to) - digest_of_key(db, from);
+  if (replaced != nullptr) digest_sum_ -= digest_of_key(db, *replaced);
+  out.put(EditKind::rename_key, db, from.key(), to.key(), to.revision.value);
+}
+
+bool SlotSender::write_key(EditWriter& out, uint8_t db, const Record* old, const Record* now) {
   if (value_ == nullptr) {
     const auto old_digest = key_digest_in_steps(db, old, out);
     const auto new_digest = old_digest ? key_digest_in_steps(db, now, out) : std::nullopt;
     if (!new_digest) return false;
     digest_sum_ += *new_digest - *old_digest;
-    if (now == nullptr) return out.put(EditKind::remove_key, db, (*old)->key()), true;
-    const Record& record = **now;
-    const Value *before = old != nullptr ? &(*old)->value : nullptr, *after = &record.value;
+    if (now == nullptr) return out.put(EditKind::remove_key, db, old->key()), true;
+    const Record& record = *now;
+    const Value *before = old != nullptr ? &old->value : nullptr, *after = &record.value;
     if (after->is_stored() || (before != nullptr && before->is_stored())) {
       versions_ =
           std::make_unique<std::pair<Value, Value>>(before != nullptr ? *before : Value(), *after);

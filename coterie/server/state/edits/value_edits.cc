@@ -1,20 +1,18 @@
-// See value_edits.h. Whole values, strings, sets, hashes and sorted sets are here.
+// See value_edits.h. apply_edit.cc is the reverse.
 #include "coterie/server/state/edits/value_edits.h"
 
 #include <algorithm>
 #include <bit>
-#include <cmath>
 #include <numeric>
+#include <utility>
 
-#include "coterie/server/state/edits/tree_changes.h"
+#include "coterie/server/state/diff/differ.h"
 #include "coterie/server/state/values/tree_frames.h"
 #include "coterie/server/state/values/value_content.h"
 
 namespace coterie::state {
 
 namespace {
-
-using snapshot::FrameReader;
 
 class WholeValueEdits : public ValueEdits {
  public:
@@ -74,174 +72,120 @@ class TreeEdits : public ValueEdits {
   bool has_begun_ = false;
 };
 
-uint64_t length_of_either_string(const Value& value) {
-  return value.is(ValueType::string) ? value.string().size() : value.as<PagedString>().size();
+// A new node travels as the elements that it has in a snapshot, so that every number stays what it was.
+Payload elements_of_node(const json::Node& node) {
+  JsonValue value;
+  value.root() = node;
+  PayloadBuilder all, piece;
+  snapshot::ElementWriter::Bookmark bookmark;
+  for (uint64_t written = 0; written < value.elements(); piece.clear()) {
+    snapshot::FrameWriter frame(piece);
+    snapshot::ElementWriter out(frame, &bookmark);
+    written += value.write_elements(written, out);
+    all.append(piece.view());
+    all.append(out.tail().view());
+  }
+  return all.take();
 }
 
-// REQUIRES: both are strings of one kind, and `after` is not shorter
-class StringEdits : public ValueEdits {
+class ChangeEdits : public ValueEdits {
  public:
-  StringEdits(const Value& before, const Value& after) : before_(before), after_(after) {}
+  ChangeEdits(std::unique_ptr<Differ> differ, const Value& after)
+      : differ_(std::move(differ)), after_(after) {}
 
   bool write(EditWriter& out) override {
-    static constexpr char zeros[block_bytes] = {};
-    const uint64_t length = length_of_either_string(after_);
-    for (; offset_ < length; out.charge(EditWriter::work_of_element)) {
+    return differ_->resume(out, [&](const ValueChange& change) {
+      if (const auto* splice = std::get_if<ListSplice>(&change)) return put_splice(out, *splice);
+      std::visit([&](const auto& one) { put(out, one); }, change);
+      return true;
+    });
+  }
+  uint64_t blocks_done() const override { return blocks_done_; }
+
+ private:
+  // The one change that can take more than one call. False: `out` has no more room.
+  bool put_splice(EditWriter& out, const ListSplice& splice) {
+    for (; added_ < splice.added; ++added_) {
       if (!out.has_room()) return false;
-      std::string_view old = piece_of(before_), now = piece_of(after_);
-      if (old.data() != now.data() || old.size() != now.size()) {
-        now = now.substr(0, block_bytes);
-        // A paged string fills a gap with zeros when something is written behind it.
-        if (old.empty() && after_.is(ValueType::paged_string) && offset_ + now.size() < length)
-          old = {zeros, sizeof zeros};
-        if (!old.starts_with(now)) out.put(EditKind::overwrite, offset_, now);
-      }
-      offset_ += now.size();
+      const uint64_t rank = splice.first.after + added_;
+      out.put(EditKind::list_insert, rank, after_.list().at(rank).view());
     }
+    while (removed_ < splice.removed) {
+      if (!out.has_room()) return false;
+      const uint64_t count = std::min(splice.removed - removed_, removed_in_one_edit_max);
+      out.put(EditKind::list_remove, splice.first.after + splice.added, count);
+      out.charge(count * EditWriter::work_of_element);
+      removed_ += count;
+    }
+    added_ = removed_ = 0;
     return true;
   }
+  static void put(EditWriter&, const ListSplice&) {}
 
- private:
-  static constexpr size_t block_bytes = 4096;
-
-  std::string_view piece_of(const Value& value) const {
-    if (offset_ >= length_of_either_string(value)) return {};
-    return value.is(ValueType::string) ? value.string().substr(static_cast<size_t>(offset_))
-                                       : value.as<PagedString>().piece_at(offset_);
+  static void put(EditWriter& out, const WrittenBytes& change) {
+    out.put(EditKind::overwrite, change.offset, change.bytes);
+  }
+  void put(EditWriter& out, const ElementChange& change) const {
+    if (!change.now) return out.put(EditKind::remove_element, change.name);
+    if (after_.is(ValueType::set)) return out.put(EditKind::set_element, change.name);
+    if (after_.is(ValueType::sorted_set))
+      return out.put(EditKind::set_element, change.name,
+                     std::bit_cast<uint64_t>(change.now->score));
+    out.put(EditKind::set_element, change.name, change.now->text, change.now->deadline_ms);
+  }
+  static void put(EditWriter& out, const json::Difference& change) {
+    out.begin(change.node ? EditKind::set_node : EditKind::remove_node).put_bytes(change.pointer);
+    out.end(change.node ? elements_of_node(*change.node).view() : "");
   }
 
-  const Value& before_;
+  // Entries travel as the blocks that they are packed in, because approximate trimming depends on those.
+  void put(EditWriter& out, const BlockChange& change) {
+    const auto [old, now, rank] = change;
+    if (now == nullptr) return out.put(EditKind::remove_block, old->base);
+    blocks_done_ = rank + 1;
+    if (old != nullptr && old->last_added == now->last_added && old->added == now->added &&
+        old->redis_bytes == now->redis_bytes && old->packed == now->packed)
+      return;  // it has only gone to the disk, or come back
+    out.put(EditKind::set_block, now->base, now->last_added, now->entries, now->added,
+            now->redis_bytes, now->packed.view());
+  }
+  void put(EditWriter& out, StreamCounters) const {
+    const Stream& stream = after_.stream().get();
+    const StreamProducers& producers = stream.producers;
+    out.put(EditKind::stream_counters, stream.last_id, stream.highest_deleted, stream.entries_added,
+            producers.retention().duration_s, producers.retention().messages, producers.added,
+            producers.duplicates);
+  }
+  static void put(EditWriter& out, const GroupChange& change) {
+    const auto [old, now] = change;
+    if (now == nullptr) return out.put(EditKind::remove_group, old->name.view());
+    out.put(EditKind::set_group, now->name.view(), now->last_delivered,
+            static_cast<uint8_t>(now->entries_read.has_value()), now->entries_read.value_or(0));
+  }
+  static void put(EditWriter& out, const ConsumerChange& change) {
+    const auto [group, old, now] = change;
+    if (now == nullptr) return out.put(EditKind::remove_consumer, group, old->name.view());
+    out.put(EditKind::set_consumer, group, now->name.view(), now->seen_ms, now->active_ms);
+  }
+  static void put(EditWriter& out, const PendingChange& change) {
+    const auto [group, old, now] = change;
+    if (now == nullptr) return out.put(EditKind::remove_pending, group, old->id);
+    out.put(EditKind::set_pending, group, now->id, now->consumer.view(), now->delivered_ms,
+            now->deliveries);
+  }
+  static void put(EditWriter& out, const MessageChange& change) {
+    const StreamProducers::Message& one = *change.message;
+    if (change.is_removed)
+      return out.put(EditKind::remove_message, one.arrival.ms, one.arrival.order);
+    out.put(EditKind::set_message, one.arrival.ms, one.arrival.order, one.entry,
+            one.producer.view(), one.name.view());
+  }
+
+  const std::unique_ptr<Differ> differ_;
   const Value& after_;
-  uint64_t offset_ = 0;
+  uint64_t added_ = 0, removed_ = 0;  // of the splice that is being written
+  uint64_t blocks_done_ = 0;
 };
-
-class SetEdits : public ValueEdits {
- public:
-  SetEdits(const SetValue& before, const SetValue& after) : before_(before), after_(after) {}
-
-  bool write(EditWriter& out) override {
-    return visit_changes(before_.tree(), after_.tree(), at_, out, same_bytes,
-                         [&](const Bytes* old, const Bytes* now) {
-                           now != nullptr ? out.put(EditKind::set_element, now->view())
-                                          : out.put(EditKind::remove_element, old->view());
-                           return true;
-                         });
-  }
-
- private:
-  const SetValue& before_;
-  const SetValue& after_;
-  TreePosition at_;
-};
-
-class HashEdits : public ValueEdits {
- public:
-  HashEdits(const HashValue& before, const HashValue& after) : before_(before), after_(after) {}
-
-  bool write(EditWriter& out) override {
-    const auto same = [](const HashField& a, const HashField& b) {
-      return same_bytes(a.field, b.field) && same_bytes(a.value, b.value);
-    };
-    const auto same_expiring = [&](const ExpiringField& a, const ExpiringField& b) {
-      return a.deadline_ms == b.deadline_ms && same(a, b);
-    };
-    const auto put = [&](const HashField* old, const HashField* now) {
-      if (now != nullptr) {
-        const std::string_view field = now->field.view();
-        out.put(EditKind::set_element, field, now->value.view(), after_.deadline_ms(field));
-      } else if (!after_.find(old->field.view(), INT64_MIN)) {  // or else it is in the other tree
-        out.put(EditKind::remove_element, old->field.view());
-      }
-      return true;
-    };
-    return visit_changes(before_.persistent_tree(), after_.persistent_tree(), persistent_, out,
-                         same, put) &&
-           visit_changes(before_.expiring_tree(), after_.expiring_tree(), expiring_, out,
-                         same_expiring, put);
-  }
-
- private:
-  const HashValue& before_;
-  const HashValue& after_;
-  TreePosition persistent_, expiring_;
-};
-
-class SortedSetEdits : public ValueEdits {
- public:
-  SortedSetEdits(const SortedSetValue& before, const SortedSetValue& after)
-      : before_(before.by_member()), after_(after.by_member()) {}
-
-  bool write(EditWriter& out) override {
-    const auto same = [](const ScoredMember& a, const ScoredMember& b) {
-      return a.score == b.score && same_bytes(a.member, b.member);
-    };
-    return visit_changes(before_, after_, at_, out, same,
-                         [&](const ScoredMember* old, const ScoredMember* now) {
-                           now != nullptr ? out.put(EditKind::set_element, now->member.view(),
-                                                    std::bit_cast<uint64_t>(now->score))
-                                          : out.put(EditKind::remove_element, old->member.view());
-                           return true;
-                         });
-  }
-
- private:
-  SortedSetValue::MemberTree before_, after_;
-  TreePosition at_;
-};
-
-template <class Edits, class Collection>
-std::unique_ptr<ValueEdits> edits_unless_packed(const Collection& before, const Collection& after) {
-  if (before.is_packed() || after.is_packed()) return nullptr;
-  return std::make_unique<Edits>(before, after);
-}
-
-bool apply_elements(FrameReader& in, Value& value) {
-  const bool timed = in.get<uint8_t>() != 0;
-  if (value.is(ValueType::stream) || (timed && !value.is(ValueType::hash))) return false;
-  while (!in.at_end()) {
-    if (value.read_elements(in, UINT64_MAX, timed) == 0) return false;
-  }
-  return true;
-}
-
-bool apply_overwrite(FrameReader& in, Value& value) {
-  const auto offset = in.get<uint64_t>();
-  const std::string_view bytes = in.get_bytes();
-  if (offset > PagedString::bytes_max) return false;
-  if (value.is(ValueType::paged_string)) {
-    if (offset + bytes.size() > PagedString::bytes_max) return false;
-    return value.as<PagedString>().overwrite(offset, bytes), true;
-  }
-  if (!value.is(ValueType::string) || offset > value.string().size() ||
-      offset + bytes.size() > PagedString::bytes_max)
-    return false;
-  const std::string_view within = bytes.substr(0, value.string().size() - offset);
-  if (!within.empty()) std::ranges::copy(within, value.string_for_write() + offset);
-  if (within.size() < bytes.size()) value.append_to_string(bytes.substr(within.size()));
-  return true;
-}
-
-bool apply_set_element(FrameReader& in, Value& value) {
-  const std::string_view name = in.get_bytes();
-  if (value.is(ValueType::set)) return value.set().add(name);
-  if (value.is(ValueType::sorted_set)) {
-    const auto score = std::bit_cast<double>(in.get<uint64_t>());
-    return !std::isnan(score) && (value.sorted_set().set(name, score), true);
-  }
-  const std::string_view text = in.get_bytes();
-  const auto deadline_ms = in.get<int64_t>();
-  if (deadline_ms == no_deadline) return value.has_fields() && (value.set_field(name, text), true);
-  return value.is(ValueType::hash) && deadline_ms > 0 &&
-         deadline_ms <= HashValue::deadline_ms_max &&
-         (value.hash().set(name, text, deadline_ms), true);
-}
-
-bool apply_remove_element(FrameReader& in, Value& value) {
-  const std::string_view name = in.get_bytes();
-  if (value.is(ValueType::set)) return value.set().erase(name);
-  if (value.is(ValueType::sorted_set)) return value.sorted_set().erase(name);
-  return value.has_fields() && value.erase_field(name);
-}
 
 }  // namespace
 
@@ -259,47 +203,16 @@ std::unique_ptr<ValueEdits> edits_from_empty(const Value& value) {
   if (value.has_stored_leaves() && has_two_orders(value)) return tree_edits(value);
   // The elements of a stream in a snapshot must agree with each other, which those of a half-edited one
   // need not do.
-  if (value.is(ValueType::stream)) return stream_edits(StreamValue().get(), value.stream().get());
+  if (value.is(ValueType::stream)) {
+    static const Value empty(ValueType::stream);
+    return std::make_unique<ChangeEdits>(Differ::between(empty, value), value);
+  }
   return std::make_unique<WholeValueEdits>(value);
 }
 
 std::unique_ptr<ValueEdits> edits_between(const Value& before, const Value& after) {
-  constexpr uint64_t small_bytes_max = 512;
-  if (before.type() != after.type() || after.content_bytes() <= small_bytes_max ||
-      after.elements() < before.elements() / 2)
-    return nullptr;
-  switch (after.type()) {
-    case ValueType::string:
-    case ValueType::paged_string:
-      if (length_of_either_string(after) < length_of_either_string(before)) return nullptr;
-      return std::make_unique<StringEdits>(before, after);
-    case ValueType::list:
-      if (before.list().is_packed() || after.list().is_packed()) return nullptr;
-      return list_edits(before.list(), after.list());
-    case ValueType::hash:
-    case ValueType::vector_set:
-    case ValueType::bloom_filter:
-      return edits_unless_packed<HashEdits>(before.fields(), after.fields());
-    case ValueType::set:
-      return edits_unless_packed<SetEdits>(before.set(), after.set());
-    case ValueType::sorted_set:
-      return edits_unless_packed<SortedSetEdits>(before.sorted_set(), after.sorted_set());
-    case ValueType::stream:
-      return stream_edits(before.stream().get(), after.stream().get());
-    case ValueType::json:
-      return document_edits(before.json(), after.json());
-  }
-  return nullptr;
-}
-
-bool apply_edit(EditKind edit, FrameReader& in, Value& value) {
-  if (edit == EditKind::elements) return apply_elements(in, value);
-  if (edit == EditKind::overwrite) return apply_overwrite(in, value);
-  if (edit == EditKind::set_element) return apply_set_element(in, value);
-  if (edit == EditKind::remove_element) return apply_remove_element(in, value);
-  if (value.is(ValueType::list)) return apply_list_edit(edit, in, value.list());
-  if (value.is(ValueType::stream)) return apply_stream_edit(edit, in, value.stream().change());
-  return value.is(ValueType::json) && apply_document_edit(edit, in, value.json());
+  auto differ = Differ::pays(before, after) ? Differ::between(before, after) : nullptr;
+  return differ != nullptr ? std::make_unique<ChangeEdits>(std::move(differ), after) : nullptr;
 }
 
 }  // namespace coterie::state

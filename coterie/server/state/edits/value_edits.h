@@ -1,6 +1,5 @@
 // The edits that turn one version of a value into another, exactly: with the deadlines of fields, and with
-// a stream's blocks, groups and producers. If the second is a changed copy of the first, finding them
-// costs about as much as the changes did.
+// a stream's blocks, groups and producers. They encode the changes of diff/differ.h.
 #pragma once
 
 #include <memory>
@@ -12,6 +11,8 @@
 namespace coterie::state {
 
 class WantedValues;
+
+inline constexpr uint64_t removed_in_one_edit_max = 1024;  // of a list. It is format
 
 // The values outlive it, and do not change.
 class ValueEdits {
@@ -32,13 +33,5 @@ std::unique_ptr<ValueEdits> tree_edits(const Value& value, std::span<const uint6
 std::unique_ptr<ValueEdits> edits_between(const Value& before, const Value& after);
 // False: the edit is malformed, or does not fit the value, which may have changed all the same.
 bool apply_edit(EditKind edit, snapshot::FrameReader& in, Value& value);
-
-// The same for the types that have a file of their own. REQUIRES: no list is packed
-std::unique_ptr<ValueEdits> list_edits(const ListValue& before, const ListValue& after);
-bool apply_list_edit(EditKind edit, snapshot::FrameReader& in, ListValue& list);
-std::unique_ptr<ValueEdits> stream_edits(const Stream& before, const Stream& after);
-bool apply_stream_edit(EditKind edit, snapshot::FrameReader& in, Stream& stream);
-std::unique_ptr<ValueEdits> document_edits(const JsonValue& before, const JsonValue& after);
-bool apply_document_edit(EditKind edit, snapshot::FrameReader& in, JsonValue& document);
 
 }  // namespace coterie::state

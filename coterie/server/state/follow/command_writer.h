@@ -1,4 +1,4 @@
-// Writes commands for a following Redis, up to a bounded amount of work (edits/edit_writer.h).
+// Writes commands for a following Redis, up to a bounded amount of work (diff/work_budget.h).
 #pragma once
 
 #include <cstdint>
@@ -8,19 +8,18 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/edits/edit_writer.h"
+#include "coterie/server/state/diff/work_budget.h"
 #include "coterie/server/state/values/stored_values.h"
+#include "coterie/server/state/values/stream_id.h"
 
 namespace coterie::state::follow {
 
-class CommandWriter {
+class CommandWriter : public WorkBudget {
  public:
   // `wanted` keeps stored values in memory from one writer to the next.
   CommandWriter(uint64_t work_max, WantedValues& wanted)
-      : budget_(bytes_, work_max), wanted_(wanted) {}
+      : WorkBudget(work_max, &bytes_), wanted_(wanted) {}
 
-  EditWriter& budget() { return budget_; }
-  bool has_room() const { return budget_.has_room(); }
   Payload take() { return bytes_.take(); }
 
   // The words are strings, numbers and stream ids.
@@ -68,7 +67,6 @@ class CommandWriter {
   }
 
   PayloadBuilder bytes_;
-  EditWriter budget_;
   WantedValues& wanted_;
 };
 

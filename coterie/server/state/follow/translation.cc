@@ -37,6 +37,12 @@ const Keyspace& holder_of(const FollowedData& data, uint8_t db, uint16_t slot) {
   return data.keyspace;
 }
 
+const Keyspace::SlotTable& table_in(const FollowedData& data, uint8_t db, uint16_t slot) {
+  static const Keyspace::SlotTable none;
+  const Keyspace::SlotTable* table = holder_of(data, db, slot).slot_table(db, slot);
+  return table != nullptr ? *table : none;
+}
+
 uint16_t next_slot_in(const FollowedData& data, uint8_t db, uint16_t slot) {
   return data.of_other_groups.empty() ? data.keyspace.next_used_slot(db, slot) : slot + 1;
 }
@@ -51,16 +57,22 @@ Translation::Translation(FollowedCopy held, rdb::Target target)
     : target_(target),
       losses_(target),
       before_(std::make_shared<FollowedData>()),
-      after_(std::move(held)) {}
+      after_(std::move(held)) {
+  compare_copies();
+}
 
+// A sharded standby would have to carry a renamed value from group to group within one transaction.
 Translation::Translation(FollowedCopy held)
-    : target_(rdb::Target::coterie()), losses_(target_), after_(std::move(held)) {}
+    : target_(rdb::Target::coterie()),
+      losses_(target_),
+      after_(std::move(held)),
+      may_rename_(after_->of_other_groups.empty()) {}
 
 void Translation::begin_round(FollowedCopy next) {
   COTERIE_ASSERT(round_ended());
   before_ = std::exchange(after_, std::move(next));
   only_surveys_ = false;
-  db_ = 0;
+  compare_copies();
 }
 
 Payload Translation::next(size_t work_max) {
@@ -68,6 +80,7 @@ Payload Translation::next(size_t work_max) {
   if (write_keys(out)) {
     write_libraries(out);
     wanted_.clear();
+    keys_ = {};
     before_ = nullptr;
   }
   return out.take();
@@ -81,43 +94,51 @@ bool Translation::lacks_values() const {
   return is_closed(before_) || is_closed(after_) || wanted_.are_beyond_repair();
 }
 
-bool Translation::write_keys(CommandWriter& out) {
+void Translation::compare_copies() {
   const FollowedData &before = *before_, &after = *after_;
-  for (; db_ < databases; ++db_, slot_ = 0) {
-    if (records_in(after, db_) == 0) {
-      if (records_in(before, db_) == 0) continue;
-      select(out);
-      out.command("FLUSHDB", "ASYNC");
-      losses_.flush(db_);
+  std::vector<KeyDiffer::Table> tables;
+  for (uint8_t db = 0; db < databases; ++db) {
+    if (records_in(after, db) == 0) {
+      if (records_in(before, db) > 0) flushed_.push_back(db);
       continue;
     }
-    for (uint16_t old_slot = 0, new_slot = 0; slot_ < slots; at_ = {}) {
-      if (!write_slot(out)) return false;
-      if (old_slot <= slot_) old_slot = next_slot_in(before, db_, slot_);
-      if (new_slot <= slot_) new_slot = next_slot_in(after, db_, slot_);
-      slot_ = std::min(old_slot, new_slot);
+    for (uint16_t slot = 0, old_slot = 0, new_slot = 0; slot < slots;) {
+      const Keyspace::SlotTable &old = table_in(before, db, slot), &now = table_in(after, db, slot);
+      if (!old.shares_all_with(now)) tables.push_back({db, slot, old, now});
+      if (old_slot <= slot) old_slot = next_slot_in(before, db, slot);
+      if (new_slot <= slot) new_slot = next_slot_in(after, db, slot);
+      slot = std::min(old_slot, new_slot);
     }
   }
-  return true;
+  const bool has_same_slots = before.keyspace.prefix_rules() == after.keyspace.prefix_rules();
+  keys_ = KeyDiffer(std::move(tables), may_rename_ && !only_surveys_ && has_same_slots);
 }
 
-bool Translation::write_slot(CommandWriter& out) {
-  const Keyspace::SlotTable *before = holder_of(*before_, db_, slot_).slot_table(db_, slot_),
-                            *after = holder_of(*after_, db_, slot_).slot_table(db_, slot_);
-  if (before == after || (before != nullptr && after != nullptr && before->shares_all_with(*after)))
+bool Translation::write_keys(CommandWriter& out) {
+  for (const uint8_t db : std::exchange(flushed_, {})) {
+    select(out, db);
+    out.command("FLUSHDB", "ASYNC");
+    losses_.flush(db);
+  }
+  const auto rename = [&](const KeyDiffer::Rename& one) { return write_rename(out, one); };
+  return keys_.resume(out, rename, [&](uint8_t db, const Record* old, const Record* now) {
+    if (!only_surveys_ && !write_key(out, db, old, now)) return false;
+    out.charge(WorkBudget::work_of_edit);
+    if (!target_.is_coterie()) losses_.replace_key(db, old, now);
     return true;
-  const auto same = [](const SharedRecord& a, const SharedRecord& b) { return a.get() == b.get(); };
-  const auto put = [&](const SharedRecord* old_one, const SharedRecord* new_one) {
-    const Record *old = old_one != nullptr ? old_one->get() : nullptr,
-                 *now = new_one != nullptr ? new_one->get() : nullptr;
-    if (!only_surveys_ && !write_key(out, old, now)) return false;
-    out.budget().charge(EditWriter::work_of_edit);
-    if (!target_.is_coterie()) losses_.replace_key(db_, old, now);
-    return true;
-  };
-  const Keyspace::SlotTable none;
-  return visit_changes(before != nullptr ? *before : none, after != nullptr ? *after : none, at_,
-                       out.budget(), same, put);
+  });
+}
+
+bool Translation::write_rename(CommandWriter& out, const KeyDiffer::Rename& rename) {
+  const auto& [db, from, to, replaced] = rename;
+  if (!is_held(&from, *before_) || !is_held(&from, *after_)) return false;
+  select(out, db);
+  out.command("RENAME", from.key(), to.key());
+  if (!target_.is_coterie()) {
+    losses_.replace_key(db, &from, nullptr);
+    losses_.replace_key(db, replaced, &to);
+  }
+  return true;
 }
 
 // The follower may or may not have a key that has expired. It hides that by itself.
@@ -126,14 +147,14 @@ bool Translation::is_held(const Record* record, const FollowedData& data) const 
          is_exported(record->value.type(), target_);
 }
 
-bool Translation::write_key(CommandWriter& out, const Record* old, const Record* now) {
+bool Translation::write_key(CommandWriter& out, uint8_t db, const Record* old, const Record* now) {
   if (!is_held(now, *after_)) {
     if (old == nullptr || !is_exported(old->value.type(), target_)) return true;
     // Under other prefix rules, the key may have gone to another slot.
     if (before_->keyspace.prefix_rules() != after_->keyspace.prefix_rules() &&
-        is_held(find_in(*after_, db_, KeyPlace(old->key())), *after_))
+        is_held(find_in(*after_, db, KeyPlace(old->key())), *after_))
       return true;
-    select(out);
+    select(out, db);
     return out.command("UNLINK", old->key()), true;
   }
   const std::string_view key = now->key();
@@ -142,7 +163,7 @@ bool Translation::write_key(CommandWriter& out, const Record* old, const Record*
       return true;
     value_ = value_delta(key, old->value, now->value, target_);
   }
-  select(out);
+  select(out, db);
   Progress progress = value_ != nullptr ? value_->write(out) : Progress::gave_up;
   if (progress == Progress::gave_up) {
     value_ = whole_value(key, now->value, after_->now_ms, target_);
@@ -168,8 +189,8 @@ void Translation::write_libraries(CommandWriter& out) {
     out.command("FUNCTION", "LOAD", loadable.at(rank).source.view());
 }
 
-void Translation::select(CommandWriter& out) {
-  if (std::exchange(selected_db_, db_) != db_) out.command("SELECT", selected_db_);
+void Translation::select(CommandWriter& out, uint8_t db) {
+  if (std::exchange(selected_db_, db) != db) out.command("SELECT", selected_db_);
 }
 
 }  // namespace coterie::state::follow

@@ -1,13 +1,13 @@
 // Translates the differences between frozen copies into the commands for a following Redis, in rounds
-// (docs/decisions/0105-redis-as-a-follower.md). It does not matter how the keys have changed. What two
-// copies share in memory is passed over, so a round costs about as much as the changes did.
+// (docs/decisions/0105-redis-as-a-follower.md). It encodes the changes of diff/key_differ.h.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "coterie/server/state/changes/follower_marks.h"
-#include "coterie/server/state/edits/tree_changes.h"
+#include "coterie/server/state/diff/key_differ.h"
 #include "coterie/server/state/follow/losses.h"
 #include "coterie/server/state/follow/value_commands.h"
 
@@ -32,23 +32,24 @@ class Translation {
   const Losses& losses() const { return losses_; }
 
  private:
-  // Those that return a bool return false to pause.
+  void compare_copies();
+  // These two return false to pause.
   bool write_keys(CommandWriter& out);
-  bool write_slot(CommandWriter& out);
-  bool write_key(CommandWriter& out, const Record* old, const Record* now);
+  bool write_key(CommandWriter& out, uint8_t db, const Record* old, const Record* now);
+  bool write_rename(CommandWriter& out, const KeyDiffer::Rename& rename);  // false: it declines
   void write_libraries(CommandWriter& out);
-  void select(CommandWriter& out);
+  void select(CommandWriter& out, uint8_t db);
   bool is_held(const Record* record, const FollowedData& data) const;
 
   const rdb::Target target_;
   Losses losses_;
   FollowedCopy before_, after_;
   bool only_surveys_ = true;
-  uint8_t db_ = 0;
-  uint16_t slot_ = 0;
-  TreePosition at_;
+  bool may_rename_ = true;
+  std::vector<uint8_t> flushed_;  // databases, whose keys `keys_` leaves out
+  KeyDiffer keys_;
   int selected_db_ = -1;
-  std::unique_ptr<ValueCommands> value_;  // of the key at `at_`
+  std::unique_ptr<ValueCommands> value_;  // of the key at which `keys_` has stopped
   WantedValues wanted_;
 };
 

@@ -1,194 +1,150 @@
-// See value_commands.h. The deltas of strings, sets, hashes and sorted sets are here.
+// See value_commands.h. The commands for strings, named elements and documents are here.
 #include "coterie/server/state/follow/value_commands.h"
 
-#include "coterie/server/state/commands/string_handlers.h"
-#include "coterie/server/state/edits/tree_changes.h"
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "coterie/server/state/json/text.h"
+#include "coterie/server/state/search/vector_element.h"
 
 namespace coterie::state::follow {
 
 namespace {
 
-Progress done_if(bool has_ended) { return has_ended ? Progress::done : Progress::paused; }
-
-class StringDelta : public ValueCommands {
- public:
-  StringDelta(std::string_view key, const Value& before, const Value& after)
-      : key_(key), before_(before), after_(after) {}
-
-  Progress write(CommandWriter& out) override {
-    constexpr uint64_t block_bytes = 1'024;
-    if (after_.size() < before_.size()) return Progress::gave_up;
-    for (; offset_ < after_.size() && out.has_room();
-         out.budget().charge(EditWriter::work_of_element)) {
-      const std::string_view old = before_.piece_at(offset_);
-      std::string_view now = after_.piece_at(offset_);
-      if (old.data() != now.data() || old.size() != now.size()) {
-        now = now.substr(0, block_bytes);
-        if (!old.starts_with(now)) out.command("SETRANGE", key_, offset_, now);
-      }
-      offset_ += now.size();
-    }
-    return done_if(offset_ == after_.size());
-  }
-
- private:
-  const std::string_view key_;
-  const StringText before_, after_;
-  uint64_t offset_ = 0;
-};
-
-class SetDelta : public ValueCommands {
- public:
-  SetDelta(std::string_view key, const SetValue& before, const SetValue& after)
-      : key_(key), before_(before), after_(after) {}
-
-  Progress write(CommandWriter& out) override {
-    const auto put = [&](const Bytes* old, const Bytes* now) {
-      now != nullptr ? out.command("SADD", key_, now->view())
-                     : out.command("SREM", key_, old->view());
-      return true;
-    };
-    return done_if(
-        visit_changes(before_.tree(), after_.tree(), at_, out.budget(), same_bytes, put));
-  }
-
- private:
-  const std::string_view key_;
-  const SetValue &before_, &after_;
-  TreePosition at_;
-};
-
-class HashDelta : public ValueCommands {
- public:
-  HashDelta(std::string_view key, const HashValue& before, const HashValue& after,
-            rdb::Target target)
-      : key_(key), before_(before), after_(after), target_(target) {}
-
-  Progress write(CommandWriter& out) override {
-    const auto same = [](const HashField& a, const HashField& b) {
-      return same_bytes(a.field, b.field) && same_bytes(a.value, b.value);
-    };
-    const auto same_expiring = [&](const ExpiringField& a, const ExpiringField& b) {
-      return a.deadline_ms == b.deadline_ms && same(a, b);
-    };
-    const auto put = [&](const HashField* old, const HashField* now) {
-      if (now != nullptr) {
-        write_field(out, key_, after_, now->text(), target_);
-      } else if (!after_.find(old->field.view(), INT64_MIN)) {  // or else it is in the other tree
-        out.command("HDEL", key_, old->field.view());
-      }
-      return true;
-    };
-    return done_if(visit_changes(before_.persistent_tree(), after_.persistent_tree(), persistent_,
-                                 out.budget(), same, put) &&
-                   visit_changes(before_.expiring_tree(), after_.expiring_tree(), expiring_,
-                                 out.budget(), same_expiring, put));
-  }
-
- private:
-  const std::string_view key_;
-  const HashValue &before_, &after_;
-  const rdb::Target target_;
-  TreePosition persistent_, expiring_;
-};
-
-class SortedSetDelta : public ValueCommands {
- public:
-  SortedSetDelta(std::string_view key, const SortedSetValue& before, const SortedSetValue& after)
-      : key_(key), before_(before.by_member()), after_(after.by_member()) {}
-
-  Progress write(CommandWriter& out) override {
-    const auto same = [](const ScoredMember& a, const ScoredMember& b) {
-      return a.score == b.score && same_bytes(a.member, b.member);
-    };
-    const auto put = [&](const ScoredMember* old, const ScoredMember* now) {
-      now != nullptr ? out.command("ZADD", key_, now->score, now->member.view())
-                     : out.command("ZREM", key_, old->member.view());
-      return true;
-    };
-    return done_if(visit_changes(before_, after_, at_, out.budget(), same, put));
-  }
-
- private:
-  const std::string_view key_;
-  const SortedSetValue::MemberTree before_, after_;
-  TreePosition at_;
-};
-
-class BloomFilterDelta : public ValueCommands {
- public:
-  BloomFilterDelta(std::string_view key, const HashValue* before, const HashValue& after)
-      : key_(key), must_unlink_(before == nullptr), after_(after.persistent_tree()) {
-    if (before != nullptr) before_ = before->persistent_tree();
-  }
-
-  Progress write(CommandWriter& out) override {
-    if (std::exchange(must_unlink_, false)) out.command("UNLINK", key_);
-    bool has_lost_block = false;  // it is another filter
-    const auto same = [](const HashField& a, const HashField& b) {
-      return same_bytes(a.field, b.field) && same_bytes(a.value, b.value);
-    };
-    const auto put = [&](const HashField* /*old*/, const HashField* now) {
-      if (now != nullptr) out.command("standby-filter", key_, now->field.view(), now->value.view());
-      has_lost_block = now == nullptr;
-      return !has_lost_block;
-    };
-    const bool has_ended = visit_changes(before_, after_, at_, out.budget(), same, put);
-    return has_lost_block ? Progress::gave_up : done_if(has_ended);
-  }
-
- private:
-  using Tree = std::remove_cvref_t<decltype(std::declval<HashValue>().persistent_tree())>;
-
-  const std::string_view key_;
-  bool must_unlink_;
-  Tree before_;
-  const Tree after_;
-  TreePosition at_;
-};
-
-template <class Collection>
-bool are_trees(const Collection& before, const Collection& after) {
-  return !before.is_packed() && !after.is_packed();
+void add_vector(CommandWriter& out, std::string_view key, std::string_view name,
+                std::string_view text) {
+  const search::VectorElement element(text);
+  out.begin(element.attributes.empty() ? 6 : 8);
+  out.words("VADD", key, "FP32",
+            search::encode_vector(element.vector(), search::NumberType::float32), name,
+            search::quantization_options[static_cast<size_t>(element.quantization)]);
+  if (!element.attributes.empty()) out.words("SETATTR", element.attributes);
 }
+
+std::pair<size_t, search::Quantization> shape_of_vectors(const HashValue& set) {
+  const FieldText first = set.at(0);
+  const search::VectorElement element(first.value.view());
+  return {element.dimensions, element.quantization};
+}
+
+// Redis and Coterie may read the escapes of a JSONPath differently, so a path has none.
+bool is_plain_member_name(std::string_view name) {
+  const auto needs_escape = [](unsigned char c) { return c < ' ' || c == '"' || c == '\\'; };
+  return !name.empty() && name.size() <= 256 && std::ranges::none_of(name, needs_escape);
+}
+
+// Between two commands the document must neither grow too large, nor lose all members of its root, which can
+// delete the key.
+bool can_change_in_steps(const JsonValue& before, const JsonValue& after) {
+  const json::Node& root = after.root();
+  return before.content_bytes() + after.content_bytes() <= JsonValue::content_bytes_max &&
+         (!root.is(json::Kind::object) || root.size() == 0 ||
+          before.root().rank_of(root.name_at(0)));
+}
+
+// For the types whose changes need no order or plan.
+class SimpleCommands : public ValueCommands {
+ public:
+  SimpleCommands(std::string_view key, const Value& after, std::unique_ptr<Differ> differ,
+                 rdb::Target target)
+      : key_(key), after_(after), differ_(std::move(differ)), target_(target) {}
+
+  Progress write(CommandWriter& out) override {
+    return encode_changes(*differ_, out, [&](const ValueChange& change) {
+      if (const auto* node = std::get_if<json::Difference>(&change)) return write_node(out, *node);
+      if (const auto* written = std::get_if<WrittenBytes>(&change)) {
+        out.command("SETRANGE", key_, written->offset, written->bytes);
+        return Progress::done;
+      }
+      const auto& element = std::get<ElementChange>(change);
+      // A filter that has lost a block is another filter.
+      if (after_.is(ValueType::bloom_filter) && !element.now) return Progress::gave_up;
+      // VADD would keep the attributes that the element has had.
+      if (after_.is(ValueType::vector_set) && element.now) out.command("VREM", key_, element.name);
+      write_element(out, key_, after_.type(), element, target_);
+      return Progress::done;
+    });
+  }
+
+ private:
+  // The second version has the parent of each change, at the same pointer.
+  Progress write_node(CommandWriter& out, const json::Difference& change) {
+    if (!replaced_.empty() && change.pointer.starts_with(replaced_)) return Progress::done;
+    std::string path = "$";
+    json::NodeRef parent(after_.json().root());
+    std::string_view rest = change.pointer;
+    for (size_t depth = 1; !rest.empty(); ++depth) {
+      const size_t parent_bytes = change.pointer.size() - rest.size();
+      const std::string step = json::take_pointer_step(rest);
+      const bool is_in_array = parent->is(json::Kind::array);
+      // In Redis, the removal of a member changes the order of the others.
+      const bool would_reorder = rest.empty() && !change.node && !target_.is_coterie();
+      if (!is_in_array && (would_reorder || !is_plain_member_name(step))) {
+        replaced_ = change.pointer.substr(0, parent_bytes + 1);
+        return depth > 1 ? put_node(out, "JSON.SET", path, depth, *parent) : Progress::gave_up;
+      }
+      if (rest.empty() && is_in_array && change.is_new)
+        return put_node(out, "JSON.ARRAPPEND", path, depth, *change.node);
+      path += is_in_array ? '[' + step + ']' : "[\"" + step + "\"]";
+      if (!rest.empty()) {
+        parent = parent->child_at(*json::rank_of_pointer_step(*parent, step));
+      } else if (change.node) {
+        return put_node(out, "JSON.SET", path, depth, *change.node);
+      } else {
+        out.command("JSON.DEL", key_, path);
+        return Progress::done;
+      }
+    }
+    return Progress::gave_up;  // the root has changed
+  }
+
+  // A node is printed in one step. Its depth stays well within the limits of all servers.
+  Progress put_node(CommandWriter& out, std::string_view command, std::string_view path,
+                    size_t depth, const json::Node& node) const {
+    if (node.weight().text_bytes > 1 << 20 || depth + json::depth_of(node) > json::depth_max / 2)
+      return Progress::gave_up;
+    out.command(command, key_, path, json::print(node));
+    return Progress::done;
+  }
+
+  const std::string_view key_;
+  const Value& after_;
+  const std::unique_ptr<Differ> differ_;
+  const rdb::Target target_;
+  std::string replaced_;  // the pointers that begin with it lie in an object that was sent whole
+};
 
 }  // namespace
 
-void write_field(CommandWriter& out, std::string_view key, const HashValue& hash,
-                 const FieldText& one, rdb::Target target) {
-  out.command("HSET", key, one.field.view(), one.value.view());
-  const int64_t deadline_ms = hash.deadline_ms(one.field.view());
-  if (deadline_ms != no_deadline && target.has_field_deadlines())
-    out.command("HPEXPIREAT", key, deadline_ms, "FIELDS", "1", one.field.view());
-}
-
-std::unique_ptr<ValueCommands> bloom_filter_delta(std::string_view key, const HashValue* before,
-                                                  const HashValue& after) {
-  return std::make_unique<BloomFilterDelta>(key, before, after);
+void write_element(CommandWriter& out, std::string_view key, ValueType type,
+                   const ElementChange& change, rdb::Target target) {
+  const auto& [name, now] = change;
+  if (type == ValueType::set) return out.command(now ? "SADD" : "SREM", key, name);
+  if (type == ValueType::sorted_set)
+    return now ? out.command("ZADD", key, now->score, name) : out.command("ZREM", key, name);
+  if (type == ValueType::vector_set)
+    return now ? add_vector(out, key, name, now->text) : out.command("VREM", key, name);
+  if (!now) return out.command("HDEL", key, name);
+  if (type == ValueType::bloom_filter) return out.command("standby-filter", key, name, now->text);
+  out.command("HSET", key, name, now->text);
+  if (now->deadline_ms != no_deadline && target.has_field_deadlines())
+    out.command("HPEXPIREAT", key, now->deadline_ms, "FIELDS", "1", name);
 }
 
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
                                            const Value& after, rdb::Target target) {
-  constexpr uint64_t small_bytes_max = 512;
-  if (before.type() != after.type() || before.is_stored() || after.is_stored() ||
-      after.content_bytes() <= small_bytes_max || after.elements() < before.elements() / 2)
+  if (before.is_stored() || after.is_stored() || !Differ::pays(before, after)) return nullptr;
+  if (after.is(ValueType::stream)) return stream_commands(key, before, after, target);
+  if (after.is(ValueType::vector_set) &&
+      shape_of_vectors(before.fields()) != shape_of_vectors(after.fields()))
     return nullptr;
-  if (holds_string(after)) return std::make_unique<StringDelta>(key, before, after);
-  if (after.is(ValueType::list) && are_trees(before.list(), after.list()))
-    return list_delta(key, before.list(), after.list());
-  if (after.is(ValueType::hash) && are_trees(before.hash(), after.hash()))
-    return std::make_unique<HashDelta>(key, before.hash(), after.hash(), target);
-  if (after.is(ValueType::set) && are_trees(before.set(), after.set()))
-    return std::make_unique<SetDelta>(key, before.set(), after.set());
-  if (after.is(ValueType::sorted_set) && are_trees(before.sorted_set(), after.sorted_set()))
-    return std::make_unique<SortedSetDelta>(key, before.sorted_set(), after.sorted_set());
-  if (after.is(ValueType::vector_set) && are_trees(before.fields(), after.fields()))
-    return vector_set_delta(key, before.fields(), after.fields());
-  if (after.is(ValueType::bloom_filter) && are_trees(before.fields(), after.fields()))
-    return bloom_filter_delta(key, &before.fields(), after.fields());
-  if (after.is(ValueType::stream))
-    return stream_delta(key, before.stream().get(), after.stream().get(), target);
-  return nullptr;
+  if (after.is(ValueType::json) && !can_change_in_steps(before.json(), after.json()))
+    return nullptr;
+  auto differ = Differ::between(before, after);
+  if (differ == nullptr) return nullptr;
+  if (after.is(ValueType::list)) return list_commands(key, before, after, std::move(differ));
+  return std::make_unique<SimpleCommands>(key, after, std::move(differ), target);
 }
 
 }  // namespace coterie::state::follow

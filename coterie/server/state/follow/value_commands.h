@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 
+#include "coterie/server/state/diff/differ.h"
 #include "coterie/server/state/follow/command_writer.h"
 #include "coterie/server/state/rdb/target.h"
 #include "coterie/server/state/values/value.h"
@@ -29,25 +30,34 @@ class ValueCommands {
 // is_exported()
 std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& value, int64_t now_ms,
                                            rdb::Target target);
-// If `after` is a changed copy of `before`, they cost about as much as the changes did. nullptr: only
-// whole_value() will do, or it is cheaper.
+// They encode the changes of diff/differ.h. nullptr: only whole_value() will do, or it is cheaper.
 std::unique_ptr<ValueCommands> value_delta(std::string_view key, const Value& before,
                                            const Value& after, rdb::Target target);
 
-// Sets one field of the hash, with its deadline.
-void write_field(CommandWriter& out, std::string_view key, const HashValue& hash,
-                 const FieldText& one, rdb::Target target);
+// The rest is for the files of this module.
 
-// Deltas of the types that have a file of their own. REQUIRES: no list is packed
-std::unique_ptr<ValueCommands> list_delta(std::string_view key, const ListValue& before,
-                                          const ListValue& after);
-std::unique_ptr<ValueCommands> stream_delta(std::string_view key, const Stream& before,
-                                            const Stream& after, rdb::Target target);
-std::unique_ptr<ValueCommands> vector_set_delta(std::string_view key, const HashValue& before,
-                                                const HashValue& after);
-// Only for a standby. Without `before`, it replaces the key. REQUIRES: neither is packed
-std::unique_ptr<ValueCommands> bloom_filter_delta(std::string_view key, const HashValue* before,
-                                                  const HashValue& after);
-std::unique_ptr<ValueCommands> whole_vector_set(std::string_view key, const Value& value);
+// What stands in for an element while Redis has to find it or refer to it. It is gone when the commands end.
+inline constexpr std::string_view placeholder = "coterie:placeholder";
+
+// Resumes `differ` until encode(const ValueChange&) -> Progress is not done with a change.
+template <class Encode>
+Progress encode_changes(Differ& differ, CommandWriter& out, const Encode& encode) {
+  Progress last = Progress::done;
+  const bool has_ended = differ.resume(out, [&](const ValueChange& change) {
+    last = encode(change);
+    return last == Progress::done;
+  });
+  return has_ended || last != Progress::done ? last : Progress::paused;
+}
+
+// Sets or removes one element of a value of this type. REQUIRES: it has named elements
+void write_element(CommandWriter& out, std::string_view key, ValueType type,
+                   const ElementChange& change, rdb::Target target);
+
+// `differ` is that of the two values.
+std::unique_ptr<ValueCommands> list_commands(std::string_view key, const Value& before,
+                                             const Value& after, std::unique_ptr<Differ> differ);
+std::unique_ptr<ValueCommands> stream_commands(std::string_view key, const Value& before,
+                                               const Value& after, rdb::Target target);
 
 }  // namespace coterie::state::follow

@@ -1,5 +1,5 @@
 // A whole value (value_commands.h) is sent as an export writes it, with RESTORE. One that may not fit into
-// memory is sent element by element.
+// memory is sent element by element. So is a vector set, which leaves the work of linking its graph to Redis.
 #include <algorithm>
 #include <deque>
 #include <optional>
@@ -53,7 +53,7 @@ class WholeValue : public ValueCommands {
     const uint64_t element_bytes = 1 + value_.content_bytes() / value_.elements();
     is_dumped_ = dump_->advance(std::clamp<uint64_t>(dump_step_bytes / element_bytes, 1, 256));
     add_part(dump_->take_part());
-    out.budget().charge(1 + parts_.back().size());
+    out.charge(1 + parts_.back().size());
     if (!is_dumped_) return;
     add_number(dump_->version(), sizeof(uint16_t));
     add_number(checksum_, sizeof checksum_);
@@ -98,13 +98,13 @@ class AllElements : public ValueCommands {
       if (!out.has_room() || (rank_ == end && !out.has_values(want))) return Progress::paused;
       if (rank_ == end) end += step;
       if (rank_ == 0) out.command("UNLINK", key_);
-      write_element(out);
+      write_next(out);
     }
     return Progress::done;
   }
 
  private:
-  void write_element(CommandWriter& out) const {
+  void write_next(CommandWriter& out) const {
     if (value_.is(ValueType::list))
       return out.command("RPUSH", key_, value_.list().at(rank_).view());
     if (value_.is(ValueType::set)) return out.command("SADD", key_, value_.set().at(rank_).view());
@@ -116,9 +116,11 @@ class AllElements : public ValueCommands {
       const uint64_t offset = rank_ * PagedString::page_bytes;
       return out.command("SETRANGE", key_, offset, value_.as<PagedString>().piece_at(offset));
     }
-    const HashValue& hash = value_.hash();
+    const HashValue& hash = value_.fields();
     const auto write = [&](const FieldText& one, int64_t = 0) {
-      write_field(out, key_, hash, one, target_);
+      const std::string_view name = one.field.view();
+      write_element(out, key_, value_.type(), {name, {{one.value.view(), hash.deadline_ms(name)}}},
+                    target_);
     };
     hash.is_listed_by_place() ? hash.visit_by_place(rank_, 1, write) : write(hash.at(rank_));
   }
@@ -133,10 +135,9 @@ class AllElements : public ValueCommands {
 
 std::unique_ptr<ValueCommands> whole_value(std::string_view key, const Value& value, int64_t now_ms,
                                            rdb::Target target) {
-  if (value.is(ValueType::vector_set)) return whole_vector_set(key, value);
-  if (value.is(ValueType::bloom_filter) && !value.fields().is_packed())
-    return bloom_filter_delta(key, nullptr, value.fields());
-  if (value.has_stored_leaves() && !value.can_be_stored())
+  if (value.is(ValueType::vector_set) ||
+      (value.is(ValueType::bloom_filter) && !value.fields().is_packed()) ||
+      (value.has_stored_leaves() && !value.can_be_stored()))
     return std::make_unique<AllElements>(key, value, target);
   return std::make_unique<WholeValue>(key, value, now_ms, target);
 }

@@ -9,8 +9,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/diff/document_changes.h"
 #include "coterie/server/state/json/builder.h"
-#include "coterie/server/state/json/difference.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/testing/random_json.h"
 

@@ -9,7 +9,8 @@
 #include <cstdint>
 
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/edits/tree_changes.h"
+#include "coterie/server/state/diff/tree_changes.h"
+#include "coterie/server/state/edits/edit_writer.h"
 #include "coterie/server/state/requests/name_records.h"
 
 namespace coterie::state {
@@ -17,7 +18,7 @@ namespace coterie::state {
 class NameSender {
  public:
   void begin_round(const StateData& source);  // REQUIRES: round_ended()
-  // The next piece, after about `work_max` of work (edit_writer.h). It may be empty, and one large reply
+  // The next piece, after about `work_max` of work (work_budget.h). It may be empty, and one large reply
   // can make it larger. REQUIRES: work_max > 0
   Payload next(size_t work_max);
   bool round_ended() const { return part_ == Part::end; }

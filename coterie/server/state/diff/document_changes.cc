@@ -1,8 +1,11 @@
-// See difference.h.
-#include "coterie/server/state/json/difference.h"
+// See document_changes.h.
+#include "coterie/server/state/diff/document_changes.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
+
+#include "coterie/base/text/utf8.h"
 
 namespace coterie::state::json {
 
@@ -29,7 +32,7 @@ class VersionComparer {
                                                 : before.shares_all_with(after))
       return true;
     if (before.kind() != after.kind() || before.size() == 0 || after.size() == 0)
-      return identical(before, after) || note(NodeRef(after));
+      return identical(before, after) || note(NodeRef(after), false);
     return after.is(Kind::array) ? compare_arrays(before, after) : compare_objects(before, after);
   }
 
@@ -44,8 +47,9 @@ class VersionComparer {
   // `before` or `after` is nullptr if that version does not have the child.
   bool compare_child(Step step, NodeRef before, NodeRef after) {
     steps_.push_back(step);
-    const bool fits =
-        before != nullptr && after != nullptr ? compare(*before, *after) : note(after);
+    const bool fits = before != nullptr && after != nullptr
+                          ? compare(*before, *after)
+                          : note(after, before == nullptr && after != nullptr);
     steps_.pop_back();
     return fits;
   }
@@ -103,7 +107,7 @@ class VersionComparer {
                            });
   }
 
-  bool note(NodeRef node) {
+  bool note(NodeRef node, bool is_new) {
     std::string pointer;
     for (const Step& step : steps_) {
       pointer += '/';
@@ -118,7 +122,8 @@ class VersionComparer {
     const uint64_t bytes = pointer.size() + (node != nullptr ? node->weight().text_bytes : 0);
     if (bytes > bytes_left_) return false;
     bytes_left_ -= bytes;
-    found_.push_back({std::move(pointer), node != nullptr ? std::optional(*node) : std::nullopt});
+    found_.push_back(
+        {std::move(pointer), node != nullptr ? std::optional(*node) : std::nullopt, is_new});
     return true;
   }
 
@@ -134,6 +139,27 @@ std::optional<std::vector<Difference>> differences(const Node& before, const Nod
   VersionComparer comparer(bytes_max);
   if (!comparer.compare(before, after)) return std::nullopt;
   return comparer.take();
+}
+
+std::string take_pointer_step(std::string_view& pointer) {
+  std::string step;
+  size_t i = 1;
+  for (; i < pointer.size() && pointer[i] != '/'; ++i) {
+    const bool escaped = pointer[i] == '~' && i + 1 < pointer.size();
+    step += !escaped ? pointer[i] : pointer[++i] == '1' ? '/' : '~';
+  }
+  pointer.remove_prefix(i);
+  return step;
+}
+
+std::optional<uint32_t> rank_of_pointer_step(const Node& node, const std::string& step) {
+  if (node.is(Kind::object))
+    return is_utf8(step) ? std::optional(node.rank_of(step).value_or(node.size())) : std::nullopt;
+  uint32_t rank = 0;
+  const auto [end, error] = std::from_chars(step.data(), step.data() + step.size(), rank);
+  const bool fits = node.is(Kind::array) && error == std::errc() &&
+                    end == step.data() + step.size() && rank <= node.size();
+  return fits ? std::optional(rank) : std::nullopt;
 }
 
 }  // namespace coterie::state::json
