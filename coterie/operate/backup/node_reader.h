@@ -66,7 +66,7 @@ class NodeReader {
   Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();
-  // Both REQUIRE: BackupPiece::has_points. Their arguments are those of node::BackupRequest.
+  // Both REQUIRE: BackupPiece::sharded. Their arguments are those of node::BackupRequest.
   Result<Piece> point(bool is_new);
   Result<Piece> group_log(GroupId group, Index first, Index last);
   // next() and group_log() in two halves, so that several requests can be under way.

@@ -89,12 +89,6 @@ const PartHeader* last_manifest(const std::vector<Chain>& chains, ClusterId clus
   return nullptr;
 }
 
-std::unexpected<Error> no_continuous_backup() {
-  return fail(Fault::refused,
-              "a sharded cluster has no continuous backup below feature level 13: upgrade all "
-              "nodes, or run `coterie backup` at intervals, without --continuous");
-}
-
 Result<void> check_plaintext(const NodeReader& reader, const NodeProtection& protection,
                              const BackupOptions& options) {
   if (!protection.encrypts || options.may_be_plaintext || current_key(options.keys.get()) != 0)
@@ -151,10 +145,9 @@ Result<void> Shipper::work() {
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   COTERIE_CHECK(connect());
-  if (takes_only_snapshots()) {
+  if (!options_.left_out.empty()) {
     chain_.reset();
-    reason_ = options_.left_out.empty() ? "the cluster is sharded, so each backup is a snapshot"
-                                        : "some groups are left out";
+    reason_ = "some groups are left out";
   }
   if (chain_) COTERIE_CHECK(continue_chain());
   learn_members();
@@ -175,13 +168,11 @@ Result<void> Shipper::work() {
 Result<void> Shipper::run() {
   continuous_ = true;
   COTERIE_CHECK(connect());
-  if (takes_only_snapshots()) return no_continuous_backup();
   COTERIE_CHECK(round());
   std::string failure;
   Instant failed_at, remind_at;
   Duration refused_for;  // since the last round that succeeded
   for (Duration pause = options_.interval;;) {
-    if (has_last_snapshot_) return no_continuous_backup();
     source_.wait(pause);
     if (source_.stopping()) break;
     const Result<void> done = attempt();
@@ -235,7 +226,6 @@ Result<void> Shipper::read_from(Result<ReachedNode> node) {
   if (node_) options_.note("reading from " + node->reader.address());
   cluster_ms_ = node->about.until_ms;
   sharded_ = node->about.sharded;
-  has_points_ = node->about.has_points;
   reader_ = std::move(node->reader);
   node_ = node->route;
   protection_.reset();
@@ -382,7 +372,7 @@ Meanwhile Shipper::meanwhile() {
 
 // A failure is left to the next round.
 void Shipper::ship_if_possible() {
-  if (chain_ && connect() && !takes_only_snapshots() && continue_chain()) learn_members();
+  if (chain_ && connect() && options_.left_out.empty() && continue_chain()) learn_members();
   ship_at_ = source_.now() + options_.interval;
 }
 
@@ -404,8 +394,6 @@ Result<void> Shipper::begin_chain() {
   if (first->about.cluster != nodes_.cluster())
     return leave_node({Fault::timed_out, reader->address() + " leads to two clusters"});
   sharded_ = first->about.sharded;
-  has_points_ = first->about.has_points;
-  const bool is_last = takes_only_snapshots();
   PartHeader header = header_of_snapshot(first->about, source_, options_, earlier);
   header.safeguards = safeguards_;
   const BackupOptions options = options_;  // the keys may be read again during the copy
@@ -435,7 +423,6 @@ Result<void> Shipper::begin_chain() {
   report_.stored_bytes += *bytes + head_bytes + manifest_bytes;
   ship_if_possible();
   adopt_chain(std::move(chain), reason);
-  has_last_snapshot_ = is_last;
   reader_ = *std::move(reader);  // its node has kept the log since the snapshot
   node_ = route;
   linked_ = true;

@@ -65,8 +65,7 @@ class Shipper {
   Result<void> round();
   // Rounds until the source says to stop, and then a last one. Any error of the first or the last
   // round ends it. The others are tried again, on another node if need be, but Fault::refused and
-  // Fault::invalid only for BackupOptions::patience. A sharded cluster below feature level 13 ends it
-  // with Fault::refused: at once, or after a snapshot if it has been sharded meanwhile.
+  // Fault::invalid only for BackupOptions::patience. REQUIRES: no group is left out
   Result<void> run();
 
   const BackupReport& report() const { return report_; }
@@ -104,9 +103,6 @@ class Shipper {
   Result<bool> ship_point(int retries = 5);
   Result<bool> can_take_points();
   Result<bool> write_head(const PartHeader& head);
-  bool takes_only_snapshots() const {
-    return (sharded_ && !has_points_) || !options_.left_out.empty();
-  }
   bool new_chain_is_due();
   bool is_found_damaged();
   Meanwhile meanwhile();
@@ -130,8 +126,7 @@ class Shipper {
   RouteId node_;
   std::optional<NodeReader> reader_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
-  bool sharded_ = false, has_points_ = false;
-  bool has_last_snapshot_ = false;            // of a cluster that is sharded and has no points
+  bool sharded_ = false;
   uint32_t safeguards_ = 0;                   // of the node that was asked last
   bool lacks_point_ = false;                  // the last one could not be taken
   std::optional<NodeProtection> protection_;  // of the reader's node

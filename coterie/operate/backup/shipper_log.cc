@@ -21,7 +21,7 @@ Result<void> Shipper::continue_chain() {
   COTERIE_TRY(shipped, ship_log());
   const std::string first_reason = reason_;
   for (const RouteId other : nodes_.routes()) {
-    if (shipped || has_points_ || other == first || !read_from(nodes_.connect_to(other))) continue;
+    if (shipped || sharded_ || other == first || !read_from(nodes_.connect_to(other))) continue;
     COTERIE_TRY(from_other, ship_log());
     shipped = from_other;
   }
@@ -35,7 +35,7 @@ Result<void> Shipper::continue_chain() {
 }
 
 Result<bool> Shipper::ship_log() {
-  if (has_points_) return ship_point();
+  if (sharded_) return ship_point();
   UnwrittenLog log{chain_->head.position};
   // The chain's last entry is read again, to see that the node has the same one.
   Result<Piece> piece = source_.now() < std::exchange(following_until_, Instant{INT64_MIN})
@@ -60,10 +60,8 @@ Result<bool> Shipper::ship_log() {
   if (log.bytes > 0) COTERIE_CHECK(write_log(log, 0));
   if (piece.error().fault != Fault::not_found) return std::unexpected(piece.error());
   if (piece.error().message.ends_with(node::sharded_cluster_has_no_log)) {
-    COTERIE_TRY(now, reader_->log(Index(0)));
     sharded_ = true;
-    has_points_ = now.about.has_points;
-    if (has_points_) return ship_point();
+    return ship_point();
   }
   reason_ = piece.error().message;
   return false;

@@ -64,7 +64,7 @@ struct BackupPiece {
   uint64_t digest = 0;   // of the snapshot, in its last piece: digest_for_backup()
   std::vector<StateDigest> digests;  // that the node has taken after these entries (state_checks.h)
   bool sharded = false;     // each group has its own log, and a snapshot is as in backup_groups.h
-  bool has_points = false;  // it is sharded, and serves points and the logs of its groups
+  bool has_points = false;  // equals `sharded`; the backups of 0.5 go by it
   Point point = {};         // that was asked for, or of the snapshot in its first piece
 };
 
