@@ -1,14 +1,40 @@
 // What each feature level (entry.h) has brought, by name. Code asks for a feature and never compares
-// a level with a number: `x.has(Feature::set_digests)`. A command or a setting states its first level
+// a level with a number: `x.has(Feature::exact_search)`. A new command or setting states its first level
 // in its own definition. docs/formats/entry.md describes the levels.
+//
+// In both enums the value is the first level that has the feature. It is part of the format, and never changes.
 #pragma once
 
 #include <cstdint>
 
 namespace coterie {
 
-// The value is the first level that has the feature. It is part of the format, and never changes.
 enum class Feature : uint16_t {
+  // The level of version 0.5. A node talks only to peers that know it, and raises older data to it
+  // before it serves them.
+  baseline = 18,
+
+  charged_indexing = 19,  // indexes draw on a request's memory, and on a script's steps
+  charged_work = 19,      // so does other work behind a command
+  exact_search = 19,      // corrections to queries, folding, sorting and scores
+  bounded_outboxes = 19,
+  exact_watches = 19,  // EXEC is null only if somebody wrote a watched key
+  cluster_safeguards = 19,
+  configured_logins = 19,
+  guarded_imports = 19,
+  detailed_feeds = 19,  // entries show the deadlines of fields, and say what they omit of a stream
+  automatic_time_resets = 19,
+  cluster_pauses = 19,
+  once_commands = 19,  // ONCE remembers which command had a number
+  stateless_libraries = 19,
+  redis_8_results = 19,
+  erased_names = 19,
+  lone_lost_values = 19,
+};
+
+// The features up to the baseline. Only stored data can lack them, so a branch such as
+// `x.predates(Old::long_strings)` serves nothing but the replay of old logs and backups.
+enum class Old : uint16_t {
   creations = 2,  // WATCH notices a key that was created and deleted again
   chance_in_reads = 2,
   short_cursors = 2,
@@ -17,6 +43,7 @@ enum class Feature : uint16_t {
   chance_in_writes = 3,
 
   hscan_novalues = 4,
+  rank_with_score = 4,
   rounding_to_even = 4,
   set_digests = 4,     // SET with IFNE, IFDEQ or IFDNE
   unchanged_bits = 4,  // writing the bits that a string already has is no change
@@ -34,6 +61,7 @@ enum class Feature : uint16_t {
   late_replies_outside_window = 5,
   long_strings = 5,
   memory_limits = 5,
+  more_bit_operations = 5,
   newer_dumps = 5,  // the payloads of Redis 8.8 and Valkey 9
   noted_work = 5,   // a script is charged for the work that a command has done
   revision_skips = 5,
@@ -42,25 +70,18 @@ enum class Feature : uint16_t {
   snapshot_version_3 = 5,
   stream_claims = 5,  // XREADGROUP has CLAIM; XCLAIM and XGROUP SETID serve waiting consumers
   stream_references = 5,
-  subscriber_counts = 5,
   xread_last_entry = 5,
   zscan_noscores = 5,
 
-  quotas = 6,  // and the limits of users
   users = 6,
 
-  backup_times = 7,
   eventual = 7,
-  imports = 7,
   unblocking = 7,
   zones = 7,
 
-  feeds = 8,
   json = 8,
-  views = 8,
 
   empty_feed_epochs = 9,  // a new epoch does not overtake the readers of an empty feed
-  shards = 9,
 
   missing_categories = 10,  // rules may name categories that only Redis has
   nogroup_for_waiters = 10,
@@ -84,22 +105,13 @@ enum class Feature : uint16_t {
   names_in_slots = 13,  // the records of ONCE and FENCE
   prefix_rules = 13,
   reads_without_locks = 13,
-  sharded_backups = 13,  // continuous ones, and restores group by group
   sharded_eventual = 13,
-  sharded_imports = 13,
   slot_loads = 13,
-  staged_commits = 13,
 
   tiering = 14,
 
-  bloom_filters = 16,
   search = 16,
   vector_sets = 16,
-
-  // The level of version 0.5. A node talks only to peers that know it, and raises older data to it
-  // before it serves them. So only the code that reads or replays stored data asks for the other
-  // features up to here.
-  baseline = 18,
 
   bounded_loads = 18,
   cold_collections = 18,  // large ones are stored in blocks
@@ -109,9 +121,7 @@ enum class Feature : uint16_t {
   eviction_at_ceiling = 18,
   feeds_on_disk = 18,
   portable_arithmetic = 18,
-  read_only_requests = 18,  // transactions and scripts that only read need no entry
-  redis_order = 18,         // of small hashes, and of small sets of integers
-  redis_followers = 18,
+  redis_order = 18,  // of small hashes, and of small sets of integers
   redis_results = 18,
   rising_time = 18,
   script_kills = 18,
@@ -123,30 +133,16 @@ enum class Feature : uint16_t {
   ranked_locks = 18,
   delegated_verdicts = 18,
   standbys = 18,
-  ordered_vector_sets =
-      18,  // a script pays for what VRANGE and VINFO answer, not for the whole set
-
-  charged_indexing = 19,  // indexes draw on a request's memory, and on a script's steps
-  charged_work = 19,      // so does other work behind a command
-  exact_search = 19,      // corrections to queries, folding, sorting and scores
-  bounded_outboxes = 19,
-  exact_watches = 19,  // EXEC is null only if somebody wrote a watched key
-  cluster_safeguards = 19,
-  configured_logins = 19,
-  guarded_imports = 19,
-  detailed_feeds = 19,  // entries show the deadlines of fields, and say what they omit of a stream
-  automatic_time_resets = 19,
-  cluster_pauses = 19,
-  once_commands = 19,  // ONCE remembers which command had a number
-  stateless_libraries = 19,
-  redis_8_results = 19,
-  erased_names = 19,
-  lone_lost_values = 19,
+  ordered_vector_sets = 18,  // a script pays only for what VRANGE and VINFO answer
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }
+constexpr uint16_t first_level_of(Old feature) { return static_cast<uint16_t>(feature); }
+inline constexpr uint16_t baseline_level = first_level_of(Feature::baseline);
+
 constexpr bool level_has(uint64_t level, Feature feature) {
   return level >= first_level_of(feature);
 }
+constexpr bool predates(uint64_t level, Old feature) { return level < first_level_of(feature); }
 
 }  // namespace coterie

@@ -162,7 +162,7 @@ TEST_F(BlockCosts, OneFieldCostsOneBlockOnAverage) {
 TEST_F(BlockCosts, TheCeilingCountsAFewPercentOfALargeCollection) {
   fill_all();
   EXPECT_LT(counted_bytes(log.state.data()), 4 * elements * 100 / 20u);
-  EXPECT_EQ(footprint().storable_at(first_level_of(Feature::cold_collections) - 1), 0u);
+  EXPECT_EQ(footprint().storable_at(first_level_of(Old::cold_collections) - 1), 0u);
   EXPECT_LE(values->size() * storable::block_overhead_bytes,
             (footprint().heap - footprint().storable) / 10 * 11);
 }

@@ -321,7 +321,7 @@ constexpr Mix mixes[] = {
     {"Tiny", 100, 1'000},
     {"Usual", storable::block_bytes, 2'000},
     {"UnderAFeed", 600, 600, true},
-    {"InAnOlderLog", 400, 400, false, first_level_of(Feature::cold_collections) - 1}};
+    {"InAnOlderLog", 400, 400, false, first_level_of(Old::cold_collections) - 1}};
 
 INSTANTIATE_TEST_SUITE_P(All, RandomCollections, ::testing::ValuesIn(mixes),
                          ::testing::PrintToStringParamName());

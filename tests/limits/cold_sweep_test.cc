@@ -210,7 +210,7 @@ TEST_P(ColdSweep, EveryCommandStaysWithinTheMemory) {
   for (const Family& family : families()) {
     // Below that level, a large collection counts against the ceiling, so it fits into memory.
     if (family.keys == 1 && family.groups != "stream" &&
-        !level_has(GetParam().feature_level, Feature::cold_collections))
+        predates(GetParam().feature_level, Old::cold_collections))
       continue;
     ASSERT_NO_FATAL_FAILURE(prepare(family));
     for (const CommandDefinition* command : swept_commands()) {
@@ -241,7 +241,7 @@ constexpr Setting settings[] = {
     {.name = "InAnOlderLog",
      .wrapping = Setting::transaction,
      .has_feed = true,
-     .feature_level = first_level_of(Feature::bounded_loads) - 1}};
+     .feature_level = first_level_of(Old::bounded_loads) - 1}};
 
 INSTANTIATE_TEST_SUITE_P(All, ColdSweep, ::testing::ValuesIn(settings),
                          ::testing::PrintToStringParamName());

@@ -1,9 +1,21 @@
 // Finds code that knows by itself which level has a feature. See rules.h.
+#include <algorithm>
 #include <regex>
 
 #include "tests/tidy/rules.h"
 
 namespace coterie::tidy {
+
+namespace {
+
+bool may_replay(const std::string& path) {
+  constexpr std::string_view folders[] = {"coterie/server/state/", "coterie/server/script/",
+                                          "coterie/server/node/tiering/", "coterie/operate/backup/",
+                                          "coterie/tools/trial/checks/"};
+  return std::ranges::any_of(folders, [&](std::string_view one) { return path.starts_with(one); });
+}
+
+}  // namespace
 
 std::vector<Finding> check_feature_levels(const std::vector<SourceFile>& tree) {
   const std::string level =
@@ -17,6 +29,8 @@ std::vector<Finding> check_feature_levels(const std::vector<SourceFile>& tree) {
   for (const SourceFile& file : tree) {
     if (tests.contains(file.path) || file.path == "coterie/base/features.h") continue;
     for (size_t i = 0; i < file.code.size(); ++i) {
+      if (find_word(file.code[i], "Old") != std::string_view::npos && !may_replay(file.path))
+        findings.push_back({file.path, i + 1, "peers and served data have all old features"});
       // A comparison may continue on the next line.
       const std::string code =
           file.code[i] + " " + (i + 1 < file.code.size() ? file.code[i + 1] : "");

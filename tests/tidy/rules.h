@@ -23,7 +23,8 @@ std::vector<Finding> check_lengths(const std::vector<SourceFile>& tree);
 std::vector<Finding> check_names(const std::vector<SourceFile>& tree);
 
 // Outside tests: feature levels that are compared with a number, and constants that stand for the
-// level of a feature. Both belong in coterie/base/features.h.
+// level of a feature. Both belong in coterie/base/features.h. Also old features outside the modules
+// that replay.
 std::vector<Finding> check_feature_levels(const std::vector<SourceFile>& tree);
 
 // In the server, outside tests: the name or the number of a command that is compared with a literal.

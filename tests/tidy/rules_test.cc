@@ -69,14 +69,22 @@ TEST(FeatureLevels, AreNotComparedWithNumbers) {
   for (const char* code :
        {"x.feature_level() >= 5", "state->feature_level < 10", "feature_level_ == 4",
         "5 <= x.state().feature_level", "x.feature_level() >\n    4", "level_of_next_write() > 1",
-        "level < first_level_of(Feature::json)", "constexpr uint16_t feature_level_of_json = 8;"}) {
+        "level < first_level_of(Feature::exact_search)",
+        "constexpr uint16_t feature_level_of_json = 8;"}) {
     EXPECT_EQ(check_feature_levels({make_file("coterie/a.cc", code)}).size(), 1u) << code;
     EXPECT_TRUE(check_feature_levels({make_file("coterie/a_test.cc", code)}).empty()) << code;
   }
-  for (const char* code : {"x.has(Feature::json)", ".feature_level = 5,", "// feature_level >= 5",
-                           "hello.feature_level < state.feature_level()", "feature_level != 0",
-                           "log_level > 3", ".feature_level = first_level_of(Feature::json),"})
+  for (const char* code :
+       {"x.has(Feature::exact_search)", ".feature_level = 5,", "// feature_level >= 5",
+        "hello.feature_level < state.feature_level()", "feature_level != 0", "log_level > 3",
+        ".feature_level = first_level_of(Feature::exact_search),"})
     EXPECT_TRUE(check_feature_levels({make_file("coterie/a.cc", code)}).empty()) << code;
+}
+
+TEST(FeatureLevels, OldOnesStayInTheModulesThatReplay) {
+  const char* code = "if (state.predates(Old::feeds)) return;";
+  EXPECT_EQ(check_feature_levels({make_file("coterie/server/connection/a.cc", code)}).size(), 1u);
+  EXPECT_TRUE(check_feature_levels({make_file("coterie/server/state/a.cc", code)}).empty());
 }
 
 TEST(Hooks, StayInConsensusDurabilityAndCommits) {

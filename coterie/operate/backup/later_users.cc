@@ -221,7 +221,7 @@ Result<std::vector<ChangedUser>> LaterUsers::carry_into(state::StateData& data,
     }
     carry_configurations(later.state, data);
     if (all.empty() || choice == UsersFrom::restored) continue;
-    if (!data.has(Feature::users)) {
+    if (data.predates(Old::users)) {
       problem_ = "the restored moment is from before the cluster could have users";
       continue;
     }

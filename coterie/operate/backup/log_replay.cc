@@ -47,7 +47,7 @@ class TimeLimit {
     // The rest of the log is read only if log time has leapt.
     const bool has_leapt = !before.settings().time_resets.leaps.empty() ||
                            entry.stamp_ms - before.now_ms() > state::TimeLeap::span_ms_least;
-    if (!last_reset_ && has_leapt && level_has(entry.feature_level, Feature::time_resets))
+    if (!last_reset_ && has_leapt && !predates(entry.feature_level, Old::time_resets))
       find_last_reset();
     return entry.index > last_reset_.value_or(Index());
   }

@@ -97,7 +97,7 @@ void MergedGroups::merge(const state::StateData& data) {
   all.revision = std::max(all.revision, data.revision);
   int64_t& lead_ms = all.settings.time_resets.revision_lead_ms;
   lead_ms = std::max(lead_ms, data.settings.time_resets.revision_lead_ms);
-  if (!all.has(Feature::true_estimate) && data.has(Feature::true_estimate))
+  if (all.predates(Old::true_estimate) && !data.predates(Old::true_estimate))
     state::grant_memory_credit(all);
   all.feature_level = std::max(all.feature_level, data.feature_level);
   all.last_feed_epoch = std::max(all.last_feed_epoch, data.last_feed_epoch);

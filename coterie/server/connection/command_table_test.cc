@@ -129,10 +129,10 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
     if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
     if (name_of(command->family) == "search") continue;                       // of a module
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
-    if (name_of(command->family) == "hash" && command->feature_level >= 4) continue;
-    if (command->exact_arity_below != 0) continue;
+    if (name_of(command->family) == "hash" && !is_known_at(*command, 3)) continue;
+    if (state::replay::had_exact_arity(command->name, 3)) continue;
     if (command->name == "xcfgset" || command->name == "hotkeys") continue;  // of Redis 8.6
-    if (command->feature_level >= 5) continue;                               // of Redis 8.2 to 8.8
+    if (!is_known_at(*command, 4)) continue;                                 // of Redis 8.2 to 8.8
     if (command->name == "digest" || command->name == "delex" || command->name == "msetex")
       continue;  // of Redis 8.4
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};

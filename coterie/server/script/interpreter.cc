@@ -67,7 +67,7 @@ int look_up_missing_global(lua_State* lua) {
     current->has_named_server = true;
     return 1;
   }
-  if (name == "os" && level_has(current->feature_level, Feature::scripts_of_valkey)) {
+  if (name == "os" && !predates(current->feature_level, Old::scripts_of_valkey)) {
     lua_pushcfunction(lua, os_clock);
     wrap_in_table(lua, "clock");
     return 1;
@@ -248,8 +248,8 @@ class Interpreter {
     if (!program) return {Ending::answered, reply_error(program.error().message), 0};
     Run run(heap_, invocation.steps_max, invocation.bytes_max);
     run.feature_level = invocation.feature_level;
-    run.fuses_arithmetic = !invocation.always_portable &&
-                           !level_has(invocation.feature_level, Feature::portable_arithmetic);
+    run.fuses_arithmetic =
+        !invocation.always_portable && predates(invocation.feature_level, Old::portable_arithmetic);
     run.source_bytes = invocation.source.size();
     run.host = &host;
     run.name = invocation.name;
@@ -260,7 +260,7 @@ class Interpreter {
       begin_slice(run, invocation.steps_max, current_pacing->first_steps);
     }
     run.invocation = &invocation;
-    run.knows_server = level_has(invocation.feature_level, Feature::scripts_of_valkey);
+    run.knows_server = !predates(invocation.feature_level, Old::scripts_of_valkey);
     ReplyBuilder reply(64, invocation.bytes_max);
     // The program may be gone after a pause.
     const auto guarded = invocation.guards_library ? (*program)->state : nullptr;
@@ -346,7 +346,7 @@ class Interpreter {
     uint64_t steps = Limits::load_steps_max;
     const bool is_library = invocation.function.has_value();
     COTERIE_TRY(program, load(is_library, invocation.source_name, invocation.source, steps));
-    if (program->of_level_5 == level_has(invocation.feature_level, Feature::cjson_array_metatable))
+    if (program->of_level_5 == !predates(invocation.feature_level, Old::cjson_array_metatable))
       return program;
     if (program->of_level_5) {  // this thread runs several states
       Programs& programs = is_library ? libraries_ : scripts_;
@@ -483,7 +483,7 @@ Result<void> load_script(std::string_view sha1, std::string_view source, uint64_
 
 Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
                                            uint64_t& steps_left, uint16_t feature_level) {
-  const bool knows_server = level_has(feature_level, Feature::scripts_of_valkey);
+  const bool knows_server = !predates(feature_level, Old::scripts_of_valkey);
   COTERIE_TRY(program, interpreter().load(true, name, source, steps_left, knows_server));
   if (program->functions.empty()) return fail(Fault::invalid, "ERR No functions registered");
   return program->functions;

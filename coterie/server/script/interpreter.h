@@ -35,7 +35,7 @@ struct Limits {
 
 // As scripts are told.
 constexpr std::string_view redis_version(uint16_t feature_level) {
-  return level_has(feature_level, Feature::scripts_of_redis_7_4) ? "7.4.0" : "7.2.0";
+  return predates(feature_level, Old::scripts_of_redis_7_4) ? "7.2.0" : "7.4.0";
 }
 
 using Words = std::span<const std::string_view>;
@@ -74,7 +74,7 @@ struct Invocation {
   // Of the heap, and also of the reply. REQUIRES: at most Limits::heap_bytes_max
   uint64_t bytes_max = Limits::heap_bytes_max;
   uint16_t feature_level = 4;
-  bool always_portable = false;   // has Feature::portable_arithmetic at any level
+  bool always_portable = false;   // has Old::portable_arithmetic at any level
   bool guards_library = false;    // see Ending::changed_library and changed_cjson
   std::string_view command = {};  // that has called the function, for FUNCTION STATS
 };

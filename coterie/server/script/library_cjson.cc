@@ -37,7 +37,7 @@ struct Settings {
 };
 static_assert(sizeof(Settings) == 36, "scripts can see how much memory is in use");
 
-// From feature level 5 on, a table whose metatable has this field is always encoded as an array.
+// A table whose metatable has this field is always encoded as an array.
 constexpr const char* array_mark = "__is_cjson_array";
 
 Settings& settings_of(lua_State* lua) {
@@ -135,7 +135,7 @@ class Encoder {
   }
 
   bool is_marked_as_array() const {
-    if (!level_has(current->feature_level, Feature::cjson_array_metatable) ||
+    if (predates(current->feature_level, Old::cjson_array_metatable) ||
         lua_getmetatable(lua_, -1) == 0)
       return false;
     lua_getfield(lua_, -1, array_mark);
@@ -444,8 +444,7 @@ int new_cjson(lua_State* lua) {
   lua_setfield(lua, -2, "_NAME");
   push(lua, "2.1.0");
   lua_setfield(lua, -2, "_VERSION");
-  if (level_has(current->feature_level, Feature::cjson_array_metatable))
-    add_functions_of_level_5(lua);
+  if (!predates(current->feature_level, Old::cjson_array_metatable)) add_functions_of_level_5(lua);
   return 1;
 }
 

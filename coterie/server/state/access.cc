@@ -97,7 +97,7 @@ Permission check_named_objects(const StateData& state, uint32_t user,
     inner = command_table().find(own.subspan(arguments_before_nested));
     if (inner != nullptr) own = own.subspan(arguments_before_nested + inner->name_words);
   }
-  if (inner != nullptr && inner->has(trait_of_indexes) && state.has(Feature::search) &&
+  if (inner != nullptr && inner->has(trait_of_indexes) && !state.predates(Old::search) &&
       !own.empty())
     return search::check_index_permission(state, user, *inner, own);
   return check_feed_permission(command_table(), state, user, command, db, args);

@@ -131,7 +131,7 @@ class Application {
   // entry, expired keys would pile up for as long as clients keep the log busy.
   void keep_up_with_expiry(uint64_t changes) {
     const uint64_t most = 2 * std::min(changes, changes_counted_max);
-    if (!expires_ || !state_.has(Feature::faster_expiry) ||
+    if (!expires_ || state_.predates(Old::faster_expiry) ||
         most <= Limits::expired_removed_per_entry_max)
       return;
     step_ = EntrySteps::expiry_step;
@@ -277,7 +277,7 @@ class Application {
 
   void take_verdict(const CommandView& command) {
     const std::optional<ScriptVerdict> verdict = ScriptVerdict::decode(command);
-    if (!verdict || !state_.has(Feature::script_kills)) return;
+    if (!verdict || state_.predates(Old::script_kills)) return;
     executor_.script_terms().impose(*verdict);
     effects_.verdict_for = verdict->session;
   }
@@ -295,7 +295,7 @@ class Application {
       case number::memory_ceiling:
         return set_ceiling(command);
       case number::tiering:
-        if (state_.has(Feature::tiering) && command.argc() == 1)
+        if (!state_.predates(Old::tiering) && command.argc() == 1)
           state_.settings.tiering = command.arg(0) == "1";
         return;
       case limit_rewrites_number:
@@ -319,7 +319,7 @@ class Application {
   }
 
   void skip_revisions(const CommandView& command) {
-    if (!state_.has(Feature::revision_skips)) return;
+    if (state_.predates(Old::revision_skips)) return;
     const Revision before = state_.revision;
     apply_revision_skip(command, state_.revision);
     excuse_revisions_to_import(state_, before);
@@ -328,7 +328,7 @@ class Application {
 
   void set_ceiling(const CommandView& command) {
     uint64_t bytes = 0;
-    if (state_.has(Feature::memory_limits) && command.argc() == 1 &&
+    if (!state_.predates(Old::memory_limits) && command.argc() == 1 &&
         parse_unsigned(command.arg(0), bytes) && bytes <= INT64_MAX) {
       state_.settings.memory_ceiling = bytes;
       state_.settings.ceiling_is_nominal = false;
@@ -388,11 +388,11 @@ class Application {
 // Whatever a level brings begins with its first entry. What it keeps of the past begins empty.
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
-  if (!state.has(Feature::creations)) state.creations.begin(state.revision);
+  if (state.predates(Old::creations)) state.creations.begin(state.revision);
   if (state.shard != nullptr && !state.has(Feature::exact_watches) &&
       level_has(level, Feature::exact_watches))
     state.creations.adopt({state.shard->slots_arrived});
-  if (!state.has(Feature::true_estimate) && level_has(level, Feature::true_estimate)) {
+  if (state.predates(Old::true_estimate) && !predates(level, Old::true_estimate)) {
     grant_memory_credit(state);
     state.settings.ceiling_is_nominal = state.settings.memory_ceiling > 0;
   }
@@ -400,12 +400,12 @@ void raise_level(StateData& state, uint16_t level) {
   const int64_t deleted_empty = state.settings.json_delete_empty;
   state.settings.raise_to(level);
   const bool had_charged_indexing = state.has(Feature::charged_indexing);
-  if (state.has(Feature::json)) state.settings.json_delete_empty = deleted_empty;
+  if (!state.predates(Old::json)) state.settings.json_delete_empty = deleted_empty;
   if (!state.has(Feature::stateless_libraries) && level_has(level, Feature::stateless_libraries))
     state.settings.functions_forget_state = state.libraries.size() > 0 ? 1 : 0;
   state.feature_level = level;
   if (!had_charged_indexing && state.has(Feature::charged_indexing)) defer_outgrown_indexes(state);
-  if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);
+  if (state.shard != nullptr && !state.predates(Old::memory_by_need)) share_maxmemory(state);
   if (state.shard != nullptr) trim_outboxes(state);
 }
 

@@ -110,7 +110,7 @@ bool may_take_too_much(const StateData& state, Execution& x) {
 // A client has one waiting request at most, so the small ones are bounded by the number of clients.
 bool has_room_to_wait(const StateData& state, const CommandView& request, size_t keys) {
   uint64_t bytes = waiting_bytes(request.size_bytes(), keys);
-  if (!state.has(Feature::memory_limits) || bytes <= small_waiting_bytes_max) return true;
+  if (state.predates(Old::memory_limits) || bytes <= small_waiting_bytes_max) return true;
   // Many small ones may fill a group's part, and would then leave no room for any other.
   const bool has_part = state.shard != nullptr && state.has(Feature::bounded_outboxes);
   state.waiters.visit(0, [&](const Waiter& waiter) {
@@ -172,6 +172,23 @@ void run_on_stored_values(Execution& x) {
   x.reply().error(lost_value_error);
 }
 
+inline void call_handler(Execution& x) {
+  const StateData* state = x.context().state;
+  state != nullptr && state->stored_values != nullptr ? run_on_stored_values(x)
+                                                      : x.command().run(x);
+}
+
+[[gnu::cold]] void replay_handler(Execution& x) {
+  const std::span<const std::string_view> given = x.args();
+  const auto place = replay::place_of_later_option(x.command().name, given, x.feature_level());
+  if (!place) return call_handler(x);
+  std::vector<std::string_view> understood(given.begin(), given.end());
+  understood[*place] = "";
+  x.use_args(understood);
+  call_handler(x);
+  x.use_args(given);
+}
+
 // An import brings no indexes, so they may be defined while it runs.
 bool leaves_import_alone(const CommandDefinition& command) {
   return command.kind == CommandClass::internal ||
@@ -217,9 +234,7 @@ void run_handler(Execution& execution) {
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
   const size_t pieces_before = reclaim_backlog();
   if (command.run != nullptr) {
-    const StateData* state = execution.context().state;
-    state != nullptr && state->stored_values != nullptr ? run_on_stored_values(execution)
-                                                        : command.run(execution);
+    execution.has(Feature::baseline) ? call_handler(execution) : replay_handler(execution);
   } else {
     reply.error(fmt::format("ERR unknown command '{}'", command.name));
   }
@@ -300,14 +315,14 @@ void Executor::fill_context(Execution::Context& context, const CommandDefinition
   context.published = &effects_.published;
   context.journal = journal();
   context.pushed = state_.waiters.empty() ? nullptr : &pushed_;
-  if (state_.has(Feature::creations)) context.creations = &state_.creations;
+  if (!state_.predates(Old::creations)) context.creations = &state_.creations;
   // At level 2 only reads took one, and each moves those behind it.
-  if (state_.has(Feature::chance_in_writes)) context.chance = *next_chance();
+  if (!state_.predates(Old::chance_in_writes)) context.chance = *next_chance();
 }
 
 // From the place in the log, so that it is the same on every replica.
 std::optional<uint64_t> Executor::next_chance() {
-  if (!state_.has(Feature::chance_in_reads)) return std::nullopt;
+  if (state_.predates(Old::chance_in_reads)) return std::nullopt;
   if (fixed_chance_) return fixed_chance_;
   return mix_seed(entry_seed_, chances_++);
 }
@@ -317,7 +332,7 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
   clock_.begin_request();
   request.args(args_);
   script_left_group_ = false;
-  if (state_.has(Feature::script_kills)) script_terms_.begin_request(session);
+  if (!state_.predates(Old::script_kills)) script_terms_.begin_request(session);
   ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
   if (state_.users != nullptr && command != nullptr) {
@@ -482,9 +497,10 @@ void Executor::run_guarded_write(Execution& x) {
     if (!error.empty()) return x.reply().error(error);
   }
   // Scripts have an Undo of their own.
-  const bool guarded = state_.has(Feature::memory_limits) && (command.flags & flag_denyoom) == 0 &&
-                       answers_with_data(command) && command.family != Family::scripting &&
-                       x.reply().size() == 0 && may_take_too_much(state_, x);
+  const bool guarded = !state_.predates(Old::memory_limits) &&
+                       (command.flags & flag_denyoom) == 0 && answers_with_data(command) &&
+                       command.family != Family::scripting && x.reply().size() == 0 &&
+                       may_take_too_much(state_, x);
   // A committed step sees no limits, and is charged as a whole (group_executor_steps.cc).
   const bool is_committed = fixed_chance_ && data_limit_bytes(state_) == 0;
   const bool is_acknowledged = in_eventual_ || is_standby(state_);
@@ -524,7 +540,7 @@ void Executor::roll_back(Undo& undo) {
 
 bool Executor::has_published_too_much() {
   constexpr uint64_t bytes_of_any_message = 128;
-  if (!state_.has(Feature::memory_limits)) return false;
+  if (state_.predates(Old::memory_limits)) return false;
   const auto messages = std::span(effects_.published).subspan(published_before_);
   uint64_t bytes = published_sums_.empty() ? 0 : published_sums_.back();
   for (const Published& one : messages.subspan(published_sums_.size())) {

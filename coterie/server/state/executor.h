@@ -113,8 +113,8 @@ class Executor {
            ReplyBuilder& reply);
   void run_data(const CommandDefinition& command, uint8_t db,
                 std::span<const std::string_view> args, ReplyBuilder& reply);
-  // As run_function(), for a command that may change the state. From feature level 5 on, one that
-  // takes data out of a key is undone if they do not fit into its reply, so that they are not lost.
+  // As run_function(), for a command that may change the state. One that takes data out of a key is
+  // undone if they do not fit into its reply, so that they are not lost.
   void run_write(Execution& execution);
   void run_guarded_write(Execution& execution);
   void run_transaction(const CommandDefinition& transaction, std::span<const std::string_view> args,

@@ -40,7 +40,7 @@ void reply_import_status(const StateData& state, ReplyBuilder& reply) {
 }
 
 bool begins_standby(const StateData& state, ImportWords args) {
-  if (!state.has(Feature::standbys) || args.size() < 4 || !same_word(args[0], "begin"))
+  if (state.predates(Old::standbys) || args.size() < 4 || !same_word(args[0], "begin"))
     return false;
   return args.size() == 5
              ? same_word(args[3], "stop")

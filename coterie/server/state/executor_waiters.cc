@@ -56,7 +56,7 @@ Reply reply_of_timeout() {
 // One write can wake thousands of readers, and the state keeps a reply for each of them.
 uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
   const uint64_t most = working_bytes(state);
-  if (!state.has(Feature::memory_limits)) return most;
+  if (state.predates(Old::memory_limits)) return most;
   const uint64_t kept = state.sessions.find(session)->kept_bytes;
   const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
   return std::max(most - std::min(most, beyond_window), late_reply_bytes_least);
@@ -144,7 +144,7 @@ void Executor::time_out(uint64_t waiter_id) {
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
-  if (state_.has(Feature::offers)) {
+  if (!state_.predates(Old::offers)) {
     if (const auto supply = supply_for(state_, waiter, waiter.keys)) return offer(waiter, *supply);
   }
   if (waits_to_claim(waiter)) {
@@ -316,7 +316,7 @@ bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
   if (is_intercepted(waiter, key)) return;
-  if (state_.has(Feature::offers)) {
+  if (!state_.predates(Old::offers)) {
     // A consumer reads all its streams whenever it is asked.
     const Bytes pushed(key);
     const auto supply = supply_for(
@@ -380,7 +380,7 @@ void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string
     const Waiter waiter = *state_.waiters.find(*id);
     answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
   }
-  if (db != db_of_unblocking || !state_.has(Feature::unblocking))
+  if (db != db_of_unblocking || state_.predates(Old::unblocking))
     state_.sessions.find(session)->drop_late(*number);
   reply.integer(id ? 1 : 0);
 }

@@ -243,7 +243,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   // Without a reserve the array itself can overflow. What the commands took must not be lost with it.
   std::optional<Undo> undo;
   std::optional<SavedTables> tables;
-  if ((reserve == 0 || needs_undo) && state_.has(Feature::memory_limits)) {
+  if ((reserve == 0 || needs_undo) && !state_.predates(Old::memory_limits)) {
     begin_undo(undo);
     tell_write_watcher_of_copy(state_.keyspace);
     undo->save_all();
@@ -255,7 +255,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     const auto queued = CommandView::check(rest);
     rest.remove_prefix(queued->size_bytes());
     queued->args(queued_args);
-    if (!state_.has(Feature::memory_limits)) {
+    if (state_.predates(Old::memory_limits)) {
       run_queued(transaction, *queued, queued_args, counted_before, reply);
       continue;
     }
@@ -280,7 +280,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
   tell_write_watcher_of_copy(state_.keyspace);
   undo->save_all();
   SavedTables tables(state_);
-  const bool bounded = state_.has(Feature::memory_limits);
+  const bool bounded = !state_.predates(Old::memory_limits);
   const uint64_t counted_before = counted_bytes(state_);
   ReplyBuilder replies(64, reply.bytes_max());
   replies.array(count);
@@ -375,11 +375,11 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     if (!error.empty()) return reply.error(error);
   }
   std::optional<OnceRetention> retention;
-  if (state_.has(Feature::fingerprints))
+  if (!state_.predates(Old::fingerprints))
     retention = once_retention(state_, count_users(state_.users));
   if (retention && !state_.once.has_room_for(client, state_.steady_ms(), *retention))
     return reply.error(once_full_error);
-  // From feature level 5 on `reply` is this command's alone, and whatever fits there is answered.
+  // Unless the entry predates Old::memory_limits, `reply` is this command's alone, and whatever fits there is answered.
   ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
   if (is_taken_back()) return;
@@ -416,7 +416,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   std::optional<FenceTable> before;
   if (may_be_taken_back() && command->reach == Reach::script) before = state_.fences;
-  if (state_.has(Feature::fingerprints)) {
+  if (!state_.predates(Old::fingerprints)) {
     state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
   } else if (least.seen || !state_.fences.full()) {
     state_.fences.raise_by_name(resource, std::max(*token, least.token));

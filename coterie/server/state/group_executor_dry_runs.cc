@@ -17,7 +17,7 @@ Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string
                              uint64_t key_bytes, int64_t time_ms) {
   Fetched fetched =
       fetch_records(state.keyspace, keys, key_bytes, import_holds_expiry(state) ? 0 : time_ms);
-  if (!state.has(Feature::kept_trials)) fetched.large_bytes.clear();
+  if (state.predates(Old::kept_trials)) fetched.large_bytes.clear();
   return fetched;
 }
 

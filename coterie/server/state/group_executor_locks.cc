@@ -76,7 +76,7 @@ Reply GroupExecutor::run_operation(const Origin& origin) {
     return import_records(state_, *one);
   if (const auto* one = std::get_if<CancelImport>(&*operation)) return cancel_import(state_, *one);
   if (const auto* one = std::get_if<SetShares>(&*operation);
-      one && state_.has(Feature::memory_by_need))
+      one && !state_.predates(Old::memory_by_need))
     return set_shares(state_, one->shares);
   if (const auto* one = std::get_if<Retire>(&*operation)) return retire(state_, *one);
   if (auto reply = run_name_operation(state_, *operation)) return *std::move(reply);
@@ -116,8 +116,8 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   using enum Locked::Outcome;
   const ShardState& shard = *state_.shard;
   if (shard.retired) return refuse_lock(moved);
-  if (lock.shared && !state_.has(Feature::reads_without_locks)) return refuse_lock(behind);
-  if (lock.rank != 0 && !state_.has(Feature::ranked_locks)) return refuse_lock(behind);
+  if (lock.shared && state_.predates(Old::reads_without_locks)) return refuse_lock(behind);
+  if (lock.rank != 0 && state_.predates(Old::ranked_locks)) return refuse_lock(behind);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
   if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
   if (const auto refusal = refusal_of_names(state_, lock)) return refuse_lock(*refusal);
@@ -160,7 +160,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
   hear_told_time(state_, lock.told);
   shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
   Locked locked{.epoch = shard.epoch, .time_ms = state_.now_ms, .revision = state_.revision};
-  const bool tells_seen = !lock.shared || (lock.tells_seen && state_.has(Feature::backlog_pops));
+  const bool tells_seen = !lock.shared || (lock.tells_seen && !state_.predates(Old::backlog_pops));
   if (tells_seen && lock.db < databases) {
     locked.seen.reserve(lock.keys.size());
     for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
@@ -187,7 +187,7 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks, bool has_wait
     }
   }
   locked.fetched = fetch(state_, lock.keys, lock.fetch_bytes, state_.now_ms);
-  if ((lock.all || !lock.names.empty()) && state_.has(Feature::prefix_rules))
+  if ((lock.all || !lock.names.empty()) && !state_.predates(Old::prefix_rules))
     locked.prefix_rules = version_of(state_.keyspace.prefix_rules()) + 1;
   for (const NameQuestion& question : lock.questions)
     locked.verdicts.push_back(verdict_on(state_, question));
@@ -330,7 +330,7 @@ Reply GroupExecutor::set_map(const SetMap& change) {
     state_.shard->group = control_group;
     state_.shard->owned.set();
     state_.shard->catalog_version = 1;
-    state_.shard->keeps_names = state_.has(Feature::names_in_slots);
+    state_.shard->keeps_names = !state_.predates(Old::names_in_slots);
   }
   shard_for_write(state_).map = std::make_shared<const ShardMap>(change.map);
   share_maxmemory(state_);

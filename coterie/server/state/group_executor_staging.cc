@@ -107,7 +107,7 @@ GroupTransaction record_of(const Stage& stage) {
 Reply GroupExecutor::run_staging(const Origin& origin) {
   const std::optional<StagingOperation> operation = staging_operation_of(origin.request);
   if (!operation ||
-      (std::holds_alternative<Delegate>(*operation) && !state_.has(Feature::delegated_verdicts)))
+      (std::holds_alternative<Delegate>(*operation) && state_.predates(Old::delegated_verdicts)))
     return reply_error("ERR malformed shard operation");
   if (state_.shard == nullptr) state_.shard = std::make_shared<ShardState>();
   if (const auto* one = std::get_if<Stage>(&*operation)) return begin_stage(origin, *one);

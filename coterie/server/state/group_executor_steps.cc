@@ -73,7 +73,7 @@ void keep_reply_of_step(StateData& state, const OnceStep& step) {
   if (state.once.ask(step.client, step.number, now_ms).fate == OnceTable::Fate::fresh) {
     state.once.keep(step.client, step.number, Payload::copy_of(step.reply.view()), now_ms,
                     retention, step.command);
-  } else if (state.has(Feature::names_in_slots)) {
+  } else if (!state.predates(Old::names_in_slots)) {
     // The lock keeps seals out, but not one that comes with the tables of another group.
     state.once.merge({step.client, 0, now_ms, {{step.number, step.reply, step.command}}}, now_ms,
                      retention);

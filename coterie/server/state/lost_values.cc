@@ -27,7 +27,6 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .arity = -1,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::lost_values),
      .family = Family::internal,
      .summary = "Leaves out these steps of its entry, and undoes the scripts that call them.",
      .arguments = "[step ...]"},
@@ -36,7 +35,6 @@ constexpr CommandDefinition lost_value_definitions[] = {
      .arity = -1,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::lost_values),
      .family = Family::internal,
      .summary = "Names the only hashes from which this entry removes expired fields.",
      .arguments = "[db key ...]"},
@@ -181,7 +179,7 @@ bool uses_values_in_any_entry(const StateData& state) {
 
 std::vector<uint64_t> EntrySteps::listed_in(const StateData& state, const Entry& entry) {
   std::vector<uint64_t> steps;
-  if (entry.kind != EntryKind::commands || !state.has(Feature::lost_values)) return steps;
+  if (entry.kind != EntryKind::commands || state.predates(Old::lost_values)) return steps;
   const auto list = find_leader_command(entry.body().view(), stop_calls_number);
   uint64_t step = 0;
   for (uint32_t i = 0; list && i < list->argc() && parse_unsigned(list->arg(i), step); ++i) {
@@ -192,7 +190,7 @@ std::vector<uint64_t> EntrySteps::listed_in(const StateData& state, const Entry&
 
 std::optional<ExpiringHashList> ExpiringHashList::of(const StateData& state, const Entry& entry) {
   if (!state.settings.tiering || entry.kind == EntryKind::stamp ||
-      !level_has(std::max(state.feature_level, entry.feature_level), Feature::lost_values))
+      predates(std::max(state.feature_level, entry.feature_level), Old::lost_values))
     return std::nullopt;
   if (entry.kind != EntryKind::commands) return ExpiringHashList();  // it has no place for a list
   const auto command = find_leader_command(entry.body().view(), expire_hashes_number);

@@ -300,7 +300,7 @@ std::vector<ValuePin> pin_named_values(const StateData& state, const CommandDefi
 uint64_t storable_bytes_of_keys(const StateData& state, const CommandDefinition& command,
                                 uint8_t db, std::span<const std::string_view> args) {
   if (!takes_any_number_of_keys(command) || !reads_named_values(command, args) ||
-      (command.has(trait_reads_in_turn) && state.has(Feature::bounded_loads)))
+      (command.has(trait_reads_in_turn) && !state.predates(Old::bounded_loads)))
     return 0;
   uint64_t bytes = 0;
   visit_named_records(state, command, db, args, [&](const Record& record, size_t, size_t) {

@@ -19,7 +19,7 @@ bool has_live_field_deadline(const Value& value, int64_t now_ms) {
 
 // Redis does not start from a file with a library whose body fails.
 bool needs_table_server_to_load(std::string_view source) {
-  constexpr uint16_t level_without_it = first_level_of(Feature::scripts_of_valkey) - 1;
+  constexpr uint16_t level_without_it = first_level_of(Old::scripts_of_valkey) - 1;
   uint64_t steps = script::Limits::load_steps_max;
   return source.find("server") != source.npos && !Library::load(source, steps, level_without_it);
 }

@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   state::StateData group;
-  group.feature_level = first_level_of(Feature::reads_without_locks);
+  group.feature_level = first_level_of(Old::reads_without_locks);
   group.settings.memory_ceiling = 16u << 20;
   group.shard = std::make_shared<state::ShardState>();
   group.shard->owned.set();

@@ -57,7 +57,6 @@ constexpr CommandDefinition rewrite_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::bounded_loads),
      .family = Family::internal,
      .summary = "Limits the size of the storable values that the rest of this entry may change.",
      .arguments = "bytes"},
@@ -182,7 +181,7 @@ struct RewriteBudget::Rewrites {
 
 void RewriteBudget::limit_by(const StateData& state, const CommandView& limit_rewrites) {
   uint64_t most = 0;
-  if (!state.has(Feature::bounded_loads) || limit_rewrites.argc() != 1 ||
+  if (state.predates(Old::bounded_loads) || limit_rewrites.argc() != 1 ||
       !parse_unsigned(limit_rewrites.arg(0), most))
     return;
   bytes_max_ = most;

@@ -227,7 +227,7 @@ void StageDryRun::execute(Execution& x) {
     return;
   }
   // The groups work side by side, so their times would not rise in the order of the requests.
-  if (tells_time(command) && state_.has(Feature::rising_time)) asks_time_ = refused_ = true;
+  if (tells_time(command) && !state_.predates(Old::rising_time)) asks_time_ = refused_ = true;
   const Revision before = state_.revision;
   if (is_publication(command)) {
     refused_ |= !stage_.may_publish;

@@ -295,7 +295,7 @@ uint64_t State::digest() const {
   if (const std::string settings = impl_->settings.encode(); !settings.empty())
     digest.add(settings);
   if (impl_->users != nullptr) digest.add(impl_->users->digest());
-  if (impl_->has(Feature::stored_level)) {
+  if (!impl_->predates(Old::stored_level)) {
     digest.add(impl_->feature_level);
     impl_->creations.add_to(digest);
   }

@@ -121,6 +121,7 @@ class State {
   Revision revision() const;       // counts changing commands
   uint16_t feature_level() const;  // the highest of any entry applied; 1 at least
   bool has(Feature feature) const { return level_has(feature_level(), feature); }
+  bool predates(Old feature) const { return coterie::predates(feature_level(), feature); }
   int64_t next_deadline_ms()
       const;  // when something falls due: a key, a waiter, a session; INT64_MAX: nothing
   uint64_t keys() const;  // of all databases, the expired not yet removed excluded where known

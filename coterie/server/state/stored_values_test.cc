@@ -100,7 +100,7 @@ TEST_F(StoredState, RandomLogsGiveTheSameRepliesAndDigests) {
           << seed << " " << i;
       sweep(stored, i % 97 == 0 ? ValueSweep::Goal::load : ValueSweep::Goal::store_all);
       if (i % 50 == 0)
-        stored = through_snapshot(stored, stored.has(Feature::tiering) ? i / 50 % 2 : 0);
+        stored = through_snapshot(stored, stored.predates(Old::tiering) ? 0 : i / 50 % 2);
       ASSERT_EQ(stored.digest(), plain.digest()) << seed << " " << i;
       ASSERT_EQ(stored.memory_bytes(), plain.memory_bytes()) << seed << " " << i;
     }
@@ -258,7 +258,7 @@ TEST_F(StoredState, UndoingChangesStaysWithinTheLimits) {
 TEST_F(StoredState, HashesWithDeadlinesAreStoredAtEveryLevel) {
   for (const bool is_older : {true, false}) {
     log_ = {};
-    log_.feature_level = first_level_of(Feature::cold_field_deadlines);
+    log_.feature_level = first_level_of(Old::cold_field_deadlines);
     if (is_older) --log_.feature_level;
     session_ = log_.open(1);
     limit_memory(300'000);

@@ -48,7 +48,6 @@ constexpr CommandDefinition time_reset_definitions[] = {
      .arity = 1,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::time_resets),
      .traits = trait_changes_catalog,
      .sent_as = "coterie|resettime",
      .family = Family::internal,
@@ -58,7 +57,6 @@ constexpr CommandDefinition time_reset_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::time_resets),
      .family = Family::internal,
      .summary = "Sets log time back to the stamp of its entry.",
      .arguments = "request"},
@@ -273,7 +271,7 @@ class TimeShift {
   const int64_t from_ms_, to_ms_, back_ms_;
   const Revision before_error_;
   const bool keeps_deadlines_;
-  const bool shifts_messages_ = state_.has(Feature::time_resets_of_messages);
+  const bool shifts_messages_ = !state_.predates(Old::time_resets_of_messages);
 };
 
 }  // namespace
@@ -320,7 +318,7 @@ void reset_time(StateData& state, const CommandView& command, int64_t present_ms
 }
 
 void note_time_passed(StateData& state, int64_t before_ms, Revision before) {
-  if (!state.has(Feature::time_resets)) return;
+  if (state.predates(Old::time_resets)) return;
   TimeResets& resets = state.settings.time_resets;
   if (const int64_t span_ms = state.now_ms - before_ms;
       span_ms > TimeLeap::span_ms_least && before_ms > 0) {

@@ -28,7 +28,7 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
   return {.announced = announced,
           .ceiling = announced.bytes(),
           // A request is in memory several times on its way to the state.
-          .request = state::working_bytes(cautious, first_level_of(Feature::memory_limits)),
+          .request = state::nominal_working_bytes(cautious),
           .log = usable / 32,
           .clients = usable / 6,
           .input = usable / 16};

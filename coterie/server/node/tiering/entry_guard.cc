@@ -60,7 +60,7 @@ Entry with_first_command(Entry entry, uint16_t command, const std::vector<std::s
 
 bool EntryGuard::is_on_duty(const state::State& state) const {
   return store_.values()->has_no_peers && !store_.values()->are_all_cached() &&
-         !state.keys_dropped() && state.has(Feature::lost_values);
+         !state.keys_dropped() && !state.predates(Old::lost_values);
 }
 
 void EntryGuard::expect(const state::State& state, const Payload& blocks) {

@@ -56,7 +56,7 @@ bool RewriteGate::holds(const Entry& next, const state::State& state) {
   if (!is_short_ || now_ - progress_at_ < room_patience) return is_holding_ = is_short_;
   const uint64_t most = room + share_bytes_ + options_.overflow_bytes;
   // No leader has limited an older entry, and its values may shrink to nothing. So it gets its chance.
-  const uint64_t coming = state.has(Feature::bounded_loads) ? estimate_bytes_ : 0;
+  const uint64_t coming = state.predates(Old::bounded_loads) ? 0 : estimate_bytes_;
   is_holding_ = keys.unstored + coming > most;
   if (!std::exchange(has_complained_, true) && keys.unstored + estimate_bytes_ > most) {
     io_.log(

@@ -76,12 +76,12 @@ bool Tiering::end_turn(state::State& state, MemoryPressure pressure, bool disk_i
   bool goes_on = false;
   share_memory(state, pressure, now);
   disk_is_tight |= rewrites_.is_holding();
-  if (state.keys_dropped() || !state.has(Feature::tiering)) {
+  if (state.keys_dropped() || state.predates(Old::tiering)) {
     sweep_.reset();
     preparation_ = Preparation::none;
     values().limits = {
         .unstored_bytes_max = ceiling_ / 16,
-        .changing_bytes_max = state.has(Feature::tiering) ? options_.burst_bytes / 4 : UINT64_MAX};
+        .changing_bytes_max = state.predates(Old::tiering) ? UINT64_MAX : options_.burst_bytes / 4};
   } else {
     state::Keyspace& keyspace = state.store_values_in(store_.values());
     if (!sweep_) begin_sweep_if_due(state, now);
@@ -240,7 +240,7 @@ uint64_t Tiering::checkpoint_bytes(const state::State& state) const {
 }
 
 uint64_t Tiering::changed_bytes(const state::State& state) const {
-  return stores_ && state.has(Feature::tiering) ? footprint_of_keys(state).unstored : 0;
+  return stores_ && !state.predates(Old::tiering) ? footprint_of_keys(state).unstored : 0;
 }
 
 uint64_t Tiering::disk_bytes_to_spare() const {

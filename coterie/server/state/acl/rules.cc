@@ -116,9 +116,9 @@ Complaint add_command_rule(Selector& selector, std::string_view text, const Know
     rule.category = category_bit(text.substr(2));
     // Without a bit, a rule applies to nothing, because no command has its name.
     if ((is_missing_category(rule.name.substr(1))
-             ? !level_has(known.feature_level, Feature::missing_categories)
+             ? predates(known.feature_level, Old::missing_categories)
              : rule.category == 0) ||
-        (rule.name == "@json" && !level_has(known.feature_level, Feature::json)))
+        (rule.name == "@json" && predates(known.feature_level, Old::json)))
       return unknown_name;
   } else if (known.preparation != nullptr) {
     const Complaint complaint = check_command_name(rule.name, rule.allows, *known.preparation);

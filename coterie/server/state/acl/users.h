@@ -1,5 +1,5 @@
-// The users of the cluster: part of the replicated state, from feature level 6 on. Entries change
-// them (user_changes.h), and name the user of each command by its id (Caller, format/batch.h).
+// The users of the cluster: part of the replicated state. Entries change them (user_changes.h), and name
+// the user of each command by its id (Caller, format/batch.h).
 // docs/decisions/0045-users.md has the reasons.
 //
 // The table in a state never changes. A change copies it, which copies one reference per user, and

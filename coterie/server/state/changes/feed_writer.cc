@@ -44,7 +44,7 @@ void append_to_feed(Stream& stream, uint64_t epoch, StreamFields fields, uint64_
                     const StateData& state) {
   // No entry has the id at which the readers of an empty feed stand, and the next one will not tell it.
   if (stream.entries.size() == 0 && epoch > stream.last_id.ms &&
-      state.has(Feature::empty_feed_epochs))
+      !state.predates(Old::empty_feed_epochs))
     stream.highest_deleted = stream.last_id;
   stream.last_id = {std::max(epoch, stream.last_id.ms), stream.last_id.sequence + 1};
   const uint64_t unstored_before = stream.entries.unstored_bytes();

@@ -19,7 +19,6 @@ constexpr CommandDefinition follower_mark_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::redis_followers),
      .reach = Reach::keys,
      .traits = trait_needs_no_disk,
      .family = Family::internal,

@@ -55,7 +55,7 @@ void overwrite_bits(Execution& x, const StringText& text, uint64_t offset, uint6
 uint64_t bits_max(const Execution& x) { return string_bytes_max(x) * 8; }
 
 void refuse_high_offset(Execution& x) {
-  if (!x.has(Feature::long_strings)) return x.reply().error(bad_offset);
+  if (x.predates(Old::long_strings)) return x.reply().error(bad_offset);
   x.reply().error(fmt::format("{}: the last bit of a string is {}", bad_offset, bits_max(x) - 1));
 }
 
@@ -80,7 +80,7 @@ void setbit(Execution& x) {
   const bool old = bit_at(*bytes, *offset);
   x.reply().integer(old ? 1 : 0);
   const bool differs = *offset / 8 >= bytes->size() || old != (*bit == 1);
-  if (!differs && x.has(Feature::unchanged_bits)) return;  // no change, for WATCH too
+  if (!differs && !x.predates(Old::unchanged_bits)) return;  // no change, for WATCH too
   overwrite_bits(x, *bytes, *offset, 1, static_cast<uint64_t>(*bit));
   if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
@@ -148,10 +148,7 @@ uint64_t ones(std::string_view bytes, BitRange range) {
   return count;
 }
 
-// Below level 5 a script pays for the whole string (script_costs.cc).
-void note_bits_read(const Execution& x, uint64_t bits) {
-  if (x.has(Feature::noted_work)) x.note_work(bits / 128);
-}
+void note_bits_read(const Execution& x, uint64_t bits) { x.note_exact_work(bits / 128); }
 
 // Calls visit(piece, the range within it, the number of its first bit) until that returns false.
 template <class Visit>
@@ -188,7 +185,7 @@ void bitcount(Execution& x) {
   if (!bytes) return;
   if (bytes->size() == 0 && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
   // A start without an end is an option of Valkey.
-  if (x.argc() == 2 && !x.has(Feature::bitcount_without_end))
+  if (x.argc() == 2 && x.predates(Old::bitcount_without_end))
     return x.reply().error(errors::syntax);
   BitRange range{0, bytes->size() * 8};
   if (x.argc() > 1) {
@@ -277,7 +274,8 @@ bool parse_field_offset(Execution& x, std::string_view text, FieldOperation& ope
   if (!number || *number < 0) return x.reply().error(bad_offset), false;
   const __int128 offset = __int128{*number} * unit;
   // As in Redis, a field that is only read may begin at the last bit.
-  const bool reads = operation.kind == FieldOperation::Kind::get && x.has(Feature::bitfield_bounds);
+  const bool reads =
+      operation.kind == FieldOperation::Kind::get && !x.predates(Old::bitfield_bounds);
   if (offset + (reads ? 1 : operation.bits) > bits_max(x)) return refuse_high_offset(x), false;
   operation.offset = static_cast<uint64_t>(offset);
   return true;
@@ -378,7 +376,7 @@ void run_field(Execution& x, const FieldOperation& field, bool has_grown, bool& 
   if (!fresh) return x.reply().null();
   x.reply().integer(adds ? *fresh : old);
   const bool same = !has_grown && text.size() >= field.end_bytes() && *fresh == old;
-  if (same && x.has(Feature::unchanged_bits)) return;
+  if (same && !x.predates(Old::unchanged_bits)) return;
   differs |= !same;
   overwrite_bits(x, text, field.offset, field.bits, static_cast<uint64_t>(*fresh));
 }
@@ -393,7 +391,7 @@ void bitfield(Execution& x) {
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes || !may_extend_string(x, bytes->size(), end)) return;
   // As in Redis, the string grows to hold all fields, even those that OVERFLOW FAIL leaves alone.
-  const bool grows = end > bytes->size() && x.has(Feature::bitfield_bounds);
+  const bool grows = end > bytes->size() && !x.predates(Old::bitfield_bounds);
   if (grows) overwrite_string(x, x.arg(0), bytes->size(), end, {});
   x.reply().array(operations->size());
   bool differs = false;
@@ -430,7 +428,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "setbit",
      .arity = 4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
      .needs = Needs::one_bit,
      .family = Family::bitmap,
@@ -441,7 +438,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "getbit",
      .arity = 3,
      .flags = flag_readonly | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .needs = Needs::one_bit,
      .family = Family::bitmap,
@@ -452,7 +448,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "bitcount",
      .arity = -2,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .needs = Needs::rising_range,
      .family = Family::bitmap,
@@ -464,7 +459,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "bitpos",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .family = Family::bitmap,
      .script_cost = {CostUnit::values, 4, true},
@@ -475,7 +469,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "bitfield",
      .arity = -2,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = key_of_bitfield,
      .parse_keys = key_grammar::bitfield,
      .family = Family::bitmap,
@@ -487,7 +480,6 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .name = "bitfield_ro",
      .arity = -2,
      .flags = flag_readonly | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .family = Family::bitmap,
      .summary = "Reads integers of any width within a string.",

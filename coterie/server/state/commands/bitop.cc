@@ -36,22 +36,20 @@ enum class Folding : uint8_t { any, all, odd, several };
 
 struct BitOperation {
   std::string_view name;
-  uint16_t feature_level;
   size_t sources_least;
   uint64_t (*result)(const Tally& of);
   Folding folding = Folding::any;
 };
 
 constexpr BitOperation operations[] = {
-    {"AND", 3, 1, [](const Tally& of) { return of.first & of.all; }, Folding::all},
-    {"OR", 3, 1, [](const Tally& of) { return of.first | of.any; }},
-    {"XOR", 3, 1, [](const Tally& of) { return of.first ^ of.odd; }, Folding::odd},
-    {"NOT", 3, 1, [](const Tally& of) { return ~of.first; }},
-    {"DIFF", 5, 2, [](const Tally& of) { return of.first & ~of.any; }},
-    {"DIFF1", 5, 2, [](const Tally& of) { return ~of.first & of.any; }},
-    {"ANDOR", 5, 2, [](const Tally& of) { return of.first & of.any; }},
-    {"ONE", 5, 1, [](const Tally& of) { return (of.first ^ of.any) & ~of.several; },
-     Folding::several},
+    {"AND", 1, [](const Tally& of) { return of.first & of.all; }, Folding::all},
+    {"OR", 1, [](const Tally& of) { return of.first | of.any; }},
+    {"XOR", 1, [](const Tally& of) { return of.first ^ of.odd; }, Folding::odd},
+    {"NOT", 1, [](const Tally& of) { return ~of.first; }},
+    {"DIFF", 2, [](const Tally& of) { return of.first & ~of.any; }},
+    {"DIFF1", 2, [](const Tally& of) { return ~of.first & of.any; }},
+    {"ANDOR", 2, [](const Tally& of) { return of.first & of.any; }},
+    {"ONE", 1, [](const Tally& of) { return (of.first ^ of.any) & ~of.several; }, Folding::several},
 };
 
 // Strings that stand for several sources in a Tally. Stored sources need not fit into memory together.
@@ -129,7 +127,7 @@ void store_combined_bits(Execution& x, const BitOperation& operation,
   const FoldedSources folded(operation.folding, stored);
   if (!stored.empty()) folded.add_to(sources);
   sources.emplace(sources.begin(), records[0]);  // read last, so that it stays in memory
-  if (size > Limits::value_bytes_max && x.has(Feature::long_strings)) {
+  if (size > Limits::value_bytes_max && !x.predates(Old::long_strings)) {
     Value result(ValueType::paged_string);
     combine_bits(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
       result.as<PagedString>().overwrite(offset, bytes);
@@ -144,9 +142,8 @@ void store_combined_bits(Execution& x, const BitOperation& operation,
 }
 
 void bitop(Execution& x) {
-  const BitOperation* operation = std::ranges::find_if(operations, [&](const BitOperation& one) {
-    return same_word(x.arg(0), one.name) && one.feature_level <= x.feature_level();
-  });
+  const BitOperation* operation = std::ranges::find_if(
+      operations, [&](const BitOperation& one) { return same_word(x.arg(0), one.name); });
   if (operation == std::end(operations)) return x.reply().error(errors::syntax);
   const auto keys = x.args().subspan(2);
   if (operation->name == "NOT" && keys.size() != 1)
@@ -184,7 +181,6 @@ constexpr CommandDefinition bitop_definitions[] = {
      .name = "bitop",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_bitop,
      .traits = trait_reads_in_turn,
      .family = Family::bitmap,

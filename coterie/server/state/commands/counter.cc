@@ -105,7 +105,6 @@ constexpr CommandDefinition counter_definitions[] = {
      .name = "incrbyfloat",
      .arity = 3,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
      .family = Family::string,
      .summary = "Adds to the decimal number at a key, exactly.",

@@ -59,35 +59,34 @@ std::span<const CommandDefinition> commands_about_node() {
   constexpr auto named = [](std::string_view name, uint16_t level = 1) {
     return CommandDefinition{.name = name, .feature_level = level};
   };
-  constexpr uint16_t later = first_level_of(Feature::eventual);
-  static const CommandDefinition all[] = {
-      named("acl"),
-      named("asking"),
-      named("bgrewriteaof"),
-      named("bgsave"),
-      named("cluster"),
-      named("debug"),
-      named("failover"),
-      named("ft.config", first_level_of(Feature::strict_queries)),
-      named("ft.cursor", first_level_of(Feature::search)),
-      named("lastsave"),
-      named("latency"),
-      named("memory"),
-      named("module"),
-      named("monitor"),
-      named("replicaof"),
-      named("save"),
-      named("sentinel"),
-      named("shutdown"),
-      named("slaveof"),
-      named("slowlog"),
-      named("ssubscribe"),
-      named("sunsubscribe"),
-      named("wait"),
-      named("waitaof"),
-      named("eventual", later),
-      named("waiteventual", later),
-      named("hotkeys", first_level_of(Feature::slot_loads))};
+  constexpr uint16_t later = first_level_of(Old::eventual);
+  static const CommandDefinition all[] = {named("acl"),
+                                          named("asking"),
+                                          named("bgrewriteaof"),
+                                          named("bgsave"),
+                                          named("cluster"),
+                                          named("debug"),
+                                          named("failover"),
+                                          named("ft.config", first_level_of(Old::strict_queries)),
+                                          named("ft.cursor", first_level_of(Old::search)),
+                                          named("lastsave"),
+                                          named("latency"),
+                                          named("memory"),
+                                          named("module"),
+                                          named("monitor"),
+                                          named("replicaof"),
+                                          named("save"),
+                                          named("sentinel"),
+                                          named("shutdown"),
+                                          named("slaveof"),
+                                          named("slowlog"),
+                                          named("ssubscribe"),
+                                          named("sunsubscribe"),
+                                          named("wait"),
+                                          named("waitaof"),
+                                          named("eventual", later),
+                                          named("waiteventual", later),
+                                          named("hotkeys", first_level_of(Old::slot_loads))};
   return all;
 }
 

@@ -171,7 +171,7 @@ Result<FieldOptions> parse_hgetex(Words words, DeadlineClock clock) {
 }
 
 Result<FieldOptions> parse_hsetex(Words words, DeadlineClock clock, uint16_t feature_level) {
-  return GetOrSetParser(words, true, clock, level_has(feature_level, Feature::hsetex_conditions))
+  return GetOrSetParser(words, true, clock, !predates(feature_level, Old::hsetex_conditions))
       .parse();
 }
 

@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/features.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -17,12 +16,8 @@ auto refuse_query(std::string_view error) { return fail(Fault::invalid, std::str
 class QueryParser {
  public:
   QueryParser(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-              const SortedSetValue& places, uint16_t feature_level)
-      : syntax_(syntax),
-        may_store_(may_store),
-        knows_polygons_(level_has(feature_level, Feature::geo_polygons)),
-        words_(args),
-        places_(places) {}
+              const SortedSetValue& places)
+      : syntax_(syntax), may_store_(may_store), words_(args), places_(places) {}
 
   Result<Query> parse() {
     if (syntax_ == Syntax::search_store) query_.destination = next();
@@ -55,7 +50,7 @@ class QueryParser {
   Result<void> take_option() {
     if (takes("COUNT", 1)) return take_count();
     const bool has_other_shape = from_point_ || from_member_ || by_radius_ || query_.shape.box;
-    if (knows_polygons_ && !has_other_shape && takes("BYPOLYGON", 1)) return take_polygon();
+    if (!has_other_shape && takes("BYPOLYGON", 1)) return take_polygon();
     if (by_keywords() && !by_polygon()) {
       if (!from_point_ && takes("FROMMEMBER", 1)) return take_member();
       if (!from_member_ && takes("FROMLONLAT", 2)) return take_point();
@@ -172,7 +167,6 @@ class QueryParser {
 
   Syntax syntax_;
   bool may_store_;
-  bool knows_polygons_;
   std::span<const std::string_view> words_;
   const SortedSetValue& places_;
   Query query_;
@@ -197,8 +191,8 @@ Result<double> parse_unit(std::string_view name) {
 }
 
 Result<Query> parse_query(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-                          const SortedSetValue& places, uint16_t feature_level) {
-  return QueryParser(syntax, may_store, args, places, feature_level).parse();
+                          const SortedSetValue& places) {
+  return QueryParser(syntax, may_store, args, places).parse();
 }
 
 }  // namespace coterie::state::geo

@@ -38,6 +38,6 @@ struct Query {
 // `args`: all of the command, whose arity fits. A center that is a member is looked up in `places`,
 // unless there are none.
 Result<Query> parse_query(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-                          const SortedSetValue& places, uint16_t feature_level);
+                          const SortedSetValue& places);
 
 }  // namespace coterie::state::geo

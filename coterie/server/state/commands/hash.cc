@@ -197,8 +197,9 @@ void reply_hash(Execution& x) {
   const uint64_t omitted = *record == nullptr || fields == values
                                ? 0
                                : omitted_bytes_of_hash(x, (*record)->value, fields);
-  if (*record != nullptr && (*record)->has_field_deadlines() && x.has(Feature::cold_collections) &&
-      !(*record)->value.is_stored() && (*record)->value.hash().is_listed_by_place())
+  if (*record != nullptr && (*record)->has_field_deadlines() &&
+      !x.predates(Old::cold_collections) && !(*record)->value.is_stored() &&
+      (*record)->value.hash().is_listed_by_place())
     return x.reply_large<FieldsByPlace>((*record)->value, x.now_ms(), fields, values, omitted);
   reply_elements(x, *record, fields && values ? &ReplyBuilder::map : &ReplyBuilder::array,
                  write_hash<fields, values>, omitted);
@@ -263,10 +264,10 @@ void hrandfield(Execution& x) {
 void hscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  auto scan = ElementScan::begin(x, *record, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
+  auto scan = ElementScan::begin(x, *record, "NOVALUES");
   if (!scan) return;
   // A cursor is a place, so only a whole reply can have the order of insertion.
-  const bool keeps_order = scan->is_whole() && x.has(Feature::redis_order);
+  const bool keeps_order = scan->is_whole() && !x.predates(Old::redis_order);
   const HashValue hash =
       keeps_order ? (*record)->value.hash() : (*record)->value.hash().sorted_by_place();
   const HashValue::Part parts[] = {hash.persistent_fields(), hash.expiring_fields()};
@@ -426,7 +427,6 @@ constexpr CommandDefinition hash_definitions[] = {
      .name = "hstrlen",
      .arity = 3,
      .flags = flag_readonly | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_ro>,
      .needs = Needs::named_elements,
      .family = Family::hash,
@@ -437,7 +437,6 @@ constexpr CommandDefinition hash_definitions[] = {
      .name = "hincrbyfloat",
      .arity = 4,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
      .needs = Needs::named_pairs,
      .traits = trait_names_pairs,
@@ -449,7 +448,6 @@ constexpr CommandDefinition hash_definitions[] = {
      .name = "hrandfield",
      .arity = -2,
      .flags = flag_readonly | flag_large_reply,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .family = Family::hash,
      .tips = tip_nondeterministic_output,
@@ -460,7 +458,6 @@ constexpr CommandDefinition hash_definitions[] = {
      .name = "hscan",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .needs = Needs::scanned_elements,
      .family = Family::hash,

@@ -226,7 +226,6 @@ constexpr CommandDefinition increx_definitions[] = {
      .name = "increx",
      .arity = -2,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 5,
      .keys = one_key<key_rw | key_access | key_update>,
      .traits = trait_depends_on_time,
      .family = Family::string,

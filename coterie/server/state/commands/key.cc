@@ -145,7 +145,7 @@ void move(Execution& x) {
 
 // A script outside the log cannot move the clock, and only reads it.
 int64_t time_in_us(Execution& x) {
-  if (!x.has(Feature::rising_time) || x.context().state == nullptr)
+  if (x.predates(Old::rising_time) || x.context().state == nullptr)
     return in_microseconds(x.now_ms());
   if (x.context().clock != nullptr) return x.context().clock->tell_us();
   return std::max(in_microseconds(current_ms(x)), x.state().told_us);
@@ -211,7 +211,7 @@ uint64_t scan_from(Execution& x, uint64_t cursor, const CursorForm& form,
     if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
     if (options.type && !same_word(*options.type, type_name(record.value.type()))) return;
     if (options.pattern && !glob_matches(*options.pattern, record.key())) return;
-    if (std::span(found).size_bytes() <= x.reply().bytes_max() || !x.has(Feature::whole_scans))
+    if (std::span(found).size_bytes() <= x.reply().bytes_max() || x.predates(Old::whole_scans))
       found.push_back(record.key());
   };
   // The keyspace also pauses after many empty slots, and does not say how many expired keys it has met.
@@ -219,7 +219,7 @@ uint64_t scan_from(Execution& x, uint64_t cursor, const CursorForm& form,
     cursor = x.keyspace().scan(x.db(), cursor, count - looked_at, INT64_MIN, take, form);
     if (end < slots && (cursor == 0 || decode_cursor(cursor, form).slot >= end))
       return encode_cursor({end, 0}, form);
-  } while (cursor != 0 && looked_at < count && x.has(Feature::whole_scans));
+  } while (cursor != 0 && looked_at < count && !x.predates(Old::whole_scans));
   return cursor;
 }
 
@@ -228,7 +228,7 @@ uint64_t scan_under_rules(Execution& x, uint64_t cursor, const ScanOptions& opti
   const PrefixRules* rules = x.keyspace().prefix_rules().get();
   const uint64_t moves = rules != nullptr ? rules->scan_epoch : 0;
   std::optional<StampedCursor> from =
-      x.has(Feature::prefix_rules) ? decode_stamped(cursor) : std::nullopt;
+      x.predates(Old::prefix_rules) ? std::nullopt : decode_stamped(cursor);
   if (moves == 0 && !from) return scan_from(x, cursor, cursor_form, options, found);
   const StampedCursor start{.epoch = moves % StampedCursor::epochs};
   if (cursor == 0) from = start;
@@ -243,13 +243,13 @@ void scan(Execution& x) {
   if (!cursor) return;
   const auto options = parse_scan_options(x, 1);
   if (!options) return;
-  const bool long_cursors = !x.has(Feature::short_cursors);
+  const bool long_cursors = x.predates(Old::short_cursors);
   if (!long_cursors && may_be_rounded(*cursor)) return x.reply().error(errors::rounded_cursor);
   std::vector<std::string_view> found;
   const uint64_t next = long_cursors
                             ? scan_from(x, *cursor, cursor_form_of_level_1, *options, found)
                             : scan_under_rules(x, *cursor, *options, found);
-  if (x.has(Feature::whole_scans) && !x.may_reply(std::span(found).size_bytes())) return;
+  if (!x.predates(Old::whole_scans) && !x.may_reply(std::span(found).size_bytes())) return;
   x.reply().array(2);
   x.reply().bulk(std::to_string(next));
   x.reply().array(found.size());
@@ -327,14 +327,12 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "count-subscribers",
      .arity = -2,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::subscriber_counts),
      .traits = trait_needs_no_disk,
      .summary = "Sets how many clients of a node subscribe to some names."},
     {.number = number::drop_subscribers,
      .name = "drop-subscribers",
      .arity = 2,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::subscriber_counts),
      .summary = "Drops the counts of subscribers of a session."},
     {.number = 200,
      .name = "del",
@@ -442,7 +440,6 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "copy",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_copy,
      .needs = Needs::key_only,
      .traits = trait_depends_on_time | trait_names_database,
@@ -455,7 +452,6 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "touch",
      .arity = -2,
      .flags = flag_readonly | flag_fast | flag_touches,
-     .feature_level = 3,
      .keys = all_keys<key_ro>,
      .split = Split::sum,
      .needs = Needs::key_only,
@@ -468,7 +464,6 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "move",
      .arity = 3,
      .flags = flag_write | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
      .needs = Needs::key_only,
      .quota = QuotaUse::moved_key,
@@ -493,7 +488,6 @@ constexpr CommandDefinition key_definitions[] = {
      .arity = 3,
      .flags = flag_fast | flag_pubsub | flag_loading | flag_stale,
      .kind = CommandClass::write,
-     .feature_level = 4,
      .keys = one_key<key_not_key>,
      .reach = Reach::control,
      .traits = trait_names_channel,
@@ -517,7 +511,6 @@ constexpr CommandDefinition key_definitions[] = {
      .arity = 1,
      .flags = flag_fast | flag_loading | flag_stale | flag_keeps_data,
      .kind = CommandClass::write,
-     .feature_level = 3,
      .reach = Reach::keys,
      .family = Family::server,
      .tips = tip_nondeterministic_output,
@@ -527,7 +520,6 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "swapdb",
      .arity = 3,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .reach = Reach::everything,
      .split = Split::unanimous,
      .quota = QuotaUse::swapped_databases,

@@ -151,7 +151,6 @@ constexpr CommandDefinition lcs_definitions[] = {
      .name = "lcs",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = two_keys,
      .family = Family::string,
      .script_cost = {CostUnit::product, 1'000},

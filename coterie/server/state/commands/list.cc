@@ -221,7 +221,7 @@ std::vector<uint64_t> positions(const Execution& x, const ListValue& list, std::
     if (backwards) std::reverse(matches.begin() + found_before, matches.end());
     looked_at += length;
   }
-  if (x.has(Feature::noted_work)) x.note_work(looked_at + compared_bytes / 64);
+  x.note_exact_work(looked_at + compared_bytes / 64);
   if (matches.size() > wanted) matches.resize(wanted);
   matches.erase(matches.begin(), matches.begin() + static_cast<int64_t>(std::min<uint64_t>(
                                                        skipped, matches.size())));
@@ -427,7 +427,6 @@ constexpr CommandDefinition list_definitions[] = {
      .name = "linsert",
      .arity = 5,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_insert>,
      .family = Family::list,
      .script_cost = {CostUnit::values, 1, true},
@@ -438,7 +437,6 @@ constexpr CommandDefinition list_definitions[] = {
      .name = "lpos",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .family = Family::list,
      .script_cost = {CostUnit::values, 1, true},

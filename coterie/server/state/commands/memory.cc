@@ -27,7 +27,6 @@ std::span<const CommandDefinition> memory_commands() {
       {.number = 1108,
        .name = "memory",
        .arity = -2,
-       .feature_level = 4,
        .subcommands = {&memory_usage_definition, 1}}};
   return memory_definitions;
 }

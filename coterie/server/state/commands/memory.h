@@ -14,7 +14,6 @@ inline constexpr CommandDefinition memory_usage_definition = {
     .name = "memory|usage",
     .arity = -3,
     .flags = flag_readonly,
-    .feature_level = 4,
     .keys = memory_usage_key,
     .needs = Needs::key_only,
     .summary = "An estimate of the bytes that a key and its value take. All elements count.",

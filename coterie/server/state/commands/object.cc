@@ -110,7 +110,6 @@ constexpr CommandDefinition subcommands[] = {
      .name = "object|encoding",
      .arity = 3,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = key_of_object,
      .needs = Needs::key_only,
      .family = Family::generic,
@@ -123,7 +122,6 @@ constexpr CommandDefinition subcommands[] = {
      .name = "object|refcount",
      .arity = 3,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = key_of_object,
      .needs = Needs::key_only,
      .family = Family::generic,
@@ -136,7 +134,6 @@ constexpr CommandDefinition subcommands[] = {
      .arity = 3,
      .flags = flag_readonly,
      .kind = CommandClass::connection,
-     .feature_level = 4,
      .keys = key_of_object,
      .needs = Needs::key_only,
      .family = Family::generic,
@@ -147,7 +144,6 @@ constexpr CommandDefinition subcommands[] = {
      .arity = 3,
      .flags = flag_readonly,
      .kind = CommandClass::connection,
-     .feature_level = 4,
      .keys = key_of_object,
      .needs = Needs::key_only,
      .family = Family::generic,
@@ -161,7 +157,6 @@ constexpr CommandDefinition object_definitions[] = {
     {.number = 230,
      .name = "object",
      .arity = -2,
-     .feature_level = 4,
      .family = Family::generic,
      .summary = "About the value of a key.",
      .subcommands = subcommands},
@@ -177,8 +172,7 @@ bool is_packed_in_redis(const Value& value, int64_t now_ms) {
 
 std::vector<int64_t> intset_members(const SetValue& set, uint16_t feature_level) {
   std::vector<int64_t> members;
-  if (set.size() > packed_integers_max || !level_has(feature_level, Feature::redis_order))
-    return {};
+  if (set.size() > packed_integers_max || predates(feature_level, Old::redis_order)) return {};
   set.visit_while(0, [&](const ElementText& one) {
     const auto number = parse_integer(one.view());
     if (number) members.push_back(*number);

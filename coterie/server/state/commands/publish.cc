@@ -15,7 +15,6 @@ namespace {
 // What matching costs a script. Few patterns come near their worst case.
 constexpr uint64_t steps_per_pattern = 2, match_steps_per_step = 32;
 
-// Below feature level 5 no session has counts. The connection that asked then replaces the zero.
 void publish_to(Subscription kind, Execution& x) {
   const StateData* state = x.context().state;
   const auto receivers = state == nullptr ? SubscriberCounts::Receivers{}
@@ -53,7 +52,7 @@ void publish(Execution& x) { publish_to(Subscription::channel, x); }
 void spublish(Execution& x) { publish_to(Subscription::shard_channel, x); }
 
 bool relays_subscribers(const StateData& control) {
-  return control.shard != nullptr && control.has(Feature::channels_in_slots);
+  return control.shard != nullptr && !control.predates(Old::channels_in_slots);
 }
 
 bool apply_subscriber_report(SubscriberCounts& counts, SessionId session,

@@ -24,8 +24,8 @@ inline constexpr uint16_t count_subscribers = 17;
 inline constexpr uint16_t drop_subscribers = 18;  // args: a session (decimal)
 }  // namespace number
 
-// From level 13 on, the node of a sharded cluster passes each report on to all groups. It then answers
-// with this in place of a session.
+// The node of a sharded cluster passes each report on to all groups. It then answers with this in place
+// of a session.
 inline constexpr SessionId relayed_session{INT64_MAX};
 bool relays_subscribers(const StateData& control);
 // `args`: those of count_subscribers. False: the session has no counts, or not all of them.

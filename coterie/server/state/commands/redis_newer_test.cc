@@ -87,7 +87,7 @@ class Beside : public testing::Test {
       const CommandDefinition* command = find_command(name);
       ASSERT_NE(command, nullptr) << name;
       const ReplyValue info = theirs({"COMMAND", "INFO", name}).elements.at(0);
-      if (command->feature_level < 5) continue;
+      if (is_known_at(*command, 4)) continue;
       EXPECT_EQ(std::to_string(command->arity), info.elements.at(1).text) << name;
     }
   }

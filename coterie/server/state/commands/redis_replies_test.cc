@@ -490,7 +490,8 @@ TEST(RedisComparison, EveryCommandOfTheStateIsDrawnOrHasAReason) {
       const bool data = command.kind == CommandClass::read || command.kind == CommandClass::write ||
                         command.kind == CommandClass::blocking;
       // Redis has the commands of that level only with modules: search_commands_test.cc.
-      if (!data || command.feature_level == first_level_of(Feature::search)) continue;
+      if (!data || replay::first_level_of_command(command.name) == first_level_of(Old::search))
+        continue;
       EXPECT_NE(drawn.contains(&command), excused.contains(whole))
           << command.name << " must be either drawn or in not_drawn";
     }

@@ -339,7 +339,7 @@ TEST_F(RedisResults, NoPointInTimeIsTakenThatLogTimeWouldReachEarly) {
 
 class UpgradedResults : public RedisResults {
  protected:
-  UpgradedResults() : RedisResults(first_level_of(Feature::redis_results)) {}
+  UpgradedResults() : RedisResults(first_level_of(Old::redis_results)) {}
 };
 
 TEST_F(UpgradedResults, KeepWhatDocumentsLibrariesAndStoredRepliesDo) {

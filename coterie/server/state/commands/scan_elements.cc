@@ -35,7 +35,7 @@ std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first,
       if (!count) return std::nullopt;
       if (*count < 1) return refuse();
       options.count = static_cast<uint64_t>(*count);
-      if (!x.has(Feature::whole_scans)) options.count = std::min(options.count, scan_count_max);
+      if (x.predates(Old::whole_scans)) options.count = std::min(options.count, scan_count_max);
     } else if (same_word(x.arg(i), "MATCH")) {
       options.pattern = x.arg(++i);
     } else if (first == 1 && same_word(x.arg(i), "TYPE")) {
@@ -68,7 +68,7 @@ std::optional<ElementScan> ElementScan::begin(Execution& x, const Record* record
   scan.options_ = *options;
   const uint64_t all = record->value.elements();
   scan.count_ = options->count_among(all);
-  if (*cursor == 0 && scan.count_ < all && x.has(Feature::whole_scans) &&
+  if (*cursor == 0 && scan.count_ < all && !x.predates(Old::whole_scans) &&
       is_packed_in_redis(record->value, x.now_ms())) {
     scan.count_ = all;
     x.note_work(all * x.command().script_cost.steps_per_unit *

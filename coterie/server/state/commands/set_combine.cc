@@ -34,7 +34,7 @@ void intersect_sets(const Execution& x, const std::vector<SetSource>& sets, bool
       sets, may_stop, std::identity(),
       [](const SetSource& other, std::string_view member, double) { return other.score(member); },
       [&](std::string_view member, std::optional<double> common) {
-        if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));
+        x.note_exact_work(20 * sets.size() * (1 + member.size() / 64));
         return !common || add(member);
       });
 }
@@ -109,7 +109,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sinter",
      .arity = -2,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::set,
@@ -122,7 +121,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sinterstore",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_sinterstore,
      .traits = trait_reads_in_turn,
      .family = Family::set,
@@ -134,7 +132,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sintercard",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::set,
@@ -146,7 +143,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sunion",
      .arity = -2,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
      .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
@@ -160,7 +156,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sunionstore",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_sunionstore,
      .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
@@ -173,7 +168,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sdiff",
      .arity = -2,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = all_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::set,
@@ -186,7 +180,6 @@ constexpr CommandDefinition set_combine_definitions[] = {
      .name = "sdiffstore",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_sunionstore,
      .traits = trait_reads_in_turn,
      .family = Family::set,

@@ -113,7 +113,7 @@ class Lookups {
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
-    if (x_.has(Feature::noted_work)) x_.note_work(40 + element.size() / 4);
+    x_.note_exact_work(40 + element.size() / 4);
     if (bytes_ <= bytes_max_) return found;
     return fail(
         Fault::refused,
@@ -132,7 +132,7 @@ class Lookups {
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
       return std::nullopt;
     const Value& value = record->value;
-    if (!field.empty() && x_.settings().tiering && !x_.has(Feature::bounded_loads))
+    if (!field.empty() && x_.settings().tiering && x_.predates(Old::bounded_loads))
       bytes_ += tiered_bytes(x_.state(), record->footprint());
     const auto text =
         field.empty() ? ElementText(value.string()) : value.hash().find(field, x_.expiry_ms());
@@ -169,7 +169,7 @@ std::vector<Item> items_of(const Execution& x, const Value& value, const Range& 
   std::vector<Item> items;
   items.reserve(range.count);
   const auto add = [&](std::string_view element) {
-    if (x.has(Feature::noted_work)) x.note_work(60 + element.size() / 2);
+    x.note_exact_work(60 + element.size() / 2);
     items.push_back({element, 0, element, items.size()});
   };
   const bool leaves_memory = value.has_stored_leaves();
@@ -342,7 +342,6 @@ constexpr CommandDefinition sort_definitions[] = {
      .name = "sort",
      .arity = -2,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 4,
      .keys = keys_of_sort,
      .parse_keys = key_grammar::sort,
      .traits = trait_looks_keys_up,
@@ -358,7 +357,6 @@ constexpr CommandDefinition sort_definitions[] = {
      .name = "sort_ro",
      .arity = -2,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = std::span(keys_of_sort).first(2),
      .parse_keys = key_grammar::sort_ro,
      .traits = trait_looks_keys_up,

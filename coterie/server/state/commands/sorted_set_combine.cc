@@ -74,12 +74,11 @@ bool parse_weights(Execution& x, size_t first, Query& query) {
   return true;
 }
 
-std::optional<Aggregate> parse_aggregate(std::string_view word, uint16_t feature_level) {
+std::optional<Aggregate> parse_aggregate(std::string_view word) {
   if (same_word(word, "SUM")) return Aggregate::sum;
   if (same_word(word, "MIN")) return Aggregate::least;
   if (same_word(word, "MAX")) return Aggregate::greatest;
-  if (same_word(word, "COUNT") && level_has(feature_level, Feature::aggregate_count))
-    return Aggregate::count;
+  if (same_word(word, "COUNT")) return Aggregate::count;
   return std::nullopt;
 }
 
@@ -96,7 +95,7 @@ bool parse_options(Execution& x, size_t first, Query& query) {
       if (!parse_weights(x, i + 1, query)) return false;
       i += query.sources.size();
     } else if (weighs && left >= 2 && same_word(x.arg(i), "AGGREGATE")) {
-      const auto aggregate = parse_aggregate(x.arg(++i), x.feature_level());
+      const auto aggregate = parse_aggregate(x.arg(++i));
       if (!aggregate) return refuse(errors::syntax);
       query.aggregate = *aggregate;
     } else if (!query.store && !query.only_count && same_word(x.arg(i), "WITHSCORES")) {
@@ -195,8 +194,7 @@ void combine(Execution& x, Query query) {
   if (!result) return;
   if (query.store) return store_result(x, x.arg(0), *std::move(result));
   const SortedSetValue& set = result->sorted_set();
-  if (query.only_count && x.has(Feature::noted_work))
-    x.note_work(20 * query.visited * query.sources.size());
+  if (query.only_count) x.note_exact_work(20 * query.visited * query.sources.size());
   if (query.only_count) return x.reply().integer(static_cast<int64_t>(query.common));
   if (query.scores) {
     x.reply().pairs(set.size());
@@ -245,7 +243,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zunion",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
      .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
@@ -259,7 +256,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zinter",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
@@ -272,7 +268,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zdiff",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
@@ -284,7 +279,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zunionstore",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_zunionstore,
      .needs = Needs::all_elements,
      .traits = trait_reads_in_turn,
@@ -298,7 +292,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zinterstore",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_zunionstore,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
@@ -311,7 +304,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zdiffstore",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_zunionstore,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,
@@ -323,7 +315,6 @@ constexpr CommandDefinition sorted_set_combine_definitions[] = {
      .name = "zintercard",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 3,
      .keys = counted_keys<key_ro | key_access>,
      .traits = trait_reads_in_turn,
      .family = Family::sorted_set,

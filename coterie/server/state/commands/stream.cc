@@ -33,13 +33,11 @@ StreamProducers::Retention retention_of(const Execution& x, const StreamProducer
 // MAXLEN, MINID, LIMIT, KEEPREF, DELREF and ACKED, of XADD and XTRIM.
 class TrimOptions {
  public:
-  explicit TrimOptions(const Execution& x) : knows_references_(x.has(Feature::stream_references)) {}
-
   References references() const { return references_.value_or(References::keep); }
 
   // False: the next argument is none of them.
   Result<bool> take(Arguments& in) {
-    if (knows_references_ && take_references(in, references_)) return true;
+    if (take_references(in, references_)) return true;
     if (in.option("LIMIT", 1)) {
       COTERIE_CHECK(assign(limit_, parse_number(in.take())));
       if (*limit_ < 0) return refuse("ERR The LIMIT argument must be >= 0.");
@@ -84,7 +82,6 @@ class TrimOptions {
     return 100 * std::min<uint64_t>(block_entries == 0 ? 100 : block_entries, 10'000);
   }
 
-  bool knows_references_;
   std::optional<References> references_;
   std::optional<StreamTrim> trim_;
   std::optional<int64_t> limit_;
@@ -131,7 +128,7 @@ Result<void> take_given_id(std::string_view text, AddRequest& request) {
 
 Result<AddRequest> parse_add(const Execution& x) {
   AddRequest request;
-  TrimOptions trim(x);
+  TrimOptions trim;
   Arguments in(x.args().subspan(1));
   while (!in.at_end() && !request.ms && !in.option("*")) {
     if (in.option("NOMKSTREAM")) {
@@ -296,7 +293,7 @@ Result<void> xdel(Execution& x) {
 }
 
 Result<void> xtrim(Execution& x) {
-  TrimOptions options(x);
+  TrimOptions options;
   for (Arguments in(x.args().subspan(1)); !in.at_end();) {
     COTERIE_TRY(known, options.take(in));
     if (!known) return refuse(errors::syntax);
@@ -412,7 +409,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xadd",
      .arity = -5,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .family = Family::stream,
      .tips = tip_nondeterministic_output,
@@ -425,7 +421,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xlen",
      .arity = 2,
      .flags = flag_readonly | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_ro>,
      .needs = Needs::stream_header,
      .family = Family::stream,
@@ -436,7 +431,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xrange",
      .arity = -4,
      .flags = flag_readonly | flag_large_reply,
-     .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .needs = Needs::rising_range,
      .family = Family::stream,
@@ -447,7 +441,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xrevrange",
      .arity = -4,
      .flags = flag_readonly | flag_large_reply,
-     .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .needs = Needs::falling_range,
      .family = Family::stream,
@@ -458,7 +451,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xdel",
      .arity = -3,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
      .traits = trait_names_deleted_ids,
      .family = Family::stream,
@@ -469,7 +461,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xtrim",
      .arity = -4,
      .flags = flag_write,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
      .traits = trait_consumes_feed | trait_shortens_feed,
      .family = Family::stream,
@@ -481,7 +472,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xsetid",
      .arity = -3,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .family = Family::stream,
      .summary = "Sets the last id and the counters of a stream.",
@@ -491,7 +481,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xcfgset",
      .arity = -2,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .family = Family::stream,
      .summary = "Sets how long and how many messages of a producer a stream remembers.",
@@ -501,7 +490,6 @@ constexpr CommandDefinition stream_definitions[] = {
      .name = "xidmprecord",
      .arity = 5,
      .flags = flag_write | flag_denyoom | flag_fast,
-     .feature_level = 5,
      .keys = one_key<key_rw | key_update>,
      .traits = trait_optional_in_import,
      .family = Family::stream,

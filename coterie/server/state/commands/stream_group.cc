@@ -39,7 +39,7 @@ Result<GroupOptions> parse_group_options(const Execution& x, bool creating) {
 // A group cannot have read more entries than were ever added.
 std::optional<uint64_t> entries_read_of(const Execution& x, const GroupOptions& options,
                                         const Stream* stream) {
-  if (!options.entries_read || !x.has(Feature::capped_stream_counts)) return options.entries_read;
+  if (!options.entries_read || x.predates(Old::capped_stream_counts)) return options.entries_read;
   return std::min(*options.entries_read, stream == nullptr ? 0 : stream->entries_added);
 }
 
@@ -91,7 +91,7 @@ Result<void> xgroup_setid(Execution& x) {
   const GroupEdit edit(x, x.arg(0), x.arg(1));
   edit.group().last_delivered = id.value_or(edit.stream().last_id);
   edit.group().entries_read = entries_read_of(x, options, &edit.stream());
-  if (x.has(Feature::stream_claims))
+  if (!x.predates(Old::stream_claims))
     x.pushed(x.arg(0));  // waiting consumers may have entries to read
   x.notify(EventClass::stream, "xgroup-setid", x.arg(0));
   x.reply().simple("OK");
@@ -250,7 +250,7 @@ Result<void> xclaim(Execution& x) {
   for (const StreamId id : ids) claim.attempt(id);
   claim.write_claimed(x.reply());
   // Those who wait with CLAIM may now get an entry earlier than they expected.
-  if (x.has(Feature::stream_claims) && claim.found() > 0) x.pushed(x.arg(0));
+  if (!x.predates(Old::stream_claims) && claim.found() > 0) x.pushed(x.arg(0));
   return {};
 }
 
@@ -303,7 +303,6 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .name = "xgroup|create",
      .arity = -5,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 4,
      .keys = subcommand_key<key_rw | key_insert>,
      .traits = trait_consumes_feed,
      .summary = "Makes a group that reads the entries above an id.",
@@ -313,7 +312,6 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .name = "xgroup|createconsumer",
      .arity = 5,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 4,
      .keys = subcommand_key<key_rw | key_insert>,
      .traits = trait_consumes_feed,
      .summary = "Adds a consumer to a group.",
@@ -323,7 +321,6 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .name = "xgroup|delconsumer",
      .arity = 5,
      .flags = flag_write,
-     .feature_level = 4,
      .keys = subcommand_key<key_rw | key_delete>,
      .traits = trait_consumes_feed,
      .summary = "Removes a consumer; its entries are pending no more.",
@@ -333,7 +330,6 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .name = "xgroup|destroy",
      .arity = 4,
      .flags = flag_write,
-     .feature_level = 4,
      .keys = subcommand_key<key_rw | key_delete>,
      .traits = trait_consumes_feed,
      .summary = "Removes a group.",
@@ -343,7 +339,6 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .name = "xgroup|setid",
      .arity = -5,
      .flags = flag_write,
-     .feature_level = 4,
      .keys = subcommand_key<key_rw | key_update>,
      .traits = trait_consumes_feed,
      .summary = "Sets the id above which a group reads on.",
@@ -357,7 +352,6 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .name = "xack",
      .arity = -4,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .needs = Needs::stream_header,
      .traits = trait_consumes_feed,
@@ -369,7 +363,6 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .name = "xclaim",
      .arity = -6,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .traits = trait_consumes_feed,
      .family = Family::stream,
@@ -382,7 +375,6 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .name = "xautoclaim",
      .arity = -6,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
      .traits = trait_consumes_feed,
      .family = Family::stream,
@@ -393,7 +385,6 @@ constexpr CommandDefinition stream_group_definitions[] = {
     {.number = 720,
      .name = "xgroup",
      .arity = -2,
-     .feature_level = 4,
      .family = Family::stream,
      .summary = "Manages the consumer groups of a stream.",
      .arguments = "CREATE | CREATECONSUMER | DELCONSUMER | DESTROY | SETID ...",

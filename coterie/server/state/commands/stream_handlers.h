@@ -97,8 +97,8 @@ inline int64_t ms_since(int64_t then_ms, int64_t now_ms) {
 
 // One more, but the count that XNACK ... FATAL sets stays as it is.
 inline uint64_t one_more_delivery(const Execution& execution, uint64_t deliveries) {
-  return deliveries >= INT64_MAX && execution.has(Feature::capped_stream_counts) ? INT64_MAX
-                                                                                 : deliveries + 1;
+  return deliveries >= INT64_MAX && !execution.predates(Old::capped_stream_counts) ? INT64_MAX
+                                                                                   : deliveries + 1;
 }
 
 void write_id(ReplyBuilder& reply, StreamId id);

@@ -135,12 +135,12 @@ Result<void> xpending(Execution& x) {
   if (query) {
     if (query->idle_ms_least > 0) {
       // Where the reply is made in slices, nothing may walk over all entries at once.
-      const bool exact = x.has(Feature::noted_work) && x.context().large == nullptr;
+      const bool exact = !x.predates(Old::noted_work) && x.context().large == nullptr;
       x.note_work(4 * (exact ? PendingEntriesReply(*group, *query, current_ms(x)).entries_to_visit()
                              : group->pending().size()));
     }
     x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x),
-                                       x.has(Feature::memory_limits));
+                                       !x.predates(Old::memory_limits));
   } else {
     x.note_work(group->consumers().size());
     write_pending_summary(x.reply(), *group);
@@ -201,7 +201,7 @@ Result<void> xinfo_consumers(Execution& x) {
 // ENTRIESREAD, XSETID and RESTORE can leave a group with a count above that of the stream. Such a
 // count says nothing about the lag.
 std::optional<uint64_t> lag_of(const Execution& x, const Stream& stream, const StreamGroup& group) {
-  if (!x.has(Feature::capped_stream_counts) ||
+  if (x.predates(Old::capped_stream_counts) ||
       group.entries_read.value_or(0) <= stream.entries_added)
     return stream.lag(group);
   StreamGroup uncounted;
@@ -319,7 +319,6 @@ constexpr CommandDefinition xinfo_subcommands[] = {
      .name = "xinfo|consumers",
      .arity = 4,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = subcommand_key<key_ro | key_access>,
      .tips = tip_nondeterministic_output,
      .summary = "The consumers of a group.",
@@ -329,7 +328,6 @@ constexpr CommandDefinition xinfo_subcommands[] = {
      .name = "xinfo|groups",
      .arity = 3,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = subcommand_key<key_ro | key_access>,
      .summary = "The groups of a stream.",
      .arguments = "key",
@@ -338,7 +336,6 @@ constexpr CommandDefinition xinfo_subcommands[] = {
      .name = "xinfo|stream",
      .arity = -3,
      .flags = flag_readonly,
-     .feature_level = 4,
      .keys = subcommand_key<key_ro | key_access>,
      .summary = "The counters of a stream; with FULL its entries and groups too.",
      .arguments = "key [FULL [COUNT count]]",
@@ -351,7 +348,6 @@ constexpr CommandDefinition stream_info_definitions[] = {
      .name = "xpending",
      .arity = -3,
      .flags = flag_readonly | flag_large_reply,
-     .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .family = Family::stream,
      .tips = tip_nondeterministic_output,
@@ -361,7 +357,6 @@ constexpr CommandDefinition stream_info_definitions[] = {
     {.number = 730,
      .name = "xinfo",
      .arity = -2,
-     .feature_level = 4,
      .family = Family::stream,
      .summary = "Describes a stream, its groups or their consumers.",
      .arguments = "CONSUMERS | GROUPS | STREAM ...",

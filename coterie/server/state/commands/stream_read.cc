@@ -62,7 +62,7 @@ Result<int64_t> parse_block(const Execution& x, std::string_view text) {
 
 std::unexpected<Error> refuse_unbalanced(const Execution& x, bool of_group) {
   const std::string_view of_xread =
-      x.has(Feature::xread_last_entry) ? "ID, '+', or '$'" : "ID or '$'";
+      x.predates(Old::xread_last_entry) ? "ID or '$'" : "ID, '+', or '$'";
   return refuse(fmt::format(
       "ERR Unbalanced '{}' list of streams: for each stream key an {} must be specified.",
       x.command().name, of_group ? "ID or '>'" : of_xread));
@@ -89,7 +89,7 @@ Result<ReadRequest> parse_read(const Execution& x, bool of_group) {
     } else if (in.option("NOACK")) {
       if (!of_group) return refuse_option("NOACK");
       request.acknowledged = true;
-    } else if (x.has(Feature::stream_claims) && in.option("CLAIM", 1)) {
+    } else if (in.option("CLAIM", 1)) {
       if (!of_group) return refuse_option("CLAIM");
       COTERIE_TRY(idle_ms,
                   parse_number(in.take(), "ERR min-idle-time is not an integer or out of range"));
@@ -181,7 +181,7 @@ Result<void> xread(Execution& x) {
     if (!found && x.serving_key()) continue;  // it may become a stream again
     COTERIE_TRY(stream, std::move(found));
     if (request.ids[i] == "$") continue;
-    if (request.ids[i] == "+" && x.has(Feature::xread_last_entry)) {
+    if (request.ids[i] == "+" && !x.predates(Old::xread_last_entry)) {
       const auto last = stream == nullptr ? std::nullopt : stream->entries.last();
       if (last) parts.push_back({request.keys[i], stream->entries, {last->id, last->id}});
       continue;
@@ -218,7 +218,7 @@ Result<std::vector<StreamId>> check_group_read(Execution& x, const ReadRequest& 
   for (size_t i = 0; i < request.keys.size(); ++i) {
     auto found = find_stream(x, request.keys[i]);
     if (x.serving_key() && found.value_or(nullptr) == nullptr &&
-        !x.has(Feature::nogroup_for_waiters))
+        x.predates(Old::nogroup_for_waiters))
       return refuse("UNBLOCKED the stream key no longer exists");
     COTERIE_TRY(stream, std::move(found));
     const StreamGroup* group = stream == nullptr ? nullptr : stream->groups.find(*request.group);
@@ -227,7 +227,7 @@ Result<std::vector<StreamId>> check_group_read(Execution& x, const ReadRequest& 
           "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
           request.keys[i], *request.group));
     }
-    if (request.ids[i] == "$" || (request.ids[i] == "+" && x.has(Feature::xread_last_entry))) {
+    if (request.ids[i] == "$" || (request.ids[i] == "+" && !x.predates(Old::xread_last_entry))) {
       return refuse(
           fmt::format("ERR The {0} ID is meaningless in the context of XREADGROUP: you want to "
                       "read the history "
@@ -282,7 +282,7 @@ void deliver_idle(Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
 
 // Going on could mean reading a whole stream from the disk, for a reply that nobody gets.
 bool is_in_vain(const Execution& x, const ReplyBuilder& reply) {
-  return reply.too_large() && x.has(Feature::bounded_loads);
+  return reply.too_large() && !x.predates(Old::bounded_loads);
 }
 
 // Writes the next `count` entries of the group, which there are. They become pending for the
@@ -374,9 +374,9 @@ uint64_t growth_by(const Execution& x, const ReadRequest& request, std::span<con
 Result<void> xreadgroup(Execution& x) {
   COTERIE_TRY(request, parse_read(x, true));
   COTERIE_TRY(ids, check_group_read(x, request));
-  if (x.has(Feature::memory_limits) && !x.may_grow(growth_by(x, request, ids))) return {};
+  if (!x.predates(Old::memory_limits) && !x.may_grow(growth_by(x, request, ids))) return {};
   // Their number is known afterwards: a key may be named twice.
-  ReplyBuilder parts(64, x.has(Feature::memory_limits) ? x.reply().bytes_max() : reply_bytes_max);
+  ReplyBuilder parts(64, x.predates(Old::memory_limits) ? reply_bytes_max : x.reply().bytes_max());
   size_t served = 0;
   for (size_t i = 0; i < ids.size() && !parts.too_large(); ++i) {
     GroupEdit edit(x, request.keys[i], *request.group, false);  // idle consumers poll
@@ -404,7 +404,7 @@ Result<void> xreadgroup(Execution& x) {
   }
   if (served > 0) {
     if (!parts.too_large()) x.reply().nested_map(served);
-    x.has(Feature::memory_limits) ? x.reply().append(parts) : x.reply().raw(parts.view());
+    x.predates(Old::memory_limits) ? x.reply().raw(parts.view()) : x.reply().append(parts);
   } else if (!wait_for_entries(x, request)) {
     x.reply().null_array();
   }
@@ -423,7 +423,6 @@ constexpr CommandDefinition stream_read_definitions[] = {
      .name = "xread",
      .arity = -4,
      .flags = flag_readonly | flag_blocking | flag_large_reply,
-     .feature_level = 4,
      .keys = keys_after_streams<1>,
      .parse_keys = key_grammar::xread,
      .split = Split::streams,
@@ -437,7 +436,6 @@ constexpr CommandDefinition stream_read_definitions[] = {
      .name = "xreadgroup",
      .arity = -7,
      .flags = flag_write | flag_blocking | flag_needs_streams,
-     .feature_level = 4,
      .keys = keys_after_streams<4>,
      .parse_keys = key_grammar::xread,
      .split = Split::streams,

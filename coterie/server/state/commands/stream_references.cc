@@ -71,7 +71,7 @@ uint64_t trim_acknowledged(const Execution& x, Stream& stream, const StreamTrim&
   const uint64_t excess = stream.entries.size() - trim.length;
   // A gap in a feed would go unnoticed by its other readers.
   const bool is_feed = x.executor() != nullptr && find_feed(x.state(), x.db(), x.arg(0)) != nullptr;
-  const bool passes_over = x.has(Feature::bounded_loads);
+  const bool passes_over = !x.predates(Old::bounded_loads);
   const auto& blocks = stream.entries.blocks();
   std::vector<StreamId> going;
   uint64_t removed = 0, backlog_bytes = 0;

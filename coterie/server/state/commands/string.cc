@@ -90,9 +90,7 @@ inline std::optional<int64_t> deadline_of(Execution& x, const SetOptions& option
 // is changed.
 void set(Execution& x) {
   const auto options = parse_set_options(x.args().subspan(2));
-  if (!options ||
-      (options->condition > SetOptions::Condition::equal && !x.has(Feature::set_digests)))
-    return x.reply().error(errors::syntax);
+  if (!options) return x.reply().error(errors::syntax);
   const std::string_view key = x.arg(0);
   auto deadline = deadline_of(x, *options);
   if (!deadline || (options->compares() && !can_compare(x, *options))) return;
@@ -428,7 +426,6 @@ constexpr CommandDefinition string_definitions[] = {
      .name = "getex",
      .arity = -2,
      .flags = flag_write | flag_fast,
-     .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
      .family = Family::string,
      .summary = "The value of a key, whose deadline may be changed.",
@@ -439,7 +436,6 @@ constexpr CommandDefinition string_definitions[] = {
      .name = "msetnx",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
      .keys = keys_of_msetnx,
      .split = Split::pairs_if_absent,
      .family = Family::string,
@@ -450,7 +446,6 @@ constexpr CommandDefinition string_definitions[] = {
      .name = "digest",
      .arity = 2,
      .flags = flag_readonly | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .family = Family::string,
      .script_cost = {CostUnit::values, 4},
@@ -461,7 +456,6 @@ constexpr CommandDefinition string_definitions[] = {
      .name = "delex",
      .arity = -2,
      .flags = flag_write | flag_fast,
-     .feature_level = 4,
      .keys = one_key<key_rw | key_delete | key_variable_flags>,
      .family = Family::string,
      .summary = "Deletes a key if its value meets a condition.",
@@ -471,7 +465,6 @@ constexpr CommandDefinition string_definitions[] = {
      .name = "msetex",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
-     .feature_level = 4,
      .keys = keys_of_msetex,
      .family = Family::string,
      .summary = "Sets several keys with one deadline, all or none.",

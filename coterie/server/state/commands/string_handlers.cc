@@ -18,11 +18,11 @@ namespace {
 constexpr uint64_t whole_bitmap_bytes_max = 512u << 10;
 
 bool stores_pages(const Execution& x) {
-  return x.has(Feature::cold_collections) && x.settings().tiering;
+  return !x.predates(Old::cold_collections) && x.settings().tiering;
 }
 
 bool needs_pages(const Execution& x, std::string_view key, uint64_t size) {
-  if (size <= whole_bitmap_bytes_max || !x.has(Feature::long_strings)) return false;
+  if (size <= whole_bitmap_bytes_max || x.predates(Old::long_strings)) return false;
   if (size > Limits::value_bytes_max || (x.command().family == Family::bitmap && stores_pages(x)))
     return true;
   const Record* record = x.peek(key);
@@ -82,7 +82,7 @@ bool StringText::operator==(std::string_view other) const {
 }
 
 uint64_t string_bytes_max(const Execution& x) {
-  return x.has(Feature::long_strings) ? PagedString::bytes_max : Limits::value_bytes_max;
+  return x.predates(Old::long_strings) ? Limits::value_bytes_max : PagedString::bytes_max;
 }
 
 bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
@@ -94,7 +94,7 @@ bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
     const bool is_stored = end > Limits::value_bytes_max && stores_pages(x);
     return x.may_grow(growth, is_stored ? growth - growth / 64 : 0);
   }
-  if (!x.has(Feature::long_strings)) {
+  if (x.predates(Old::long_strings)) {
     x.reply().error(errors::too_large);
   } else {
     x.reply().error(

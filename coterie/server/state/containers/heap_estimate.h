@@ -1,5 +1,5 @@
 // What the containers take of the heap, as a function of their content alone. The estimate of memory is
-// built from these from feature level 12 on, so every number here is format (docs/formats/estimate.md).
+// built from these, so every number here is format (docs/formats/estimate.md).
 #pragma once
 
 #include <cstdint>

@@ -55,7 +55,7 @@ constexpr ClusterSetting setting_table[] = {
      &ClusterSettings::script_steps_at_once,
      syntax::integer(10'000, 20'000'000'000),
      {},
-     first_level_of(Feature::script_kills)},
+     first_level_of(Old::script_kills)},
     {"functions-forget-state",
      &ClusterSettings::functions_forget_state,
      syntax::yes_or_no,
@@ -81,23 +81,23 @@ constexpr ClusterSetting setting_table[] = {
      &ClusterSettings::erase_deleted_within,
      syntax::integer(0, INT32_MAX),
      {},
-     first_level_of(Feature::erasure)},
+     first_level_of(Old::erasure)},
     {"search-default-dialect",
      &ClusterSettings::search_default_dialect,
      syntax::integer(1, 4),
      {},
-     first_level_of(Feature::compact_indexes)},
+     first_level_of(Old::compact_indexes)},
     {"search-timeout",
      &ClusterSettings::search_timeout,
      syntax::integer(0, INT32_MAX),
      {},
-     first_level_of(Feature::compact_indexes)},
+     first_level_of(Old::compact_indexes)},
     {"search-omit-unindexable",
      &ClusterSettings::search_omit_unindexable,
      syntax::yes_or_no,
      {},
      first_level_of(Feature::exact_search)},
-    {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
+    {"prefer-zone", nullptr, {}, {}, first_level_of(Old::zones), &ClusterSettings::prefer_zone},
 };
 
 const ClusterSetting* find_setting_in(std::span<const ClusterSetting> table,
@@ -115,7 +115,7 @@ Result<void> add_value(SettingValues& values, std::string_view name, std::string
   if (setting == nullptr || setting->feature_level > feature_level)
     return fail(Fault::invalid, setting_error(name, "no such setting"));
   ClusterSetting at_level = *setting;
-  if (!level_has(feature_level, Feature::large_script_budgets) &&
+  if (predates(feature_level, Old::large_script_budgets) &&
       setting->field == &ClusterSettings::script_steps_max)
     at_level.syntax = script_steps_of_level_4;
   const Result<std::string> value = at_level.canonical(text);
@@ -200,7 +200,7 @@ const ClusterSettings& default_cluster_settings(uint16_t feature_level) {
     return settings;
   }();
   if (level_has(feature_level, Feature::redis_8_results)) return of_level_19;
-  return level_has(feature_level, Feature::large_script_budgets) ? of_level_5 : of_level_4;
+  return predates(feature_level, Old::large_script_budgets) ? of_level_4 : of_level_5;
 }
 
 const ClusterSettings& ClusterSettings::defaults() const {
@@ -298,19 +298,16 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
   const auto bits = in.get<uint8_t>();
   settings.out_of_memory = (bits & bit_out_of_memory) != 0;
   if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
-  settings.ceiling_is_nominal =
-      (bits & bit_nominal_ceiling) != 0 && level_has(level, Feature::true_estimate);
-  settings.tiering = (bits & bit_tiering) != 0 && level_has(level, Feature::tiering);
+  settings.ceiling_is_nominal = (bits & bit_nominal_ceiling) != 0;
+  settings.tiering = (bits & bit_tiering) != 0;
   bool valid = (bits & bit_has_drains) == 0 || decode_drains(in, settings.drains);
-  if ((bits & bit_has_backups) != 0 && level_has(level, Feature::backup_times))
-    settings.backups = {in.get<int64_t>(), in.get<int64_t>()};
-  if ((bits & bit_has_time_resets) != 0 && level_has(level, Feature::time_resets)) {
+  if ((bits & bit_has_backups) != 0) settings.backups = {in.get<int64_t>(), in.get<int64_t>()};
+  if ((bits & bit_has_time_resets) != 0) {
     const auto resets = from_wire<TimeResets>(Payload::copy_of(in.get_bytes()));
     if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0 && resets->ahead_ms >= 0)
       settings.time_resets = *resets;
   }
-  if ((bits & bit_has_erasure) != 0 && level_has(level, Feature::erasure))
-    settings.erasure_ms = in.get<int64_t>();
+  if ((bits & bit_has_erasure) != 0) settings.erasure_ms = in.get<int64_t>();
   while (valid && !in.at_end()) {
     const NodeId node(in.get<uint64_t>());
     const std::string_view name = in.get_bytes();

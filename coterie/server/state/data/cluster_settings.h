@@ -81,11 +81,10 @@ struct ClusterSettings {
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;
-  // What the data may take on the smallest voter, as the leader has found it; 0: not known. From
-  // feature level 5 on (memory_limits.h).
+  // What the data may take on the smallest voter, as the leader has found it; 0: not known (memory_limits.h).
   uint64_t memory_ceiling = 0;
   bool ceiling_is_nominal = false;  // it dates from before the cluster reached level 12
-  // From level 14 on: all voters have tiering, so storable values do not count against the ceiling.
+  // All voters have tiering, so storable values do not count against the ceiling.
   bool tiering = false;
   BackupTimes backups;
   int64_t erasure_ms = 0;  // the log time of the last request to erase deleted data; 0: none

@@ -36,7 +36,7 @@ std::optional<Feed> read_feed(const StateData& state, snapshot::FrameReader& in)
   const auto prefixes = in.get<uint8_t>();
   feed.prefixes.resize(prefixes);
   for (std::string& prefix : feed.prefixes) prefix = in.get_bytes();
-  if (state.has(Feature::tenants) && !in.at_end()) feed.owner = in.get<uint32_t>();
+  if (!in.at_end()) feed.owner = in.get<uint32_t>();
   if (!in.ok() || feed.db >= databases || prefixes == 0 || prefixes > Feed::prefixes_max ||
       feed.max_bytes < Feed::max_bytes_least || feed.whole_bytes > Feed::whole_bytes_max ||
       feed.epoch == 0 || feed.epoch > state.last_feed_epoch ||
@@ -157,7 +157,7 @@ uint64_t feed_memory_bytes(const StateData& state, const Feed& feed) {
 
 uint64_t feed_limit_bytes(const StateData& state, const Feed& feed) {
   const uint64_t in_memory = feed_memory_bytes(state, feed);
-  if (!state.settings.tiering || !state.has(Feature::feeds_on_disk)) return in_memory;
+  if (!state.settings.tiering || state.predates(Old::feeds_on_disk)) return in_memory;
   const uint64_t most = part_for_feed(state, feed, static_cast<uint64_t>(state.settings.maxmemory));
   if (most <= in_memory) return most;
   const uint64_t factor = stored_bytes_per_byte(stream_of(state, feed));
@@ -229,7 +229,6 @@ void write_feeds(const StateData& state, snapshot::FrameWriter& frame) {
 }
 
 bool read_feeds(StateData& state, snapshot::FrameReader& in) {
-  if (!state.has(Feature::feeds)) return false;
   if (state.last_feed_epoch == 0) {
     state.last_feed_epoch = in.get<uint64_t>();
     return in.ok() && state.last_feed_epoch > 0 && state.last_feed_epoch <= INT64_MAX;

@@ -37,7 +37,7 @@ struct Feed {
   uint64_t max_bytes = 64u << 20;
   uint64_t whole_bytes = 16u << 10;  // changes of a larger value are recorded as deltas
   uint64_t epoch = 0;
-  // From feature level 10 on: the user who has created it, unless that user could use all keys.
+  // The user who has created it, unless that user could use all keys.
   std::optional<uint32_t> owner = {};
 
   bool has_prefix_of(std::string_view key) const;
@@ -87,7 +87,7 @@ bool swap_would_hit_feed(const StateData& state, uint8_t db, uint8_t other);
 
 // What its entries may take: max_bytes, but all feeds together get a quarter of the data's limit.
 // Each owner gets an equal part of that, and so do the feeds without an owner together.
-// With tiering, from level 18 on, only what its blocks keep in memory counts against its part of the ceiling.
+// With tiering, only what its blocks keep in memory counts against its part of the ceiling.
 uint64_t feed_limit_bytes(const StateData& state, const Feed& feed);
 // The same for entries that cannot leave memory, as in an outbox.
 uint64_t feed_memory_bytes(const StateData& state, const Feed& feed);

@@ -1,7 +1,7 @@
-// How a group of a sharded cluster keeps limits that it shares with other groups, from feature level 13 on
+// How a group of a sharded cluster keeps limits that it shares with other groups
 // (docs/decisions/0086-shared-limits.md). For each limit its log has told it what the others use, so it
-// judges a command as one server would. That news gets old, so it comes with a grant: beyond that the group
-// does not grow until the next survey of all groups.
+// judges a command as one server would. That news gets old, so it comes with a grant: beyond that the
+// group does not grow until the next survey of all groups.
 //
 // The wire forms of these structures are format (docs/formats/room.md). All sizes are bytes.
 #pragma once

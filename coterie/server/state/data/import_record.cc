@@ -127,7 +127,7 @@ void write_import(const StateData& state, snapshot::FrameWriter& frame) {
 }
 
 bool read_import(StateData& state, snapshot::FrameReader& in) {
-  if (!state.has(Feature::imports) || state.current_import != nullptr) return false;
+  if (state.current_import != nullptr) return false;
   ImportRecord record;
   record.step = in.get<uint64_t>();
   record.heard_ms = in.get<int64_t>();
@@ -136,9 +136,7 @@ bool read_import(StateData& state, snapshot::FrameReader& in) {
   record.shared = (bits & 1) != 0;
   record.is_standby = (bits & 2) != 0;
   record.is_alone = (bits & 4) != 0;
-  const int bits_max = state.has(Feature::guarded_imports) ? 5
-                       : state.has(Feature::standbys)      ? 3
-                                                           : 1;
+  const int bits_max = state.has(Feature::guarded_imports) ? 5 : 3;
   record.failed = in.get<uint64_t>();
   for (std::string* text : {&record.owner, &record.source, &record.position, &record.failure})
     *text = in.get_bytes();

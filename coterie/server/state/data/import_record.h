@@ -43,7 +43,7 @@ struct ImportRecord {
   bool shared = false;      // the cluster may hold data that this import has not written
   uint64_t failed = 0;      // commands that were answered with an error
   std::string failure;      // the first of them
-  bool is_standby = false;  // from feature level 18 on: see standby.h
+  bool is_standby = false;  // see standby.h
   bool is_alone = false;  // clients neither write nor read until it ends: Feature::guarded_imports
 
   bool can_lapse() const { return step != step_of_copy && !is_standby && !is_alone; }

@@ -110,7 +110,7 @@ void write_indexes(const StateData& state, snapshot::FrameWriter& frame) {
   frame.put_bytes(encode_indexes(state.keyspace).view());
   for (const auto& index : state.keyspace.indexes()) write_backlog(index->backlog, frame);
   for (const auto& index : state.keyspace.indexes()) {
-    if (!state.has(Feature::compact_indexes)) break;
+    if (state.predates(Old::compact_indexes)) break;
     frame.put(static_cast<uint8_t>(index->build));
     frame.put(index->widening.settled);
     frame.put(index->widening.added);
@@ -143,7 +143,7 @@ bool read_indexes(StateData& state, snapshot::FrameReader& in) {
 search::BuildRules build_rules(const StateData& state) {
   constexpr uint64_t bytes_a_step = 4u << 10;  // a few tenths of a millisecond of text
   const bool has_room = !is_out_of_memory(state);
-  if (!state.has(Feature::compact_indexes)) return {.may_refill = has_room};
+  if (state.predates(Old::compact_indexes)) return {.may_refill = has_room};
   const bool is_short = is_short_of_memory(state) &&
                         !std::ranges::all_of(state.keyspace.indexes(), [&](const auto& index) {
                           return index->widening.added == 0 || is_tiny(state, *index);

@@ -24,7 +24,7 @@ bool read_indexes(StateData& state, snapshot::FrameReader& in);
 search::BuildRules build_rules(const StateData& state);
 // Whether the next entry adds old keys to an index. That may pause while memory is short.
 bool is_indexing(const StateData& state);
-// One step of that. From level 18 on, a new index fails if it would fill the memory.
+// One step of that. A new index fails if it would fill the memory.
 // REQUIRES: state.keyspace.has_backlog(rules)
 void continue_indexing(StateData& state, const search::BuildRules& rules);
 // For a state that reaches Feature::charged_indexing with indexes that have outgrown all limits.

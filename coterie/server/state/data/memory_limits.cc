@@ -24,7 +24,7 @@ constexpr std::string_view above_ceiling =
     "OOM command not allowed when used memory > the cluster's memory ceiling. Delete keys, or give "
     "the smallest node more memory";
 
-bool checks_at_apply(const StateData& state) { return state.has(Feature::memory_limits); }
+bool checks_at_apply(const StateData& state) { return !state.predates(Old::memory_limits); }
 
 // With tiering, maxmemory is usually far above the ceiling, and so does not protect the nodes.
 bool is_maxmemory_for_disk(const ClusterSettings& settings) {
@@ -67,7 +67,7 @@ uint64_t eviction_margin_bytes(const StateData& state) {
 
 // The data never grow beyond this, whatever is evicted later. REQUIRES: there is a limit
 uint64_t hard_limit_bytes(const StateData& state) {
-  const bool postpones = state.has(Feature::postponed_writes) && can_evict(state);
+  const bool postpones = !state.predates(Old::postponed_writes) && can_evict(state);
   return higher_limit_bytes(state) + (postpones ? eviction_margin_bytes(state) : 0) +
          working_bytes(state);
 }
@@ -95,7 +95,7 @@ uint64_t kept_bytes_max(const StateData& state) {
 }  // namespace
 
 bool has_two_limits(const StateData& state) {
-  return is_maxmemory_for_disk(state.settings) && state.has(Feature::eviction_at_ceiling);
+  return is_maxmemory_for_disk(state.settings) && !state.predates(Old::eviction_at_ceiling);
 }
 
 uint64_t bytes_beside_ceiling(const StateData& state) {
@@ -250,15 +250,19 @@ uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level) {
   if (ceiling == 0) return reply_bytes_max;
   uint64_t share = ceiling / 4;
   // With the true estimate, the same node has a ceiling that is about three times as high.
-  if (level_has(feature_level, Feature::true_estimate))
+  if (!predates(feature_level, Old::true_estimate))
     share = std::max(share / 3, std::min(share, working_bytes_of_small_node));
   return std::clamp<uint64_t>(share, working_bytes_least, reply_bytes_max);
 }
 
+uint64_t nominal_working_bytes(uint64_t ceiling) {
+  return working_bytes(ceiling, first_level_of(Old::memory_limits));
+}
+
 uint64_t working_bytes(const StateData& state) {
-  return working_bytes(state.settings.memory_ceiling, state.settings.ceiling_is_nominal
-                                                          ? first_level_of(Feature::memory_limits)
-                                                          : state.feature_level);
+  const uint64_t ceiling = state.settings.memory_ceiling;
+  return state.settings.ceiling_is_nominal ? nominal_working_bytes(ceiling)
+                                           : working_bytes(ceiling, state.feature_level);
 }
 
 uint64_t eviction_mark_bytes(const StateData& state) {
@@ -272,7 +276,7 @@ uint64_t eviction_mark_bytes(const StateData& state) {
 }
 
 bool awaits_eviction(const StateData& state) {
-  return state.settings.maxmemory > 0 && state.has(Feature::postponed_writes) &&
+  return state.settings.maxmemory > 0 && !state.predates(Old::postponed_writes) &&
          bytes_on_node(state) > higher_limit_bytes(state) + eviction_margin_bytes(state) &&
          can_evict(state);
 }
@@ -314,7 +318,7 @@ bool has_room_for(const StateData& state, uint64_t bytes) {
 }
 
 bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered) {
-  if (tiered == 0 || !state.has(Feature::eviction_at_ceiling)) return has_room_for(state, bytes);
+  if (tiered == 0 || state.predates(Old::eviction_at_ceiling)) return has_room_for(state, bytes);
   const uint64_t elsewhere = state.budget == nullptr ? 0 : state.budget->shares.memory.elsewhere;
   const bool only_ceiling_matters =
       state.settings.maxmemory == 0 ||

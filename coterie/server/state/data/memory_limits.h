@@ -1,7 +1,7 @@
-// How much memory a request may take, from feature level 5 on. Every replica applies the same
-// entry, so an entry that needed too much would kill all of them, again at every restart. All limits
-// here follow from the replicated state alone, so that every replica refuses the same requests
-// (docs/decisions/0031-memory-at-apply.md). The formulas are format: a change needs a new level.
+// How much memory a request may take. Every replica applies the same entry, so an entry that needed too
+// much would kill all of them, again at every restart. All limits here follow from the replicated state
+// alone, so that every replica refuses the same requests (docs/decisions/0031-memory-at-apply.md). The
+// formulas are format: a change needs a new level.
 #pragma once
 
 #include <cstdint>
@@ -32,8 +32,8 @@ uint64_t tiered_bytes(const StateData& state);  // of all keys
 uint64_t tiered_bytes_of_command_max(const StateData& state);
 uint64_t cache_room_bytes(const StateData& state);  // what the keys leave of the ceiling
 
-// From level 18 on, a cluster with tiering and a maxmemory above its ceiling keeps both limits: maxmemory
-// for all data, and the ceiling for what must stay in memory.
+// A cluster with tiering and a maxmemory above its ceiling keeps both limits: maxmemory for all data, and
+// the ceiling for what must stay in memory.
 bool has_two_limits(const StateData& state);
 // The part of counted_bytes() that counts only against the first. 0 unless there are two.
 uint64_t bytes_beside_ceiling(const StateData& state);
@@ -48,8 +48,8 @@ uint64_t resident_limit_bytes(const StateData& state);
 uint64_t counted_bytes(const StateData& state);
 // What removing it gains towards the nearest limit.
 uint64_t counted_bytes(const StateData& state, const Record& record);
-// The tables of ONCE and FENCE, from level 5 on. No command empties them, so they count as three
-// quarters of the limit at most: under a very low limit, deleting keys must still make room.
+// The tables of ONCE and FENCE. No command empties them, so they count as three quarters of the limit at
+// most: under a very low limit, deleting keys must still make room.
 uint64_t counted_table_bytes(const StateData& state);
 // The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
 uint64_t data_limit_bytes(const StateData& state);
@@ -75,13 +75,14 @@ uint64_t bytes_to_evict(const StateData& state);
 // What one request may use beside the data: for its reply, its messages, a script's heap or a
 // temporary result. A ceiling of 0 means that none is known.
 uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level);
-uint64_t working_bytes(const StateData& state);  // below level 5, as if there were no ceiling
+uint64_t nominal_working_bytes(uint64_t ceiling);  // of a ceiling that goes by nominal sizes
+uint64_t working_bytes(const StateData& state);    // below level 5, as if there were no ceiling
 
 // A full cache makes writers wait. The leader proposes writes only while the data stay below this mark.
 // UINT64_MAX: nothing can be evicted.
 uint64_t eviction_mark_bytes(const StateData& state);
-// From level 12 on: writes have added far more than their own size, so further ones are postponed
-// until keys have been evicted. A request that is not postponed has all of working_bytes() to grow by.
+// Writes have added far more than their own size, so further ones are postponed until keys have been
+// evicted. A request that is not postponed has all of working_bytes() to grow by.
 bool awaits_eviction(const StateData& state);
 
 // Whether commands that may add data are refused now. Below level 5 the leader decides that.
@@ -91,7 +92,7 @@ bool is_out_of_memory(const StateData& state);
 bool has_outgrown(const StateData& state, uint64_t counted_before);
 // Whether one command may add so much at once. It may cross the limit, by working_bytes() at most.
 bool has_room_for(const StateData& state, uint64_t bytes);
-// The same, if `tiered` of these bytes need no memory. That counts from level 18 on.
+// The same, if `tiered` of these bytes need no memory.
 bool has_room_for(const StateData& state, uint64_t bytes, uint64_t tiered);
 // What is left below that bound, for work that learns its size as it goes. It includes what transactions have
 // reserved, and asks no BudgetCheck. UINT64_MAX: there is no limit.

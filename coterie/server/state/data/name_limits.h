@@ -28,7 +28,7 @@ inline OnceRetention once_retention(const StateData& state) {
 // which may hold the names of two periods of retention at once.
 inline OnceRetention once_retention(const StateData& state, uint64_t users) {
   OnceRetention retention = once_retention(state);
-  if (state.has(Feature::tenants) && users > 1) {
+  if (!state.predates(Old::tenants) && users > 1) {
     const uint64_t names = retention.table_bytes / 16 / FingerprintTable::record_bytes_least;
     retention.reserved_names = std::max<uint64_t>(names / users, 1);
   }

@@ -1,6 +1,6 @@
-// Memory quotas, from feature level 6 on (docs/secure/quotas.md). A quota limits the keys with a prefix, the
-// keys of a database, or the keys with a prefix in a database. Their size is the estimate that
-// maxmemory uses. execution/quota_checks.h decides which commands are refused.
+// Memory quotas (docs/secure/quotas.md). A quota limits the keys with a prefix, the keys of a database,
+// or the keys with a prefix in a database. Their size is the estimate that maxmemory uses.
+// execution/quota_checks.h decides which commands are refused.
 #pragma once
 
 #include <algorithm>

@@ -54,7 +54,7 @@ class ScriptCache {
   static constexpr uint64_t bytes_max = 64u << 20;
   enum class From : uint8_t { eval, script_load };
   struct Rules {
-    bool by_recent_use = false;       // from feature level 5 on
+    bool by_recent_use = false;       // false before Old::script_eviction
     uint64_t room_bytes = bytes_max;  // for each kind. REQUIRES: at most bytes_max
   };
 

@@ -41,11 +41,11 @@ struct StateData {
   Index applied;
   Term applied_term;
   int64_t now_ms = 0;
-  int64_t told_us = 0;  // the latest reply of TIME (told_time.h), from feature level 18 on
+  int64_t told_us = 0;  // the latest reply of TIME (told_time.h)
   Revision revision;
   uint16_t feature_level = 1;  // the highest of any entry applied
   Keyspace keyspace;
-  Creations creations;  // from feature level 2 on
+  Creations creations;
   ClusterSettings settings;
   Activity* activity = nullptr;                 // the node's own; not replicated
   Observer* observer = nullptr;                 // likewise
@@ -56,27 +56,28 @@ struct StateData {
   OnceTable once;
   FenceTable fences;
   uint64_t groups_with_names = 1;  // for name_limits.h. Each entry takes it from `shard`
-  std::shared_ptr<const EventualMarks> eventual;  // from feature level 7 on; null: never used
-  std::shared_ptr<const Quotas> quotas;  // both from feature level 6 on; null: there are none
+  std::shared_ptr<const EventualMarks> eventual;  // null: never used
+  std::shared_ptr<const Quotas> quotas;           // null: there are none
   std::shared_ptr<const UserLimits> user_limits;
-  std::shared_ptr<const ImportRecord> current_import;  // from feature level 7 on; null: none
-  ScriptCache scripts;                                 // both from feature level 4 on
+  std::shared_ptr<const ImportRecord> current_import;  // null: none
+  ScriptCache scripts;
   Libraries libraries;
-  SubscriberCounts subscribers;  // from feature level 5 on
-  // From feature level 6 on. nullptr: no user was ever changed. A change replaces the whole object.
+  SubscriberCounts subscribers;
+  // Null: no user was ever changed. A change replaces the whole object.
   std::shared_ptr<const Users> users;
   uint64_t last_feed_epoch = 0;
-  std::shared_ptr<const Feeds> feeds;  // both from feature level 8 on; null: there are none
+  std::shared_ptr<const Feeds> feeds;  // null: there are none
   std::shared_ptr<const ViewLeases> views;
   std::shared_ptr<ViewCopies> view_copies;  // the node's own; not replicated
-  std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
+  std::shared_ptr<ShardState> shard;        // null: the cluster is not sharded
   // The prefix rules that the operator has asked for (wanted_prefixes.h); null: none. Those that hold are in
   // the keyspace.
   std::shared_ptr<const std::vector<std::string>> wanted_prefixes;
-  std::shared_ptr<GroupBudget> budget;  // from feature level 13 on, in a group that may hold keys
+  std::shared_ptr<GroupBudget> budget;  // in a group that may hold keys
   BudgetCheck* budget_check = nullptr;  // while a request is executed there; not replicated
 
   bool has(Feature feature) const { return level_has(feature_level, feature); }
+  bool predates(Old feature) const { return coterie::predates(feature_level, feature); }
   // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.
   int64_t steady_ms() const { return add_ms(now_ms, settings.time_resets.total_ms); }
 };

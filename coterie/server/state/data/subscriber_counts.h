@@ -1,4 +1,4 @@
-// How many clients of each node subscribe to which channels and patterns, from feature level 5 on.
+// How many clients of each node subscribe to which channels and patterns.
 // PUBLISH answers from these counts, so its reply is the same on every replica, also in a script.
 //
 // The subscriptions themselves stay with their node, which reports the counts through its session

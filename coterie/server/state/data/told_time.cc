@@ -21,7 +21,7 @@ ToldTime told_time(const StateData& state) {
 }
 
 void raise_told_time(StateData& state, int64_t us) {
-  if (!state.has(Feature::rising_time)) return;
+  if (state.predates(Old::rising_time)) return;
   state.told_us = std::max(state.told_us, std::min(us, in_microseconds(INT64_MAX)));
   keep_up_with_told_time(state);
 }

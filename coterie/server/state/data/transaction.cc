@@ -25,7 +25,7 @@ uint64_t seen(const StateData& state, uint8_t db, std::string_view key) {
   if (record != nullptr && record->has_expired_fields(state.now_ms) &&
       state.has(Feature::exact_watches))
     return revision.value | seen_with_expired_fields;
-  if (revision || !state.has(Feature::creations)) return revision.value;
+  if (revision || state.predates(Old::creations)) return revision.value;
   return state.revision.value | seen_absent;
 }
 
@@ -36,7 +36,7 @@ bool unchanged(const StateData& state, const Guard& guard) {
   if (record != nullptr && record->has_expired_fields(state.now_ms)) return false;
   const uint64_t now = last_change(state, guard.db, record).value;
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
-  if (!state.has(Feature::creations) || !was_absent) return now == guard.seen;
+  if (state.predates(Old::creations) || !was_absent) return now == guard.seen;
   if (now != 0) return false;
   // One seen at level 1 says no revision: it counts as seen before all.
   return !state.creations.since(guard.db, place, Revision(guard.seen & ~seen_absent));

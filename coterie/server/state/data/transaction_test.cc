@@ -78,7 +78,7 @@ TEST_F(ExecTest, AGuardWhoseHistoryIsForgottenGivesAnErrorAndNeverNull) {
     return hash_of(key) >> (64 - Creations::bucket_bits);
   };
   const std::string in_doubt = "-" + std::string(guard_in_doubt_error) + "\r\n";
-  for (const uint16_t level : {first_level_of(Feature::standbys), feature_level_known}) {
+  for (const uint16_t level : {first_level_of(Feature::baseline), feature_level_known}) {
     log = LogDriver();
     log.feature_level = level;
     session = log.open(1);

@@ -23,7 +23,7 @@ std::unexpected<Error> wrong_limits_syntax(uint16_t level) {
       fmt::format(
           "ERR syntax error: the command is COTERIE SETLIMITS user [CONNECTIONS count] [RATE "
           "requests] [FROM networks]{}",
-          level_has(level, Feature::reads_without_locks) ? " [ORDER STRICT|GROUP]" : ""));
+          predates(level, Old::reads_without_locks) ? "" : " [ORDER STRICT|GROUP]"));
 }
 
 bool is_limited_name(std::string_view user) {
@@ -61,7 +61,7 @@ Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_vie
                                                 number.error().message));
       }
       (rate ? limit.request_rate : limit.connections_max) = *number;
-    } else if (same_word(options[i], "order") && level_has(level, Feature::reads_without_locks)) {
+    } else if (same_word(options[i], "order") && !predates(level, Old::reads_without_locks)) {
       limit.order_per_group = same_word(value, "group");
       if (!limit.order_per_group && !same_word(value, "strict")) return wrong_limits_syntax(level);
     } else if (!same_word(options[i], "from")) {

@@ -1,7 +1,7 @@
-// The limits of users, from feature level 6 on (docs/secure/quotas.md). They are replicated so that one
-// command sets them everywhere, but no entry depends on them: each node enforces them on its own
-// connections (server/connection/access/tenants.h). They go by the name alone, so they can be set
-// before the user exists, and stay when it is deleted.
+// The limits of users (docs/secure/quotas.md). They are replicated so that one command sets them
+// everywhere, but no entry depends on them: each node enforces them on its own connections
+// (server/connection/access/tenants.h). They go by the name alone, so they can be set before the user
+// exists, and stay when it is deleted.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct UserLimit {
   int64_t connections_max = 0;  // 0: no limit
   int64_t request_rate = 0;     // a second; 0: no limit
   AllowList from;
-  bool order_per_group = false;  // as COTERIE ORDER GROUP; from feature level 13 on
+  bool order_per_group = false;  // as COTERIE ORDER GROUP
 
   bool operator==(const UserLimit&) const = default;
 };

@@ -134,7 +134,7 @@ void write_views(const StateData& state, snapshot::FrameWriter& frame) {
 // A lease may be overdue: a transaction can bring a later time from another group, and only the next
 // entry ends the lease.
 bool read_views(StateData& state, snapshot::FrameReader& in) {
-  if (!state.has(Feature::views) || state.views != nullptr) return false;
+  if (state.views != nullptr) return false;
   std::vector<ViewLease> all;
   std::set<std::string> ids;
   do {

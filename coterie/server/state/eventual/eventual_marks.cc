@@ -116,9 +116,7 @@ void write_eventual_marks(const StateData& state, snapshot::FrameWriter& frame) 
 
 bool read_eventual_marks(StateData& state, snapshot::FrameReader& in) {
   const auto count = in.get<uint32_t>();
-  if (!state.has(Feature::eventual) || state.eventual != nullptr ||
-      count > EventualMarks::marks_max)
-    return false;
+  if (state.eventual != nullptr || count > EventualMarks::marks_max) return false;
   EventualMarks table;
   table.marks.resize(count);
   for (EventualMark& mark : table.marks) {

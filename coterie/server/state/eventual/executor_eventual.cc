@@ -42,7 +42,7 @@ std::string eventual_refusal(const StateData& state, const CommandDefinition* co
   if (command == nullptr)
     return fmt::format("ERR unknown command number {}", write.command.command());
   // Its keys may be in any group.
-  if (state.shard != nullptr && !state.has(Feature::sharded_eventual))
+  if (state.shard != nullptr && state.predates(Old::sharded_eventual))
     return "ERR not applied: the cluster was sharded while this write waited in a backlog";
   // After a restore, the id may have been given to another user.
   const Users& users = state.users != nullptr ? *state.users : Users::initial();
@@ -90,7 +90,6 @@ constexpr CommandDefinition eventual_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::eventual),
      .family = Family::internal,
      .summary = "Applies those writes from the backlog of a node that were not applied before.",
      .arguments = "node stream write [write ...]"},
@@ -99,7 +98,6 @@ constexpr CommandDefinition eventual_definitions[] = {
      .arity = -5,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::sharded_eventual),
      .reach = Reach::wrapper,
      .family = Family::internal,
      .summary = "Applies writes from the backlog of a node in a transaction across groups.",
@@ -109,7 +107,6 @@ constexpr CommandDefinition eventual_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::sharded_eventual),
      .family = Family::internal,
      .summary = "Records how far a transaction has applied the backlog of a node.",
      .arguments = "node stream mark [number accepted db user command key error ...]"},
@@ -129,7 +126,7 @@ void Executor::run_eventual(const CommandDefinition& request,
     progress.store(state_);
     return reply.simple("OK");
   }
-  if (state_.shard != nullptr && rehearsal_ == nullptr && state_.has(Feature::sharded_eventual))
+  if (state_.shard != nullptr && rehearsal_ == nullptr && !state_.predates(Old::sharded_eventual))
     return reply.error("TRYAGAIN the cluster has just been sharded");
   const bool is_delivery = request.number == deliver_eventual_number;
   const std::string given_error(is_delivery ? args[2] : "");

@@ -15,6 +15,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/state/execution/command_traits.h"
 #include "coterie/server/state/execution/key_specification.h"
+#include "coterie/server/state/replay/old_commands.h"
 
 namespace coterie::state {
 
@@ -84,15 +85,14 @@ struct CommandDefinition {
   constexpr bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   constexpr bool has(CommandTrait trait) const { return (traits & trait) != 0; }
 
-  uint16_t number = 0;             // 0: of a subcommand that never stands in the log
-  std::string_view name = {};      // lower case; of a subcommand the whole: "xgroup|create"
-  int16_t arity = 0;               // as Redis counts: the name included; negative: at least
-  uint16_t exact_arity_below = 0;  // the feature level that brought its optional arguments
-  uint32_t flags = 0;              // CommandFlag
+  uint16_t number = 0;         // 0: of a subcommand that never stands in the log
+  std::string_view name = {};  // lower case; of a subcommand the whole: "xgroup|create"
+  int16_t arity = 0;           // as Redis counts: the name included; negative: at least
+  uint32_t flags = 0;          // CommandFlag
   CommandClass kind = class_of(flags);
   // The first feature level (base/entry.h) at which entries hold it. Below, the state answers as
-  // versions did that had no such command.
-  uint16_t feature_level = 1;
+  // versions did that had no such command. Levels up to the baseline are in replay/old_commands.h.
+  uint16_t feature_level = baseline_level;
   std::span<const KeySpecification> keys = {};
   // Set where `keys` only approximate the grammar: one of key_grammar in request_keys.h.
   RequestKeys (*parse_keys)(std::span<const std::string_view> args) = nullptr;
@@ -132,8 +132,10 @@ struct CommandDefinition {
   uint8_t name_words = name.find('|') == name.npos ? 1 : 2;
 };
 
-constexpr bool is_known_at(const CommandDefinition& command, uint16_t feature_level) {
-  return command.feature_level <= feature_level;
+inline bool is_known_at(const CommandDefinition& command, uint16_t feature_level) {
+  return command.feature_level <= feature_level ||
+         (command.feature_level == baseline_level &&
+          replay::first_level_of_command(command.name) <= feature_level);
 }
 
 inline CommandClass class_of_request(const CommandDefinition& command,
@@ -181,7 +183,8 @@ inline constexpr std::string_view catch_up_keys[] = {"", ""};
 // `words`: how many, the name included.
 inline bool arity_fits(const CommandDefinition& command, size_t words,
                        uint16_t feature_level = UINT16_MAX) {
-  if (feature_level < command.exact_arity_below)
+  if (!level_has(feature_level, Feature::baseline) &&
+      replay::had_exact_arity(command.name, feature_level))
     return words == static_cast<size_t>(-command.arity);
   return command.arity >= 0 ? words == static_cast<size_t>(command.arity)
                             : words >= static_cast<size_t>(-command.arity);

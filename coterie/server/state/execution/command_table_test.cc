@@ -140,7 +140,8 @@ TEST(CommandTable, EveryDataCommandHasAFunctionAndALevelThatIsKnown) {
     const bool core = command->number == number::once || command->number == number::fence;
     const bool data = command->kind == CommandClass::read || command->kind == CommandClass::write ||
                       command->kind == CommandClass::blocking;
-    const bool of_search = command->feature_level == first_level_of(Feature::search);
+    const bool of_search =
+        replay::first_level_of_command(command->name) == first_level_of(Old::search);
     const bool step = command->kind == CommandClass::internal &&
                       (of_search || command->name.starts_with("standby-"));
     EXPECT_EQ(command->run != nullptr, (data && !core) || step) << command->name;

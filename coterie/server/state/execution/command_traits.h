@@ -30,8 +30,8 @@ enum AclCategory : uint32_t {
   acl_connection = 1 << 18,
   acl_transaction = 1 << 19,
   acl_scripting = 1 << 20,
-  acl_json = 1 << 21,    // from feature level 8 on
-  acl_search = 1 << 22,  // both from feature level 16 on
+  acl_json = 1 << 21,
+  acl_search = 1 << 22,
   acl_bloom = 1 << 23,
 };
 
@@ -233,8 +233,8 @@ enum class CostUnit : uint8_t {
 struct ScriptCost {
   CostUnit unit = CostUnit::nothing;
   uint16_t steps_per_unit = 0;
-  // It takes a range or can stop early. From feature level 5 on it is charged only for the work
-  // that it has done, which it tells with Execution::note_work.
+  // It takes a range or can stop early. It is charged only for the work that it has done, which it tells
+  // with Execution::note_exact_work.
   bool notes_work = false;
 };
 

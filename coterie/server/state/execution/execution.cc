@@ -141,7 +141,7 @@ bool Execution::may_grow(Footprint added, Footprint freed) {
 }
 
 bool Execution::may_use(uint64_t bytes) {
-  if (!has(Feature::memory_limits) || context_.state == nullptr) return true;
+  if (predates(Old::memory_limits) || context_.state == nullptr) return true;
   if (bytes <= working_bytes(state())) return true;
   reply_.error(
       fmt::format("OOM the command needs {} bytes of working memory, and the smallest node allows "
@@ -151,7 +151,7 @@ bool Execution::may_use(uint64_t bytes) {
 }
 
 bool Execution::may_gather(uint64_t bytes, Footprint sources) {
-  if (!has(Feature::bounded_loads) || context_.state == nullptr || !state().settings.tiering)
+  if (predates(Old::bounded_loads) || context_.state == nullptr || !state().settings.tiering)
     return true;
   uint64_t most = tiered_bytes_of_command_max(state());
   const uint64_t on_disk = tiered_bytes(state(), sources);
@@ -167,14 +167,14 @@ bool Execution::may_gather(uint64_t bytes, Footprint sources) {
 }
 
 bool Execution::may_reply(uint64_t bytes) {
-  if (!has(Feature::memory_limits) || bytes <= reply_.room()) return true;
+  if (predates(Old::memory_limits) || bytes <= reply_.room()) return true;
   reply_.error(reply_refused_error(reply_.bytes_max()));
   return false;
 }
 
 bool Execution::may_overflow_reply(const LargeReply& large) const {
   constexpr uint64_t framing_bytes = 32;
-  if (!has(Feature::memory_limits)) return false;
+  if (predates(Old::memory_limits)) return false;
   const LargeReply::Cost cost = large.cost();
   return cost.elements > reply_.room() / framing_bytes || cost.bytes > reply_.room() / 2;
 }

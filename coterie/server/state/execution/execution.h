@@ -143,13 +143,13 @@ class Execution {
     }
     while (!large.write(UINT64_MAX, reply_)) continue;
   }
-  // False: a reply of so many bytes is too large, and that has been answered. Always true below
-  // feature level 5.
+  // False: a reply of so many bytes is too large, and that has been answered.
   bool may_reply(uint64_t bytes);
   // What a command does and answers is that of this level (base/entry.h): a change belongs to a new
   // one.
   uint16_t feature_level() const { return context_.feature_level; }
   bool has(Feature feature) const { return level_has(context_.feature_level, feature); }
+  bool predates(Old feature) const { return coterie::predates(context_.feature_level, feature); }
   // A number that came by chance, another one for each command: with the request of a read, from
   // the entry for what stands in the log. None: the entry's feature level knows none.
   std::optional<uint64_t> chance() const { return context_.chance; }
@@ -228,6 +228,8 @@ class Execution {
   // Work that neither the arguments nor the sizes of its keys tell (script_costs.cc), in the steps
   // that it costs a script.
   void note_work(uint64_t steps) const { work_ += steps; }
+  // The same for work that old entries paid for by an estimate (ScriptCost::notes_work).
+  void note_exact_work(uint64_t steps) const { work_ += predates(Old::noted_work) ? 0 : steps; }
   uint64_t work() const { return work_; }
   // For the commands about scripts, which reach more than keys.
   const StateData& state() const { return *context_.state; }
@@ -236,6 +238,7 @@ class Execution {
 
   // For the core, before the handler runs.
   Context& context() { return context_; }
+  void use_args(std::span<const std::string_view> args) { args_ = args; }
   // For the core: what block() asked for.
   struct BlockRequest {
     std::vector<std::string_view> keys;

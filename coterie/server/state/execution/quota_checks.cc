@@ -82,7 +82,7 @@ std::string refusal_of_keys(const StateData& state, const CommandDefinition& com
   // XREADGROUP and PFDEBUG add to the keys that they are said to read.
   const bool adds_by_reading =
       command.has(flag_needs_streams) ||
-      (command.quota == QuotaUse::read_keys && state.has(Feature::quota_of_read_keys));
+      (command.quota == QuotaUse::read_keys && !state.predates(Old::quota_of_read_keys));
   for (const ArgumentRun& run : found.keys) {
     if (run.needed == acl::Access::read && !adds_by_reading) continue;
     for (size_t i = 0; i < run.count; ++i) {

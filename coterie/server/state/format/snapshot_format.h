@@ -18,8 +18,8 @@ namespace coterie::state::snapshot {
 // that knows the level can read it.
 inline constexpr uint32_t format_version = 3;
 constexpr uint32_t format_version_of(uint16_t feature_level) {
-  if (level_has(feature_level, Feature::snapshot_version_3)) return 3;
-  return level_has(feature_level, Feature::stored_level) ? 2 : 1;
+  if (!predates(feature_level, Old::snapshot_version_3)) return 3;
+  return predates(feature_level, Old::stored_level) ? 1 : 2;
 }
 
 enum class FrameKind : uint8_t {

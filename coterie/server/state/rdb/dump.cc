@@ -111,7 +111,7 @@ class ValueReader {
   Value string() {
     const std::string bytes = in_.string();
     if (bytes.size() <= Limits::value_bytes_max ||
-        !level_has(in_.feature_level(), Feature::long_strings)) {
+        predates(in_.feature_level(), Old::long_strings)) {
       in_.count_string(bytes.size());
       return Value(bytes);
     }
@@ -215,11 +215,11 @@ class ValueReader {
   }
 
   Value of_a_module(uint64_t id) {
-    if (level_has(in_.feature_level(), Feature::vector_sets) && rdb::is_module_of_fields(id))
+    if (!predates(in_.feature_level(), Old::vector_sets) && rdb::is_module_of_fields(id))
       return rdb::read_module_of_fields(in_, id);
     Value value(ValueType::json);
-    if (!in_.require(level_has(in_.feature_level(), Feature::json) &&
-                     id == module_id_of_documents && in_.length() == module_string_mark))
+    if (!in_.require(!predates(in_.feature_level(), Old::json) && id == module_id_of_documents &&
+                     in_.length() == module_string_mark))
       return value;
     const std::string text = in_.string();
     const json::Weight expected = json::expected_weight(text);
@@ -260,7 +260,7 @@ Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t f
                             const rdb::Reader::Allowance* allowance, bool keeps_expired) {
   const auto body = rdb::body_of(payload, feature_level);
   if (!body) return fail(Fault::corrupt, "ERR DUMP payload version or checksum are wrong");
-  if (level_has(feature_level, Feature::json) && is_binary_document(*body))
+  if (!predates(feature_level, Old::json) && is_binary_document(*body))
     return fail(Fault::refused,
                 "ERR Bad data format: a JSON document in another encoding than text. Copy it with "
                 "JSON.GET and JSON.SET");
@@ -337,7 +337,7 @@ void Dump::begin_document() {
 void Dump::begin_hash(int64_t now_ms) {
   const HashValue& hash = value_.hash();
   next_ = hash.expired(now_ms);
-  if (hash.is_listed_by_place() && level_has(feature_level_, Feature::cold_collections))
+  if (hash.is_listed_by_place() && !predates(feature_level_, Old::cold_collections))
     by_place_at_ms_ = now_ms;
   const int64_t first = hash.deadline_ms(hash.at(next_).field.view());
   if (first == no_deadline || !target_.has_field_deadlines()) return out_.byte(plain_hash);
@@ -365,7 +365,7 @@ void Dump::write_field(const FieldText& field) {
 // A server that expects the other form of a back length aborts when it reads the stream. The version
 // makes all of those refuse the payload instead.
 void Dump::write_block(const StreamBlock& block) {
-  if (!level_has(feature_level_, Feature::newer_dumps) ||
+  if (predates(feature_level_, Old::newer_dumps) ||
       target_.back_length() == rdb::BackLength::padded) {
     rdb::write_stream_block(block, rdb::BackLength::padded, out_);
   } else if (rdb::write_stream_block(block, rdb::BackLength::shortest, out_)) {

@@ -232,7 +232,7 @@ class StreamReader {
     // Such a stream can go on to servers that know no producers.
     const bool unused = messages.empty() && producers.added == 0 && producers.duplicates == 0 &&
                         producers.retention() == usual_retention;
-    if (unused && level_has(in_.feature_level(), Feature::newer_dumps)) producers.set_retention({});
+    if (unused && !predates(in_.feature_level(), Old::newer_dumps)) producers.set_retention({});
     for (auto& [id, message] : messages) {
       const uint64_t arrived_ms = std::min(id.ms, static_cast<uint64_t>(now_ms));
       message.arrival = {static_cast<int64_t>(arrived_ms), producers.messages().size()};
@@ -307,7 +307,7 @@ Stream read_stream(Reader& in, StreamFormat format, int64_t now_ms) {
   in.require(
       format == StreamFormat::redis_5 || format == StreamFormat::redis_7_0 ||
       format == StreamFormat::redis_7_2 || format == StreamFormat::redis_8_6 ||
-      (format == StreamFormat::redis_8_8 && level_has(in.feature_level(), Feature::newer_dumps)));
+      (format == StreamFormat::redis_8_8 && !predates(in.feature_level(), Old::newer_dumps)));
   return StreamReader(in, format).read(now_ms);
 }
 

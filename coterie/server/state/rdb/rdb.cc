@@ -97,10 +97,10 @@ std::optional<std::string_view> body_of(std::string_view payload, uint16_t featu
   Reader in(payload);
   const std::string_view body = in.raw(payload.size() - version_bytes - checksum_bytes);
   uint64_t version = in.little_endian(version_bytes);
-  if (version == version_of_redis_8_10 && level_has(feature_level, Feature::redis_results))
+  if (version == version_of_redis_8_10 && !predates(feature_level, Old::redis_results))
     version = version_of_redis_8_8;  // it only adds encodings
   const bool of_level_5 = version == version_of_redis_8_8 || version == version_of_valkey_9;
-  if (of_level_5 ? !level_has(feature_level, Feature::newer_dumps) : version > version_of_redis_8_6)
+  if (of_level_5 ? predates(feature_level, Old::newer_dumps) : version > version_of_redis_8_6)
     return std::nullopt;
   const uint64_t expected = checksum(payload.substr(0, body.size() + version_bytes));
   return in.little_endian(checksum_bytes) == expected ? std::optional(body) : std::nullopt;

@@ -85,7 +85,7 @@ std::string PackedReader::next() {
 
 void PackedReader::take_back_length(uint64_t size) {
   std::string expected = back_length(size, BackLength::padded);
-  if (!in_.comes_next(expected) && level_has(outer_.feature_level(), Feature::newer_dumps))
+  if (!in_.comes_next(expected) && !predates(outer_.feature_level(), Old::newer_dumps))
     expected = back_length(size, BackLength::shortest);
   in_.require(in_.raw(expected.size()) == expected);
 }

@@ -85,7 +85,7 @@ class FenceTable {
   Threshold threshold(std::string_view resource) const;
 
   // Both note that a resource has seen a token. REQUIRES: it is not below the threshold
-  // From feature level 5 on. `table_bytes` bounds the fingerprints.
+  // `table_bytes` bounds the fingerprints.
   void raise(std::string_view resource, uint64_t token, uint64_t table_bytes);
   // Up to level 4. REQUIRES: !full(), or the resource has seen a token
   void raise_by_name(std::string_view resource, uint64_t token);

@@ -49,8 +49,7 @@ const OnceShare& largest_share(const CowTree<OnceShareTraits>& shares, const Siz
 // The default user's clients keep the names that they have always had, unless one looks like this.
 std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
                               std::string& room) {
-  if (user == 0 &&
-      (!level_has(feature_level, Feature::users) || !client.starts_with(once_user_mark)))
+  if (user == 0 && (predates(feature_level, Old::users) || !client.starts_with(once_user_mark)))
     return client;
   room = fmt::format("{}{}:{}", once_user_mark, user, client);
   return room;
@@ -153,8 +152,8 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
 }
 
 void OnceTable::bound_replies(OnceClient& newest, const std::optional<OnceRetention>& retention) {
-  // From feature level 5 on, the replies may take as much as the names, and each counts with what
-  // it costs to keep it. So they fit a small node, however many short ones there are.
+  // The replies may take as much as the names, and each counts with what it costs to keep it. So they fit
+  // a small node, however many short ones there are.
   const uint64_t bytes_of_any_reply = retention ? 128 : 0;
   const uint64_t room = retention ? retention->table_bytes : UINT64_MAX;
   const auto exceed = [&](uint64_t bytes, uint64_t replies, uint64_t parts) {

@@ -9,16 +9,15 @@
 // no longer, and all below them, are answered -ONCEEXPIRED. To be able to say so, a client without
 // replies stays in the table until the table is full, and then the one silent longest leaves it.
 //
-// From feature level 5 on a client that leaves is retired: a fingerprint of its name is kept with
-// its highest number, so its old numbers are still refused. A fingerprint is dropped only when its
-// room is needed and the retention time is over. If neither gives room, new names are refused
-// (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is
-// forgotten. Also from level 5 on, a client whose replies take more than half of their room loses
-// its own before any other client does.
+// A client that leaves is retired: a fingerprint of its name is kept with its highest number, so its old
+// numbers are still refused. A fingerprint is dropped only when its room is needed and the retention time
+// is over. If neither gives room, new names are refused
+// (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is forgotten. A
+// client whose replies take more than half of their room loses its own before any other client does.
 //
-// From feature level 10 on, users share the table (docs/decisions/0069-shares-of-users.md): room for
-// replies and clients is taken from the user who has the most, and each user may retire some names
-// into buckets that others have filled.
+// Users share the table (docs/decisions/0069-shares-of-users.md): room for replies and clients is taken
+// from the user who has the most, and each user may retire some names into buckets that others have
+// filled.
 #pragma once
 
 #include <cstdint>

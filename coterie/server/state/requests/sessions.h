@@ -59,11 +59,11 @@ struct Session {
   bool window_is_full(uint64_t bytes_max, uint16_t feature_level) const {
     return kept.size() >= 2 * Limits::session_window || replies_full(bytes_max, feature_level);
   }
-  // From feature level 5 on late replies do not count: they are dropped only after a further request
-  // is applied, so they must not hold that up. The executor bounds them when it makes them.
+  // Late replies do not count: they are dropped only after a further request is applied, so they must not
+  // hold that up. The executor bounds them when it makes them.
   bool replies_full(uint64_t bytes_max, uint16_t feature_level) const {
     return kept_bytes -
-               (level_has(feature_level, Feature::late_replies_outside_window) ? late_bytes : 0) >
+               (predates(feature_level, Old::late_replies_outside_window) ? 0 : late_bytes) >
            bytes_max;
   }
   void acknowledge(uint64_t number);

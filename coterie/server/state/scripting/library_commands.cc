@@ -69,7 +69,7 @@ Result<Libraries> libraries_in(const Execution& x, std::string_view payload, uin
   Libraries libraries;
   for (rdb::Reader in(*body); in.remaining() > 0;) {
     if (in.byte() != rdb_library) return fail(Fault::invalid, "ERR given type is not a function");
-    if (x.has(Feature::memory_limits) && is_too_long_source(in)) {
+    if (!x.predates(Old::memory_limits) && is_too_long_source(in)) {
       return fail(Fault::invalid, fmt::format("ERR a library of the payload has more than {} bytes",
                                               script::Limits::source_bytes_max));
     }

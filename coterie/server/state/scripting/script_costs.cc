@@ -101,7 +101,7 @@ uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& c
   const uint64_t steps =
       steps_per_command + steps_per_word * words.size() + bytes_of_words(words) / 8;
   const ScriptCost& cost = command.script_cost;
-  if (cost.unit == CostUnit::nothing || (cost.notes_work && state.has(Feature::noted_work)))
+  if (cost.unit == CostUnit::nothing || (cost.notes_work && !state.predates(Old::noted_work)))
     return steps;
   return steps + cost.steps_per_unit * units_of(cost.unit, state, db, command, words);
 }

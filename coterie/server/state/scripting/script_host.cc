@@ -46,7 +46,7 @@ constexpr std::string_view too_many_messages =
 
 bool is_about_node(std::string_view name, uint16_t feature_level) {
   return std::ranges::any_of(commands_about_node(), [&](const CommandDefinition& one) {
-    return same_word(name, one.name) && is_known_at(one, feature_level);
+    return same_word(name, one.name) && one.feature_level <= feature_level;
   });
 }
 
@@ -54,7 +54,8 @@ bool is_about_node(std::string_view name, uint16_t feature_level) {
 bool is_callable(const CommandDefinition& command, const StateData& state) {
   if (command.run == nullptr) return command.has(flag_of_script_host);
   const bool is_blocking_pop = command.kind == CommandClass::blocking && command.has(flag_write);
-  return !command.has(flag_noscript) || (is_blocking_pop && state.has(Feature::scripts_of_valkey));
+  return !command.has(flag_noscript) ||
+         (is_blocking_pop && !state.predates(Old::scripts_of_valkey));
 }
 
 bool is_section_about_node(std::string_view section) {
@@ -143,7 +144,7 @@ class StateHost final : public script::Host {
     }
     if (reply.too_large() || memory_.exceeded())
       return {
-          .reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.has(Feature::memory_limits)};
+          .reply = {}, .steps = UINT64_MAX, .out_of_memory = !state_.predates(Old::memory_limits)};
     reply_ = reply.take();
     return {reply_.view(), steps + matching_steps + reply_.size() / 16};
   }
@@ -239,7 +240,7 @@ class StateHost final : public script::Host {
       return "ERR Wrong number of args calling Redis command from script";
     if (command == nullptr || !is_callable(*command, state_)) return std::string(not_allowed);
     if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)) &&
-        !state_.has(Feature::scripts_of_valkey))
+        state_.predates(Old::scripts_of_valkey))
       return fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
                          command->name);
     if (changes_state(*command) && executor_ == nullptr)
@@ -313,9 +314,9 @@ class StateHost final : public script::Host {
 
   // The fields that every replica knows alike.
   void info(Words sections, ReplyBuilder& reply) const {
-    const bool is_strict = state_.has(Feature::redis_results);
-    const bool counts_keys = !is_strict || (state_.shard == nullptr && rehearsal_ == nullptr);
-    for (const std::string_view section : is_strict ? sections : Words()) {
+    const bool is_replay = state_.predates(Old::redis_results);
+    const bool counts_keys = is_replay || (state_.shard == nullptr && rehearsal_ == nullptr);
+    for (const std::string_view section : is_replay ? Words() : sections) {
       if (is_section_about_node(section) || (!counts_keys && same_word(section, "keyspace")))
         return reply.error(
             fmt::format("ERR INFO {} is not allowed from script: send it by itself", section));
@@ -336,7 +337,8 @@ class StateHost final : public script::Host {
                           policy_name(state_.settings.policy()));
     }
     if (begin("Replication")) text += "role:master\r\n";
-    if (is_strict && begin("Cluster")) text += "cluster_enabled:0\r\n";  // a script may use any key
+    if (!is_replay && begin("Cluster"))
+      text += "cluster_enabled:0\r\n";  // a script may use any key
     const bool with_keyspace = counts_keys && begin("Keyspace");
     for (uint8_t db = 0; with_keyspace && db < databases; ++db) {
       if (const uint64_t keys = state_.keyspace.size(db, state_.now_ms); keys > 0) {
@@ -459,11 +461,10 @@ script::Outcome run_as_granted(Execution& x, const ScriptTerms::Grant& grant,
 }  // namespace
 
 uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
-  // What follows from the budget grows with it only up to this size, from feature level 5 on.
+  // What follows from the budget grows with it only up to this size.
   constexpr uint64_t moderate_steps = 50'000'000;
-  const uint64_t base = level_has(feature_level, Feature::large_script_budgets)
-                            ? std::min(usual, moderate_steps)
-                            : usual;
+  const uint64_t base =
+      predates(feature_level, Old::large_script_budgets) ? usual : std::min(usual, moderate_steps);
   const uint64_t least = base / 1024;
   if (used_ > std::max(100 * base, 2 * usual)) return least;
   return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
@@ -474,7 +475,7 @@ uint64_t script_bytes_max(const StateData& state) {
 }
 
 ScriptCache::Rules script_cache_rules(const StateData& state) {
-  if (!state.has(Feature::script_eviction)) return {};
+  if (state.predates(Old::script_eviction)) return {};
   return {.by_recent_use = true,
           .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
 }
@@ -513,7 +514,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     budget.note(outcome.steps, exceeded && !host.left_group() && !starts_again && !left_state);
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
-  const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
+  const bool refused = !x.predates(Old::memory_limits) && x.reply().too_large();
   if (exceeded || refused) host.roll_back();
   host.finish_accesses(invocation.keys);
   if (refused) {

@@ -53,7 +53,7 @@ void ScriptMemory::before(const Execution::Context& context, const CommandDefini
 
 void ScriptMemory::after(const Execution::Context& context, const CommandDefinition& command,
                          script::Words words) {
-  if (state_.has(Feature::memory_limits)) count_notices(context, words);
+  if (!state_.predates(Old::memory_limits)) count_notices(context, words);
   if (!counts_old_versions_ || context.undo == nullptr) return;
   const uint64_t removed = bytes_before_ - std::min(bytes_before_, bytes_of_keys(state_));
   // A key that was deleted counts with all that it took, its name and deadline included.

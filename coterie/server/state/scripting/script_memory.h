@@ -1,6 +1,6 @@
-// The memory that a script holds outside its heap and outside the data, from feature level 5 on:
-// notices that wait for its end, and what is kept to undo its changes. Like the size of the data it
-// is an estimate that is the same on every replica, and its numbers are part of the log's format.
+// The memory that a script holds outside its heap and outside the data: notices that wait for its end,
+// and what is kept to undo its changes. Like the size of the data it is an estimate that is the same on
+// every replica, and its numbers are part of the log's format.
 // The Executor limits the messages that are published.
 #pragma once
 

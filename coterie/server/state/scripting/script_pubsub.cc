@@ -75,7 +75,7 @@ const CommandDefinition* pubsub_in_script(const CommandDefinition& command,
                                           std::span<const std::string_view> words,
                                           uint16_t feature_level) {
   if (command.number != number::pubsub || words.size() < 2 ||
-      !level_has(feature_level, Feature::pubsub_in_scripts))
+      predates(feature_level, Old::pubsub_in_scripts))
     return nullptr;
   for (const PubsubQuestion& question : pubsub_questions) {
     if (same_word(words[1], question.name.substr(command.name.size() + 1))) return &question;

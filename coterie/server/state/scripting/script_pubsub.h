@@ -1,5 +1,5 @@
-// PUBSUB in scripts, from feature level 10 on. It answers from the replicated counts of subscribers
-// (data/subscriber_counts.h), as PUBLISH does, so its reply is the same on every replica.
+// PUBSUB in scripts. It answers from the replicated counts of subscribers (data/subscriber_counts.h), as
+// PUBLISH does, so its reply is the same on every replica.
 #pragma once
 
 #include <cstdint>

@@ -14,7 +14,7 @@ inline constexpr uint64_t any_room = INT64_MAX / 2;
 struct BuildRules {
   uint64_t bytes_a_step = 256u << 10;
   bool is_compact =
-      false;  // Feature::compact_indexes: FT.ALTER keeps the documents, and a build can fail
+      false;  // Old::compact_indexes: FT.ALTER keeps the documents, and a build can fail
   bool may_refill = true;  // with keys that have arrived
   bool may_widen = true;
   uint64_t room = any_room;  // a build pauses before a document that needs more

@@ -28,7 +28,7 @@ inline constexpr std::string_view metric_names[] = {"COSINE", "L2", "IP"};
 inline constexpr std::string_view algorithm_names[] = {"FLAT", "HNSW", "SVS-VAMANA"};
 // The first edition has only the first.
 inline constexpr std::string_view languages[] = {"english", "chinese", "japanese"};
-// From level 18 on, FT.CREATE puts this word after the name.
+// FT.CREATE puts this word after the name.
 inline constexpr std::string_view second_edition_mark = "_EDITION2";
 // From level 19 on, it puts this one instead if the index folds accents.
 inline constexpr std::string_view third_edition_mark = "_EDITION3";

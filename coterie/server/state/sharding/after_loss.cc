@@ -20,7 +20,6 @@ constexpr CommandDefinition after_loss_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::group_recovery),
      .family = Family::internal,
      .summary = "Raises the versions of the shard map and the catalog above those that were lost.",
      .arguments = "time"},
@@ -44,7 +43,7 @@ std::span<const CommandDefinition> after_loss_commands() { return after_loss_def
 // None of the three rises once a millisecond for long.
 void note_control_recovered(StateData& state, const CommandView& command) {
   const int64_t time_ms = command.argc() == 1 ? parse_integer(command.arg(0)).value_or(0) : 0;
-  if (time_ms <= 0 || !state.has(Feature::group_recovery) || shard_map(state) == nullptr) return;
+  if (time_ms <= 0 || state.predates(Old::group_recovery) || shard_map(state) == nullptr) return;
   const auto raise = [&](uint64_t& version) {
     version = std::max(version + 1, static_cast<uint64_t>(time_ms));
   };
@@ -58,7 +57,7 @@ void note_control_recovered(StateData& state, const CommandView& command) {
 }
 
 void claim_slots(StateData& state, const SlotRanges& claimed) {
-  if (claimed.empty() || !state.has(Feature::group_recovery)) return;
+  if (claimed.empty() || state.predates(Old::group_recovery)) return;
   const SlotSet arriving = slot_set_of(claimed) & ~state.shard->owned;
   for (const uint64_t import : imports_within(*state.shard, arriving)) adopt_slots(state, import);
   shard_for_write(state).owned |= arriving;

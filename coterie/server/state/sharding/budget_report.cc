@@ -104,9 +104,7 @@ void write_budget(const StateData& state, snapshot::FrameWriter& frame) {
 
 bool read_budget(StateData& state, snapshot::FrameReader& in) {
   auto stored = from_wire<StoredBudget>(Payload::copy_of(in.get_bytes()));
-  if (!stored || state.shard == nullptr || state.budget != nullptr ||
-      !state.has(Feature::memory_by_need))
-    return false;
+  if (!stored || state.shard == nullptr || state.budget != nullptr) return false;
   state.budget = std::make_shared<GroupBudget>(std::move(stored->budget));
   state.shard->sweep = std::move(stored->sweep);
   for (StoredReservation& one : stored->reservations)

@@ -161,7 +161,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (!catalog) return false;
   const std::vector<std::string_view> words(catalog->settings.begin(), catalog->settings.end());
   if (!state.settings.set(words, state.feature_level)) return false;
-  if (state.has(Feature::time_resets)) {
+  if (!state.predates(Old::time_resets)) {
     state.settings.time_resets.asked = catalog->time_resets_asked;
     state.settings.time_resets.catalog = catalog->time_resets_catalog;
   }
@@ -177,7 +177,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
       !install_voided_numbers(state, catalog->voided_numbers))
     return false;
   // The control group has yet to reach this group's level, and will then grant it too.
-  if (state.has(Feature::true_estimate) && std::ranges::count(words, "memory-credit") == 0)
+  if (!state.predates(Old::true_estimate) && std::ranges::count(words, "memory-credit") == 0)
     grant_memory_credit(state);
   return true;
 }
@@ -192,7 +192,7 @@ Payload encode_standby_catalog(const StateData& primary) {
     }
   }
   // While an upgrade is under way, the standby may not know the settings of a later level either.
-  const uint16_t level = std::max(primary.feature_level, first_level_of(Feature::standbys));
+  const uint16_t level = std::max(primary.feature_level, baseline_level);
   for (const ClusterSetting& setting : cluster_setting_table()) {
     if (!is_copied_to_standby(setting) || setting.feature_level > level) continue;
     catalog.settings.emplace_back(setting.name);

@@ -10,7 +10,7 @@ namespace coterie::state {
 namespace {
 
 TEST(StandbyCatalog, FitsAStandbyAtTheLevelOfItsPrimary) {
-  for (uint16_t level = first_level_of(Feature::standbys); level <= feature_level_known; ++level) {
+  for (uint16_t level = first_level_of(Feature::baseline); level <= feature_level_known; ++level) {
     StateData primary, standby;
     primary.feature_level = standby.feature_level = level;
     primary.settings.notify_keyspace_events = 1;

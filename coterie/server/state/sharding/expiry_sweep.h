@@ -1,5 +1,5 @@
-// Removes expired keys and fields behind an old lock, from feature level 13 on. The usual removal takes the
-// earliest deadline first, and stops at the time of the oldest lock, whose holder may still see its keys.
+// Removes expired keys and fields behind an old lock. The usual removal takes the earliest deadline
+// first, and stops at the time of the oldest lock, whose holder may still see its keys.
 // The sweep goes on from there and passes over the locked keys. It keeps its place (ShardState::sweep), so
 // the work of one entry does not depend on how many keys are locked.
 #pragma once

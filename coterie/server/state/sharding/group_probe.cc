@@ -17,7 +17,6 @@ constexpr CommandDefinition probe_definitions[] = {
      .arity = -1,
      .flags = flag_readonly | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::sharded_backups),
      .family = Family::internal,
      .summary = "How far a group's log goes, who holds locks in it, and how much it stores.",
      .arguments = "[slots]"},

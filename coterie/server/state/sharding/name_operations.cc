@@ -140,7 +140,7 @@ std::optional<Reply> run_name_operation(StateData& state, const Operation& opera
   if (merge == nullptr && seal == nullptr && voiding == nullptr && news == nullptr &&
       !std::holds_alternative<DropNames>(operation))
     return std::nullopt;
-  if (!state.has(Feature::names_in_slots))
+  if (state.predates(Old::names_in_slots))
     return reply_error("TRYAGAIN the group has not reached the cluster's feature level yet");
   if (merge != nullptr) return run_merge(state, *merge);
   if (seal != nullptr) return run_seal(state, *seal);
@@ -152,7 +152,7 @@ std::optional<Locked::Outcome> refusal_of_names(const StateData& state, const Lo
   if (!lock.questions.empty())
     return state.shard->keeps_names ? std::nullopt : std::optional(Locked::Outcome::moved);
   // The coordinator has not heard of the upgrade, and would use the control group's tables.
-  if (state.has(Feature::names_in_slots) && state.shard->map != nullptr &&
+  if (!state.predates(Old::names_in_slots) && state.shard->map != nullptr &&
       std::ranges::any_of(lock.names, is_lock_name_of_wrapper))
     return Locked::Outcome::aborted;
   return std::nullopt;

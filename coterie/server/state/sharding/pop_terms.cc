@@ -32,7 +32,7 @@ bool has_free_element(const StateData& state, uint8_t db, std::span<const std::s
 
 Obstacle obstacle_to_pop(const StateData& state, const CommandDefinition& command, uint8_t db,
                          const Scope& scope, const PopTerms& terms) {
-  if (!state.has(Feature::backlog_pops) || command.split != Split::first_pop || db >= databases ||
+  if (state.predates(Old::backlog_pops) || command.split != Split::first_pop || db >= databases ||
       terms.keys > scope.keys.size())
     return {Refusal::spans};
   if (!terms.absent.empty() && !are_locks_held(state, terms)) return {Refusal::spans};

@@ -25,7 +25,6 @@ constexpr CommandDefinition prefix_definitions[] = {
      .arity = 3,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::prefix_rules),
      .family = Family::internal,
      .summary = "Adds a prefix to those that are hashed like tags, or drops one.",
      .arguments = "add | drop prefix"},
@@ -152,8 +151,7 @@ void write_prefixes(const StateData& state, snapshot::FrameWriter& frame) {
 
 bool read_prefixes(StateData& state, snapshot::FrameReader& in) {
   auto stored = from_wire<StoredPrefixes>(Payload::copy_of(in.get_bytes()));
-  if (!stored || !state.has(Feature::prefix_rules) || !are_valid_prefixes(stored->wanted) ||
-      state.keyspace.memory_bytes() > 0)
+  if (!stored || !are_valid_prefixes(stored->wanted) || state.keyspace.memory_bytes() > 0)
     return false;
   set_wanted_prefixes(state, std::move(stored->wanted));
   state.keyspace.set_prefix_rules(decode_prefix_rules(stored->rules));

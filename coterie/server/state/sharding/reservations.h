@@ -1,5 +1,5 @@
 // The steps of a committed transaction cannot be refused, so their growth is set aside with the
-// transaction's locks, from feature level 13 on.
+// transaction's locks.
 //
 // Growth that is known is *reserved*: it counts against every limit as if the data were there. A
 // transaction that is still to be rehearsed gets an *allowance* instead, a small part of the group's

@@ -179,7 +179,7 @@ uint64_t copied_prefix_bytes(const StateData& control) {
 }
 
 void share_maxmemory(StateData& state) {
-  if (state.has(Feature::memory_by_need)) return share_by_need(state);
+  if (!state.predates(Old::memory_by_need)) return share_by_need(state);
   const ShardState& shard = *state.shard;
   if (shard.map != nullptr) return;  // CONFIG GET reads the control group's setting
   const uint64_t total = shard.maxmemory_of_cluster, owned = shard.owned.count();
@@ -205,10 +205,10 @@ void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
 bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
   if (state.shard != nullptr) return read_outbox(*state.shard, in);
   auto stored = from_wire<StoredShard>(Payload::copy_of(in.get_bytes()));
-  if (!stored || !state.has(Feature::shards)) return false;
+  if (!stored) return false;
   state.shard = std::make_shared<ShardState>();
   ShardState& shard = *state.shard;
-  if (!in.at_end() && !(state.has(Feature::names_in_slots) && read_names(shard, in))) return false;
+  if (!in.at_end() && !read_names(shard, in)) return false;
   shard.group = stored->group;
   shard.owned = slot_set_of(stored->owned);
   shard.catalog_version = stored->catalog_version;

@@ -65,7 +65,7 @@ bool is_import_locked(const StateData& state, const SlotImport& import) {
 
 // A group without slots takes no part in the steps of rules, and gets the rules with its first slots.
 bool can_take_keys_under(const StateData& state, const SharedPrefixRules& rules, bool joins) {
-  if (rules != nullptr && !state.has(Feature::prefix_rules)) return false;
+  if (rules != nullptr && state.predates(Old::prefix_rules)) return false;
   const uint64_t own = version_of(state.keyspace.prefix_rules());
   if (joins) return version_of(rules) == own + 1;
   return state.shard->owned.any() ? version_of(rules) == own : version_of(rules) >= own;

@@ -138,7 +138,7 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
 }
 
 Result<bool> SnapshotLoader::Impl::merge(std::string_view frame) {
-  if (keep != Keep::all || !state.has(Feature::cold_collections)) return false;
+  if (keep != Keep::all || state.predates(Old::cold_collections)) return false;
   return merger.take(frame, parts, [this](std::string_view merged) -> Result<void> {
     const auto kind = static_cast<FrameKind>(merged[0]);
     FrameReader in(merged.substr(1));
@@ -258,7 +258,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
     state.feature_level = in.get<uint16_t>();
     state.settings.raise_to(state.feature_level);
     state.creations.begin(Revision(in.get<uint64_t>()));
-    state.told_us = state.has(Feature::rising_time) && !in.at_end() ? in.get<int64_t>() : 0;
+    state.told_us = in.at_end() ? 0 : in.get<int64_t>();
     if (state.feature_level > feature_level_known) {
       return fail(Fault::invalid,
                   "snapshot of feature level " + std::to_string(state.feature_level) +
@@ -406,8 +406,7 @@ Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
     creation.hash = in.get<uint64_t>();
     creation.revision = Revision(in.get<uint64_t>());
   }
-  if (!state.has(Feature::creations) || !state.creations.restore(bucket))
-    return std::unexpected(malformed("malformed creations"));
+  if (!state.creations.restore(bucket)) return std::unexpected(malformed("malformed creations"));
   return {};
 }
 

@@ -137,7 +137,7 @@ SnapshotSource& SnapshotSource::operator=(SnapshotSource&&) noexcept = default;
 
 void SnapshotSource::cut_into_blocks(const SavedBlocks& older) {
   const StateData& state = impl_->state;
-  if (state.has(Feature::cold_collections) && state.stored_values == nullptr &&
+  if (!state.predates(Old::cold_collections) && state.stored_values == nullptr &&
       !state.settings.tiering)
     impl_->blocks.emplace(older);
 }
@@ -156,7 +156,7 @@ void SnapshotSource::keep_to(ChangedKeys changes) {
 }
 
 void SnapshotSource::save_indexes(uint64_t words_least) {
-  if (!impl_->increment && impl_->state.has(Feature::compact_indexes))
+  if (!impl_->increment && !impl_->state.predates(Old::compact_indexes))
     impl_->saved_indexes.choose(impl_->indexes, words_least);
 }
 
@@ -287,7 +287,7 @@ void SnapshotSource::Impl::stream_tail(PayloadBuilder& out, size_t size_bytes) {
 
 void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   frame.begin(FrameKind::header);
-  const bool with_level = state.has(Feature::stored_level);
+  const bool with_level = !state.predates(Old::stored_level);
   frame.put(snapshot::format_version_of(state.feature_level));
   frame.put(state.applied.value);
   frame.put(state.applied_term.value);
@@ -376,7 +376,7 @@ bool SnapshotSource::Impl::pass_over(const Record& record) {
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {
   if (checkpoint != 0 && record.value.is_stored() &&
-      (!record.has_field_deadlines() || state.has(Feature::cold_field_deadlines)))
+      (!record.has_field_deadlines() || !state.predates(Old::cold_field_deadlines)))
     return write_stored_record(frame, db, record, checkpoint, indexes);
   if (is_written_by_trees(state, record.value, checkpoint)) {
     write_record_by_trees(frame, db, record, checkpoint, indexes);

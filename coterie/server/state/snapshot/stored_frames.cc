@@ -59,7 +59,7 @@ void write_stored_record(snapshot::FrameWriter& frame, uint8_t db, const Record&
 }
 
 bool is_written_by_trees(const StateData& state, const Value& value, uint32_t checkpoint) {
-  if (!state.has(Feature::cold_collections)) return false;
+  if (state.predates(Old::cold_collections)) return false;
   if (checkpoint != 0) return value.has_stored_leaves();
   return state.settings.tiering && has_two_orders(value) && !value.can_be_stored();
 }

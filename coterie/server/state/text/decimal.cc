@@ -146,7 +146,7 @@ Decimal add(const Decimal& a, const Decimal& b) {
 }
 
 std::string decimal_text(const Decimal& value, uint16_t feature_level) {
-  const Decimal kept = rounded(value, level_has(feature_level, Feature::rounding_to_even));
+  const Decimal kept = rounded(value, !predates(feature_level, Old::rounding_to_even));
   if (kept.digits.empty()) return "0";
   std::string text = kept.digits;
   if (kept.exponent >= 0) {

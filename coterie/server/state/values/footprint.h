@@ -25,14 +25,14 @@ struct Footprint {
 
   // What the limits of memory go by.
   uint64_t at(uint16_t feature_level) const {
-    return level_has(feature_level, Feature::true_estimate) ? heap_at(feature_level) : nominal;
+    return predates(feature_level, Old::true_estimate) ? nominal : heap_at(feature_level);
   }
   uint64_t heap_at(uint16_t feature_level) const {
     return heap + (level_has(feature_level, Feature::charged_indexing) ? derived : 0);
   }
   uint64_t storable_at(uint16_t feature_level) const {
-    return level_has(feature_level, Feature::cold_field_deadlines) ? storable
-                                                                   : storable - lately_storable;
+    return predates(feature_level, Old::cold_field_deadlines) ? storable - lately_storable
+                                                              : storable;
   }
 
   Footprint operator+(Footprint other) const {

@@ -21,8 +21,8 @@ namespace coterie::state {
 enum class FieldOrder : uint8_t { by_place, by_insertion };
 
 constexpr FieldOrder field_order_at(uint64_t feature_level) {
-  return level_has(feature_level, Feature::redis_order) ? FieldOrder::by_insertion
-                                                        : FieldOrder::by_place;
+  return predates(feature_level, Old::redis_order) ? FieldOrder::by_place
+                                                   : FieldOrder::by_insertion;
 }
 
 class PackedFields {

@@ -124,7 +124,7 @@ std::optional<std::string> wrongly_admitted(const state::State& state,
                                             const state::CommandDefinition& command,
                                             bool in_transaction) {
   if ((command.flags & state::flag_denyoom) == 0 || command.run == nullptr ||
-      !state.has(Feature::memory_limits) ||
+      state.predates(Old::memory_limits) ||
       state.settings().policy() != state::EvictionPolicy::noeviction)
     return {};
   const uint64_t limit = limit_bytes(state);
@@ -139,7 +139,7 @@ std::optional<std::string> wrongly_refused(const state::State& state, std::strin
   // A script that was undone has given back what it took. Quotas have their own rules.
   if (!reply.starts_with("-OOM command not allowed") ||
       reply.find("undone") != std::string_view::npos ||
-      reply.find("the quota") != std::string_view::npos || !state.has(Feature::memory_limits) ||
+      reply.find("the quota") != std::string_view::npos || state.predates(Old::memory_limits) ||
       used_bytes(state) + state::counted_table_bytes(state.data()) > limit_bytes(state))
     return {};
   return fmt::format("a command is answered {:.120} although {} bytes are used and the limit is {}",

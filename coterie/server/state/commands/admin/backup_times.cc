@@ -18,7 +18,6 @@ constexpr CommandDefinition backup_definitions[] = {
      .arity = 3,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::backup_times),
      .traits = trait_needs_no_disk,
      .sent_as = "coterie|backup",
      .family = Family::internal,

@@ -15,7 +15,6 @@ constexpr CommandDefinition erasure_definitions[] = {
      .arity = 1,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::erasure),
      .family = Family::internal,
      .summary = "Asks all nodes to erase the data that have been deleted from their files."},
     {.number = release_replies_number,
@@ -23,7 +22,6 @@ constexpr CommandDefinition erasure_definitions[] = {
      .arity = 1,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::erasure),
      .family = Family::internal,
      .summary = "Lets the group forget the earlier replies to this node."},
 };

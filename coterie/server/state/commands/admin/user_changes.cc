@@ -227,8 +227,7 @@ bool change_users(StateData& state, std::span<const std::string_view> args, Repl
 }
 
 bool changes_users(const Entry& entry) {
-  if (entry.kind != EntryKind::commands || !level_has(entry.feature_level, Feature::users))
-    return false;
+  if (entry.kind != EntryKind::commands) return false;
   bool found = false;
   const Payload body = entry.body();
   // What follows a malformed block is not applied either.

@@ -14,7 +14,7 @@ namespace coterie::state {
 namespace {
 
 bool guards_feeds(const StateData& state) {
-  return state.users != nullptr && state.has(Feature::tenants);
+  return state.users != nullptr && !state.predates(Old::tenants);
 }
 
 bool allows_all_with(const acl::Selector& selector, std::string_view prefix, acl::Access needed) {

@@ -128,7 +128,7 @@ class NodesReply final : public LargeReply {
 }  // namespace
 
 std::optional<ReplyForm> format_at(const Execution& x, size_t at, std::string_view text_word) {
-  if (!x.has(Feature::more_json) || at + 1 >= x.argc() || !same_word(x.arg(at), "format"))
+  if (x.predates(Old::more_json) || at + 1 >= x.argc() || !same_word(x.arg(at), "format"))
     return {};
   // Redis, too, takes these words in capitals only.
   if (x.arg(at + 1) == text_word) return ReplyForm::text;

@@ -39,7 +39,7 @@ Result<Path> Request::path(size_t at) {
   if (at >= x.argc()) return Path();
   // JSON.GET keeps all its paths, which take far more memory than their text.
   COTERIE_CHECK(spend(8 + 2 * std::min(x.arg(at).size(), PathLimits::bytes_max)));
-  const bool is_wide = x.has(Feature::more_json);
+  const bool is_wide = !x.predates(Old::more_json);
   Result<Path> parsed = Path::parse(x.arg(at), is_wide ? Grammar::wide : Grammar::narrow);
   if (!parsed) return refusal("ERR " + parsed.error().message);
   return parsed;
@@ -107,7 +107,7 @@ Result<void> Request::may_grow(const Node* root, uint64_t growth, uint64_t place
                     JsonValue::content_bytes_max >> 20));
   planned_bytes_ += growth;
   // One more byte can make a tree of a packed container. That is rare, so quotas do not reckon with it.
-  if (x.has(Feature::true_estimate) && before.content_bytes > before.heap_bytes)
+  if (!x.predates(Old::true_estimate) && before.content_bytes > before.heap_bytes)
     unpacked_bytes_ +=
         std::min(before.content_bytes - before.heap_bytes, places * unpacked_container_bytes_max);
   const uint64_t most = planned_bytes_ + unpacked_bytes_;

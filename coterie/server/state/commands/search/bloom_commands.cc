@@ -45,7 +45,7 @@ Result<void> bf_reserve(Execution& x) {
   BloomFilter::Shape shape{take_error_rate(in), take_capacity(in)};
   while (!in.at_end()) {
     const bool expands = same_word(x.arg(3), "EXPANSION") && shape.expansion != 0;
-    if (expands && x.has(Feature::redis_results) && in.option("NONSCALING"))
+    if (expands && !x.predates(Old::redis_results) && in.option("NONSCALING"))
       return refusal("Nonscaling filters cannot expand");
     take_growth_option(in, shape);
   }
@@ -151,7 +151,6 @@ Result<void> bf_info(Execution& x) {
 }
 
 constexpr CommandDefinition of_filter(CommandDefinition command) {
-  command.feature_level = first_level_of(Feature::bloom_filters);
   command.family = Family::bloom;
   command.script_cost = {CostUnit::words, 200};
   return of_one_key(command);

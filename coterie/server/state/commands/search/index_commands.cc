@@ -81,7 +81,7 @@ Result<SharedSchema> schema_to_create(const StateData& state, Words args) {
   if (same_word(args[1], second_edition_mark) || same_word(args[1], third_edition_mark))
     return refusal("ERR the option " + shown(args[1]) + " is not supported here");
   std::vector<std::string_view> words(args.begin(), args.end());
-  if (state.has(Feature::compact_indexes)) words.insert(words.begin() + 1, second_edition_mark);
+  if (!state.predates(Old::compact_indexes)) words.insert(words.begin() + 1, second_edition_mark);
   COTERIE_TRY(schema, Schema::parse(words));
   if (!schema->rules.folds_accents || !state.has(Feature::exact_search)) return schema;
   words[1] = third_edition_mark;
@@ -93,7 +93,7 @@ Result<void> ft_create(Execution& x) {
   Definitions indexes(x);
   if (indexes.find(x.arg(0)) != nullptr) return refusal("Index already exists");
   const size_t most =
-      x.has(Feature::compact_indexes) ? limits::indexes : limits::indexes_below_level_18;
+      x.predates(Old::compact_indexes) ? limits::indexes_below_level_18 : limits::indexes;
   if (indexes.all.size() == most)
     return refusal(fmt::format("ERR there can be at most {} indexes: drop one first", most));
   COTERIE_TRY(schema, schema_to_create(x.state(), x.args()));
@@ -195,7 +195,6 @@ void ft_list(Execution& x) {
 constexpr CommandDefinition defining(CommandDefinition command) {
   command.flags |= flag_write | flag_noscript;
   command.kind = CommandClass::write;
-  command.feature_level = first_level_of(Feature::search);
   command.reach = command.split == Split::documents ? Reach::everything : Reach::control;
   command.traits |= trait_of_indexes | trait_changes_catalog;
   command.family = Family::search;
@@ -250,7 +249,6 @@ constexpr CommandDefinition index_definitions[] = {
      .name = "ft._list",
      .arity = 1,
      .flags = flag_readonly,
-     .feature_level = first_level_of(Feature::search),
      .reach = Reach::control,
      .family = Family::search,
      .summary = "The names of the indexes.",
@@ -260,7 +258,6 @@ constexpr CommandDefinition index_definitions[] = {
      .arity = -2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::search),
      .reach = Reach::everything,
      .traits = trait_of_indexes,
      .summary = "Deletes one group's keys of an index.",
@@ -270,7 +267,6 @@ constexpr CommandDefinition index_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::search),
      .traits = trait_changes_catalog,
      .summary = "Removes an index from the catalog.",
      .run = handler<forget_index>},

@@ -37,7 +37,7 @@ constexpr uint16_t query_numbers[] = {1510, 1511, 1512, 1514, 1515};
 constexpr uint64_t script_steps_a_unit = 16, steps_of_part = 200;
 
 SearchRequest::Rules query_rules(const StateData& state) {
-  return {state.has(Feature::strict_queries),
+  return {state.predates(Old::strict_queries),
           static_cast<uint64_t>(state.settings.search_default_dialect),
           static_cast<uint64_t>(state.settings.search_timeout), state.has(Feature::exact_search),
           state.settings.search_omit_unindexable != 0};
@@ -141,7 +141,7 @@ Result<SearchRequest> request_of(const PartQuestion& question) {
   COTERIE_TRY(schema, Schema::parse_stored(question.definition));
   const std::vector<std::string_view> args(question.args.begin(), question.args.end());
   return SearchRequest::parse(std::min(Kind{question.kind}, Kind::hybrid), schema, args,
-                              {question.is_strict, question.dialect_above_first + 1,
+                              {!question.is_strict, question.dialect_above_first + 1,
                                question.timeout_ms, question.is_exact, question.omits_misfits});
 }
 
@@ -201,7 +201,6 @@ Result<void> search_copy(Execution& x) {
 constexpr CommandDefinition querying(CommandDefinition command) {
   command.flags |= flag_readonly;
   command.kind = CommandClass::read;
-  command.feature_level = std::max(command.feature_level, first_level_of(Feature::search));
   command.reach = Reach::everything;
   command.split = Split::findings;
   command.traits |= trait_of_indexes;
@@ -243,14 +242,12 @@ constexpr CommandDefinition query_definitions[] = {
               .name = "ft.tagvals",
               .arity = 3,
               .flags = flag_large_reply,
-              .feature_level = first_level_of(Feature::strict_queries),
               .summary = "The different tags that a field has.",
               .arguments = "index field"}),
     querying({.number = query_numbers[4],
               .name = "ft.hybrid",
               .arity = -7,
               .flags = flag_large_reply,
-              .feature_level = first_level_of(Feature::strict_queries),
               .traits = trait_reports_time,
               .summary = "Searches by text and by a vector, and joins the two rankings.",
               .arguments =
@@ -263,7 +260,6 @@ constexpr CommandDefinition query_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_large_reply,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::search),
      .reach = Reach::everything,
      .summary = "Searches one group, or keeps a copy of it for that.",
      .run = handler<search_part>},
@@ -272,7 +268,6 @@ constexpr CommandDefinition query_definitions[] = {
      .arity = 3,
      .flags = flag_readonly | flag_large_reply,
      .kind = CommandClass::internal,
-     .feature_level = first_level_of(Feature::search),
      .reach = Reach::keys,
      .summary = "Searches the copy that a group has kept.",
      .run = handler<search_copy>},
@@ -300,7 +295,7 @@ Gathering::Gathering(const StateData& control, const CommandDefinition& command,
                        request->schema->words,
                        {args.begin() + 1, args.end()}};
   const SearchRequest::Rules rules = query_rules(control);
-  impl_->question.is_strict = rules.is_strict;
+  impl_->question.is_strict = !rules.is_replay;
   impl_->question.dialect_above_first = rules.dialect - 1;
   impl_->question.timeout_ms = rules.timeout_ms;
   impl_->question.is_exact = rules.is_exact;

@@ -175,7 +175,7 @@ void write_element_names(const Value& set, const Range& range, ReplyBuilder& rep
       range.first, [&](const Bytes& name) { return reply.bulk(name.view()), --left > 0; });
 }
 
-void take_similarity_option(Arguments& in, ElementChoice& choice, bool is_strict) {
+void take_similarity_option(Arguments& in, ElementChoice& choice, bool is_replay) {
   if (in.option("WITHSCORES")) {
     choice.with_scores = true;
   } else if (in.option("WITHATTRIBS")) {
@@ -186,7 +186,7 @@ void take_similarity_option(Arguments& in, ElementChoice& choice, bool is_strict
     choice.distance_most = static_cast<float>(2 * in.real("EPSILON", 0, 1e9));
   } else if (in.option("FILTER")) {
     auto filter =
-        Expression::parse(in.word("FILTER"), Expression::Language::vector_filter, is_strict);
+        Expression::parse(in.word("FILTER"), Expression::Language::vector_filter, is_replay);
     filter ? void(choice.filter = *std::move(filter)) : in.refuse("ERR " + filter.error().message);
   } else if (in.option("EF") || in.option("FILTER-EF")) {
     in.number("EF", 0, UINT32_MAX);  // the search is exact
@@ -219,7 +219,7 @@ Result<void> vsim(Execution& x) {
     return refusal("ERR element not found in set");
   }
   ElementChoice choice;
-  while (!in.at_end()) take_similarity_option(in, choice, x.has(Feature::strict_queries));
+  while (!in.at_end()) take_similarity_option(in, choice, x.predates(Old::strict_queries));
   COTERIE_CHECK(in.outcome());
   COTERIE_CHECK(check_dimensions(*set, vector));
   const bool has_signs =
@@ -238,7 +238,7 @@ Result<void> vrange(Execution& x) {
     return refusal(std::string(count ? errors::syntax : errors::not_an_integer));
   COTERIE_TRY(value, find_vector_value(x));
   const uint64_t most = from ? static_cast<uint64_t>(*count) : 0;
-  if (!x.has(Feature::ordered_vector_sets) && !pay_for_scan(x, value->fields(), {.count = most}))
+  if (x.predates(Old::ordered_vector_sets) && !pay_for_scan(x, value->fields(), {.count = most}))
     return {};
   if (most == 0) return x.reply().array(0), Result<void>();
   const auto& names = value->as<VectorSetValue>().names();

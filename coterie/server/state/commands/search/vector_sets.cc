@@ -159,7 +159,7 @@ Result<void> vinfo(Execution& x) {
   const HashValue* set = &value->fields();
   if (set->size() == 0) return x.reply().null_array(), Result<void>();
   const uint64_t with_attributes = value->as<VectorSetValue>().with_attributes();
-  if (!x.has(Feature::ordered_vector_sets)) x.note_work(8 * set->size());
+  if (x.predates(Old::ordered_vector_sets)) x.note_work(8 * set->size());
   const VectorElement first(set->at(0).value.view());
   const std::pair<std::string_view, uint64_t> figures[] = {{"hnsw-m", 16},
                                                            {"vector-dim", first.dimensions},
@@ -188,7 +188,6 @@ void vrandmember(Execution& x) {
 }
 
 constexpr CommandDefinition of_vector_set(CommandDefinition command) {
-  command.feature_level = first_level_of(Feature::vector_sets);
   command.family = Family::vector_set;
   return of_one_key(command);
 }

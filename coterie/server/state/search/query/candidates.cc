@@ -40,7 +40,7 @@ void Candidates::add_term(const NamedNumber& term, int64_t& work) {
   Terms& own = terms_[next_pattern_];
   const uint64_t documents = postings_.lists().documents_with(term.number);
   if (documents == 0) return void(++work);  // a stem of words that are only in fields with NOSTEM
-  if (query_.is_strict) work -= static_cast<int64_t>(4 + documents / 2'048);
+  if (!query_.is_replay) work -= static_cast<int64_t>(4 + documents / 2'048);
   own.documents += documents;
   own.are_too_many = own.ids.size() == terms_max;
   if (!own.are_too_many) own.ids.push_back(term.number);

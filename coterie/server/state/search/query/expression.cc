@@ -49,12 +49,12 @@ struct Expression::Parser {
     }
   }
 
-  bool is_strict_aggregation() const { return of.is_strict_ && !of.coerces(); }
+  bool is_current_aggregation() const { return !of.is_replay_ && !of.coerces(); }
 
   void add_infix(Op what) {
     const bool follows_null =
         !steps.empty() && steps.back().what == Op::constant && steps.back().datum.is_null();
-    if (!follows_null || !is_strict_aggregation() || (what != Op::equal && what != Op::unequal))
+    if (!follows_null || !is_current_aggregation() || (what != Op::equal && what != Op::unequal))
       return steps.push_back({what});
     steps.back() = {Op::exists};
     if (what == Op::equal) steps.push_back({Op::no});
@@ -69,14 +69,14 @@ struct Expression::Parser {
 
   void unary() {
     if (in.take("(")) return binary(0), in.expect(")");
-    if (is_strict_aggregation() && in.take("!"))
+    if (is_current_aggregation() && in.take("!"))
       return binary(level_of_comparisons), steps.push_back({Op::no});
     if (const bool negates = in.take("-"); negates || in.take("!") || in.take_keyword("not"))
       return binary(level_of_powers + 1), steps.push_back({negates ? Op::negative : Op::no});
     if (in.take_keyword("exists"))
       return binary(level_of_powers + 1), steps.push_back({Op::exists});
     if (in.take({&name_sign, 1})) return steps.push_back({Op::cell, Datum::of(name())});
-    if (is_strict_aggregation() && call()) return;
+    if (is_current_aggregation() && call()) return;
     if (!in.take("[")) return steps.push_back({Op::constant, constant()});
     Datum list{Datum::Kind::list};
     for (bool goes_on = !in.sees("]"); goes_on; goes_on = in.take(","))
@@ -187,12 +187,12 @@ Result<Datum> Expression::apply(Op what, const Datum& left, const Datum& right) 
   if (what < Op::among && left.kind == right.kind && left.kind != number)
     return of_numbers(what, compare(left, right), 0);
   const auto number_of = [&](const Datum& one) {
-    return is_strict_ && one.kind == text && one.text.empty() ? 0 : one.number();
+    return !is_replay_ && one.kind == text && one.text.empty() ? 0 : one.number();
   };
   const auto a = number_of(left), b = number_of(right);
-  if (is_strict_ && what == Op::over && a && b == 0) return Datum::of(std::nan(""));
+  if (!is_replay_ && what == Op::over && a && b == 0) return Datum::of(std::nan(""));
   // In Redis a NaN is neither below nor above a number, and so equal to it.
-  if (is_strict_ && what < Op::among && a && b && std::isunordered(*a, *b))
+  if (!is_replay_ && what < Op::among && a && b && std::isunordered(*a, *b))
     return of_numbers(what, 0, 0);
   if (a && b) return of_numbers(what, *a, *b);
   if (what == Op::equal || what == Op::unequal) return truth(what == Op::unequal);
@@ -219,12 +219,12 @@ bool is_true(const Datum& datum) {
   return datum.kind == Datum::Kind::list ? !datum.list.empty() : !datum.text.empty();
 }
 
-Result<Expression> Expression::parse(std::string_view text, Language language, bool is_strict) {
+Result<Expression> Expression::parse(std::string_view text, Language language, bool is_replay) {
   if (text.size() > limits::expression_bytes)
     return refusal(fmt::format("ERR an expression has at most {} bytes", limits::expression_bytes));
   Expression expression;
   expression.language_ = language;
-  expression.is_strict_ = is_strict;
+  expression.is_replay_ = is_replay;
   Parser parser{TextReader(text), expression};
   parser.binary(0);
   if (!parser.in.at_end()) parser.in.refuse("expected an operator");

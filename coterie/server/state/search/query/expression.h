@@ -46,12 +46,12 @@ class Expression {
 
   enum class Language : uint8_t { aggregation, vector_filter };
 
-  // Any text will do. With `is_strict` (Feature::strict_queries) each language has Redis' own rules for
-  // operands that are no numbers.
-  static Result<Expression> parse(std::string_view text, Language language, bool is_strict);
+  // Any text will do. Each language has Redis' own rules for operands that are no numbers, unless this
+  // `is_replay` (query.h).
+  static Result<Expression> parse(std::string_view text, Language language, bool is_replay);
 
   // Whether texts, lists and nulls count as 0 where a number is needed. Nothing is an error then.
-  bool coerces() const { return is_strict_ && language_ == Language::vector_filter; }
+  bool coerces() const { return !is_replay_ && language_ == Language::vector_filter; }
   std::string element_of(const Datum& datum) const;  // for Datum::list
   bool holds_for(const Row& row) const;
 
@@ -70,7 +70,7 @@ class Expression {
   Result<Datum> result_of(const Step& step, Function::Operands operands) const;
 
   Language language_ = Language::aggregation;
-  bool is_strict_ = false;
+  bool is_replay_ = false;
   size_t calls_ = 0;
   std::vector<Step> steps_;  // each operator after its operands
 };

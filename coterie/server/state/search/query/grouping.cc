@@ -23,7 +23,7 @@ Datum group_value(const Datum& datum, size_t choice) {
 
 template <class Change>
 bool Grouping::change_tallies(const std::vector<Datum>& values, const Change& change) {
-  const uint64_t bytes_of_any_tally = is_strict_ ? 320 : 112;
+  const uint64_t bytes_of_any_tally = is_replay_ ? 112 : 320;
   const auto [group, is_new] = groups_.try_emplace(values, step_.reducers.size());
   for (size_t i = 0; is_new && i < values.size(); ++i)
     bytes_ += step_.names[i].size() + values[i].bytes();
@@ -42,7 +42,7 @@ bool Grouping::add(const Row& row, std::string_view order, int64_t& work) {
   uint64_t bytes = 0, groups = 1;
   for (const std::string& name : step_.names) {
     bytes += name.size() + row[name].bytes();
-    if (is_strict_) groups = std::min(groups * choices_in(row[name]), groups_of_row_max + 1);
+    if (!is_replay_) groups = std::min(groups * choices_in(row[name]), groups_of_row_max + 1);
   }
   if (bytes > bytes_max_ || groups > groups_of_row_max) return false;
   if (groups > 1) work -= static_cast<int64_t>(groups - 1) * step_.work_for(row);
@@ -51,11 +51,11 @@ bool Grouping::add(const Row& row, std::string_view order, int64_t& work) {
     uint64_t rest = group;
     for (size_t i = 0; i < values.size(); ++i) {
       const Datum& datum = row[step_.names[i]];
-      values[i] = is_strict_ ? group_value(datum, rest % choices_in(datum)) : datum;
+      values[i] = is_replay_ ? datum : group_value(datum, rest % choices_in(datum));
       rest /= choices_in(datum);
     }
     if (!change_tallies(values, [&](Tally& tally, size_t i) {
-          tally.add(step_.reducers[i], row, order, is_strict_);
+          tally.add(step_.reducers[i], row, order, is_replay_);
         }))
       return false;
   }
@@ -90,8 +90,8 @@ Row Grouping::take_result(int64_t& work) {
     row.set(step_.names[i], std::move(group.key()[i]));
   for (size_t i = 0; i < step_.reducers.size(); ++i) {
     const Reducer& reducer = step_.reducers[i];
-    if (is_strict_) work -= static_cast<int64_t>(group.mapped()[i].bytes(reducer) / 64);
-    row.set(reducer.name, group.mapped()[i].take_result(reducer, is_strict_));
+    if (!is_replay_) work -= static_cast<int64_t>(group.mapped()[i].bytes(reducer) / 64);
+    row.set(reducer.name, group.mapped()[i].take_result(reducer, is_replay_));
   }
   return row;
 }

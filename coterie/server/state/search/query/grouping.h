@@ -1,5 +1,5 @@
-// One GROUPBY. Groups come out in the order of their values. From level 18 on, a row with a list belongs to the
-// group of each element.
+// One GROUPBY. Groups come out in the order of their values. A row with a list belongs to the group of
+// each element.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace coterie::state::search {
 
 class Grouping {
  public:
-  // `step` outlives it. `is_strict`: Feature::strict_queries.
-  Grouping(const PipelineStep& step, bool is_strict, uint64_t bytes_max)
-      : step_(step), is_strict_(is_strict), bytes_max_(bytes_max) {}
+  // `step` outlives it. `is_replay`: see query.h.
+  Grouping(const PipelineStep& step, bool is_replay, uint64_t bytes_max)
+      : step_(step), is_replay_(is_replay), bytes_max_(bytes_max) {}
 
   // False for both: the groups take too much memory. `order`: as for Tally.
   bool add(const Row& row, std::string_view order, int64_t& work);
@@ -32,7 +32,7 @@ class Grouping {
   bool change_tallies(const std::vector<Datum>& values, const Change& change);
 
   const PipelineStep& step_;
-  const bool is_strict_;
+  const bool is_replay_;
   const uint64_t bytes_max_;
   std::map<std::vector<Datum>, std::vector<Tally>, ByValues> groups_;
   uint64_t bytes_ = 0;

@@ -8,7 +8,7 @@ namespace coterie::state::search {
 
 LeadingSteps::LeadingSteps(const SearchRequest& request, uint64_t bytes_max)
     : steps_(std::span(request.steps).first(request.leading_steps)), bytes_max_(bytes_max) {
-  if (last_.kind == PipelineStep::Kind::group) grouping_.emplace(last_, true, bytes_max);
+  if (last_.kind == PipelineStep::Kind::group) grouping_.emplace(last_, false, bytes_max);
 }
 
 void LeadingSteps::note_failure(const Row& row, const std::string& message) {

@@ -40,20 +40,20 @@ uint64_t Matches::work_of_each() const {
 }
 
 uint64_t Matches::work_of_matching() const {
-  return query_.is_strict ? candidates_.work_of_matching() : candidates() * work_of_each();
+  return query_.is_replay ? candidates() * work_of_each() : candidates_.work_of_matching();
 }
 
 bool Matches::has_too_many_comparisons() const {
   const uint64_t of_indexed =
-      query_.is_strict ? candidates_.comparisons() : candidates() * query_.parts;
+      query_.is_replay ? candidates() * query_.parts : candidates_.comparisons();
   return of_indexed + unindexed_most() * query_.parts > limits::comparisons;
 }
 
 // Of a document whose words Matcher reads.
 int64_t Matches::work_of_comparing(const Document& document) const {
-  const auto fuzzy = query_.is_strict
-                         ? std::ranges::count(query_.patterns, Pattern::Form::fuzzy, &Pattern::form)
-                         : 0;
+  const auto fuzzy =
+      query_.is_replay ? 0
+                       : std::ranges::count(query_.patterns, Pattern::Form::fuzzy, &Pattern::form);
   return static_cast<int64_t>(query_.parts * (1 + document.length()) / 16 +
                               document.packed.size() / 1'024) +
          4 * fuzzy * document.length();
@@ -64,7 +64,7 @@ bool Matches::prepare_scores(int64_t& work, const std::optional<Statistics>& of_
   if (statistics_.of_patterns.empty()) statistics_ = candidates_.statistics();
   const auto count_one = [&](const Document& document, int sign) {
     matcher_.count(document, sign, statistics_);
-    if (query_.is_strict) work -= work_of_comparing(document) + 2 * int64_t{document.length()};
+    if (!query_.is_replay) work -= work_of_comparing(document) + 2 * int64_t{document.length()};
   };
   const bool is_done =
       counted_.advance(work, [&](const NumberedDocument* outdated, const Document* present) {
@@ -79,9 +79,9 @@ bool Matches::goes_by_sketches() const {
   return query_.nearest && candidates() > postings_.documents().size() / 3;
 }
 
-// What the indexed documents count for. Below level 18, take_window() adds a share for each.
+// What the indexed documents count for. In a replay, take_window() adds a share for each.
 int64_t Matches::fixed_work() const {
-  if (query_.is_strict) return static_cast<int64_t>(candidates_.work_of_matching());
+  if (!query_.is_replay) return static_cast<int64_t>(candidates_.work_of_matching());
   if (!goes_by_sketches())
     return static_cast<int64_t>(candidates()) * (candidates_.are_all() ? 1 : 2);
   const Nearness& to = query_.vectors.back();
@@ -138,7 +138,7 @@ void Matches::examine(const Document& document, int64_t& work, BestHits& hits) {
 IdWindow Matches::take_window(uint32_t& base) {
   IdWindow ids = candidates_.ids().take_first(width_, base);
   ids.remove(outdated_.window(base));
-  if (!query_.is_strict && !goes_by_sketches()) {
+  if (query_.is_replay && !goes_by_sketches()) {
     ids.each(base, [&](uint32_t id) {
       const NumberedDocument& own = *postings_.documents().find(id);
       correction_ += static_cast<int64_t>(query_.parts * (1 + own.words) / 16 + own.plain_kib);
@@ -164,7 +164,7 @@ void Matches::examine_window(int64_t& work, BestHits& hits) {
   }
   const uint64_t kept = std::min(count_, request_.rows_max);
   count_ += found.count();
-  if (query_.is_strict || !goes_by_sketches())
+  if (!query_.is_replay || !goes_by_sketches())
     correction_ += 8 * static_cast<int64_t>(std::min(count_, request_.rows_max) - kept);
 
   if (request_.rows_max > 0 && !found.empty()) {

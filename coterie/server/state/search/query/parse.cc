@@ -40,7 +40,7 @@ class QueryParser {
       required_.insert(required_.begin(), std::move(query_.condition));
       query_.condition = {all_of, std::move(required_)};
     }
-    query_.is_strict = options_.is_strict, query_.is_exact = options_.is_exact;
+    query_.is_replay = options_.is_replay, query_.is_exact = options_.is_exact;
     return std::move(query_);
   }
 
@@ -88,7 +88,7 @@ class QueryParser {
   bool take_bar() { return !has_operand() && in_.take("|"); }
   // As in Redis, it belongs to the number, and negates nothing.
   bool is_at_sign_of_number() const {
-    return options_.is_strict && in_.rest.size() > 1 && in_.rest[0] == '-' && in_.rest[1] >= '0' &&
+    return !options_.is_replay && in_.rest.size() > 1 && in_.rest[0] == '-' && in_.rest[1] >= '0' &&
            in_.rest[1] <= '9';
   }
 
@@ -102,7 +102,7 @@ class QueryParser {
 
   // In dialect 1, `|` binds more tightly than a sequence, except for one of plain words. A field covers
   // all alternatives after it, and `-` and `~` cover a whole sequence.
-  bool has_wide_prefixes() const { return options_.dialect == 1 && options_.is_strict; }
+  bool has_wide_prefixes() const { return options_.dialect == 1 && !options_.is_replay; }
   Condition alternatives() {
     return series(
         any_of, [&] { return operand(); }, [&] { return take_bar(); });
@@ -161,11 +161,11 @@ class QueryParser {
   }
   void refuse_wildcard() {
     if (in_.sees("w'") ||
-        (options_.is_strict && in_.sees("w\"") && in_.rest.find('"', 2) != in_.rest.npos))
+        (!options_.is_replay && in_.sees("w\"") && in_.rest.find('"', 2) != in_.rest.npos))
       in_.refuse("w'...' is not supported: use * at the ends of a word");
   }
   void require_indexed_empty(std::span<const uint16_t> fields) {
-    if (options_.is_strict && options_.dialect > 1 &&
+    if (!options_.is_replay && options_.dialect > 1 &&
         std::ranges::none_of(fields,
                              [&](uint16_t one) { return schema_.fields[one].indexes_empty; }))
       in_.refuse(
@@ -212,7 +212,7 @@ class QueryParser {
   }
 
   Condition with_pattern(Pattern pattern) {
-    if (options_.is_strict && pattern.form != Form::exact && pattern.text.empty())
+    if (!options_.is_replay && pattern.form != Form::exact && pattern.text.empty())
       in_.refuse("a wildcard or fuzzy term needs at least one letter");
     if (pattern.form != Form::exact && (++wildcards_, pattern.text.size() > limits::pattern_bytes))
       in_.refuse(
@@ -238,7 +238,7 @@ class QueryParser {
       return all_words_of(written, star_before, take_adjacent('*'));
     if (text.empty() && !is_parameter) {
       if (!star_before) in_.refuse("expected a word: put a backslash before punctuation");
-      if (in_field_ && options_.is_strict)
+      if (in_field_ && !options_.is_replay)
         in_.refuse("* matches every key, and cannot follow a field");
       return {all_of};
     }
@@ -246,7 +246,7 @@ class QueryParser {
       return with_pattern({.text = text, .form = form});
     if (in_.rest.size() > 1 && !is_separator(in_.rest[1])) take_adjacent('\'');  // an apostrophe
     if (text.empty()) return no_words();
-    if (!is_parameter || !options_.is_strict || std::ranges::none_of(text, is_separator))
+    if (!is_parameter || options_.is_replay || std::ranges::none_of(text, is_separator))
       return needs_cutting ? all_words_of(text) : forms_of(text);
     // It is one word only in a text that has escaped its punctuation.
     return joined(any_of, {forms_of(text), all_words_of(text)});
@@ -404,7 +404,7 @@ class QueryParser {
   }
   // A backslash before a letter or a digit is a part of the tag.
   std::string unescaped_tag(std::string_view text) const {
-    if (!options_.is_strict) return unescaped(text);
+    if (options_.is_replay) return unescaped(text);
     const auto needs_escape = [](char one) {
       return is_separator(one) || one == '\\' || one == '_';
     };
@@ -414,7 +414,7 @@ class QueryParser {
     return plain;
   }
   Condition one_tag(uint16_t field) {
-    if (options_.is_strict) refuse_wildcard();
+    if (!options_.is_replay) refuse_wildcard();
     const bool star_before = in_.take("*");
     std::string text;
     if (in_.sees_quote()) {

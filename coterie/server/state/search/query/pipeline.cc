@@ -12,7 +12,7 @@ namespace coterie::state::search {
 RowPipeline::RowPipeline(const SearchRequest& request, std::deque<Row> rows, uint64_t total,
                          uint64_t bytes_max)
     : steps_(std::span(request.steps).subspan(std::max<size_t>(request.leading_steps, 1) - 1)),
-      is_strict_(request.query.is_strict),
+      is_replay_(request.query.is_replay),
       has_partial_groups_(request.leading_steps > 0),
       input_(std::move(rows)),
       total_(total),
@@ -65,7 +65,7 @@ Result<void> RowPipeline::take(const PipelineStep& step, Row row, int64_t& work)
 }
 
 bool RowPipeline::add_to_group(const PipelineStep& step, const Row& row, int64_t& work) {
-  if (!grouping_) grouping_.emplace(step, is_strict_, bytes_max_ - added_bytes_);
+  if (!grouping_) grouping_.emplace(step, is_replay_, bytes_max_ - added_bytes_);
   return has_partial_groups_ ? grouping_->merge(row, work)
                              : grouping_->add(row, fmt::format("{:012x}", taken_), work);
 }

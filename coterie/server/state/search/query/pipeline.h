@@ -32,7 +32,7 @@ class RowPipeline {
   bool sort_in(const PipelineStep& step, Row row);
 
   std::span<const PipelineStep> steps_;  // that are left
-  const bool is_strict_;
+  const bool is_replay_;
   bool has_partial_groups_;  // as its input
   std::deque<Row> input_, output_;
   Sorted sorted_;

@@ -81,8 +81,8 @@ struct Query {
     std::optional<Similarity> similarity;
     uint64_t dialect = 1;
     bool is_verbatim = false;
-    bool is_strict = true;  // Feature::strict_queries
-    bool is_exact = true;   // Feature::exact_search
+    bool is_replay = false;  // of an entry from before Old::strict_queries
+    bool is_exact = true;    // Feature::exact_search
   };
   // Any text will do. An error names the offset.
   static Result<Query> parse(std::string_view text, const Schema& schema, const Options& options);
@@ -97,7 +97,7 @@ struct Query {
   std::vector<Nearness> vectors;
   std::optional<uint64_t> nearest;  // KNN, for the last of `vectors`
   size_t parts = 0;
-  bool is_strict = true, is_exact = true;
+  bool is_replay = false, is_exact = true;
 };
 
 }  // namespace coterie::state::search

@@ -23,8 +23,8 @@ class RequestParser {
   RequestParser(SearchRequest& request, Words args, const SearchRequest::Rules& rules)
       : request_(request),
         in_(args),
-        steps_(in_, request.steps, rules.is_strict, request.kind != Kind::search) {
-    options_.is_strict = rules.is_strict;
+        steps_(in_, request.steps, rules.is_replay, request.kind != Kind::search) {
+    options_.is_replay = rules.is_replay;
     options_.is_exact = rules.is_exact;
     options_.dialect = request.kind == Kind::hybrid ? 2 : rules.dialect;
     request.timeout_ms = rules.timeout_ms;
@@ -54,8 +54,8 @@ class RequestParser {
   using enum Source::Kind;
   using Kind = SearchRequest::Kind;
 
-  // One that exists from level 18 on.
-  bool newer_option(std::string_view keyword) { return options_.is_strict && in_.option(keyword); }
+  // One that old entries did not have.
+  bool newer_option(std::string_view keyword) { return !options_.is_replay && in_.option(keyword); }
 
   bool common_option() {
     constexpr std::string_view dialects[] = {"1", "2", "3", "4"};
@@ -63,11 +63,11 @@ class RequestParser {
       options_.is_verbatim = true;
     } else if (in_.option("DIALECT")) {
       options_.dialect =
-          1 + in_.choice("DIALECT", Words(dialects).first(options_.is_strict ? 4 : 2));
+          1 + in_.choice("DIALECT", Words(dialects).first(options_.is_replay ? 2 : 4));
     } else if (in_.option("SCORER")) {
       scorer_ = in_.word("SCORER");
     } else if (in_.option("LANGUAGE")) {  // the rules are those of the index
-      const size_t known = options_.is_strict ? std::size(languages) : 1;
+      const size_t known = options_.is_replay ? 1 : std::size(languages);
       if (in_.choice("LANGUAGE", Words(languages).first(known)) > 0 && options_.is_exact &&
           !schema_.rules.splits_ideographs)
         in_.refuse("ERR the index does not have this LANGUAGE: give it to FT.CREATE");
@@ -191,7 +191,7 @@ class RequestParser {
     if (ignores_distance) scorer_ = scorer_.substr(0, name_bytes);
     Arguments scorer(Words(&scorer_, 1));
     const size_t chosen =
-        scorer.choice("SCORER", Words(scorers).first(options_.is_strict ? std::size(scorers) : 2));
+        scorer.choice("SCORER", Words(scorers).first(options_.is_replay ? 2 : std::size(scorers)));
     in_.check(scorer.outcome());
     request_.scoring = static_cast<Scoring>(std::max<size_t>(chosen, 1) - 1);
     if (options_.is_exact && chosen == 1)
@@ -236,7 +236,7 @@ class RequestParser {
                 *number,
                 field.identifier,
                 field.path};
-      source.folds_case = !is_loaded && options_.is_strict && field.is_sortable &&
+      source.folds_case = !is_loaded && !options_.is_replay && field.is_sortable &&
                           !schema_.is_json && !field.is_unnormalized && !field.is_case_sensitive;
     } else if (from == key_cell || (from == score_cell && request_.with_scores)) {
       source.kind = from == key_cell ? key : score;
@@ -306,7 +306,7 @@ class RequestParser {
         std::ranges::find_if(steps, [](const PipelineStep& step) { return step.kind != apply; });
     if (first != steps.end() && first->kind == limit) {
       request_.rows_max = first->offset + first->count;
-    } else if (options_.is_strict && !request_.query.nearest) {
+    } else if (!options_.is_replay && !request_.query.nearest) {
       const auto last = std::ranges::find_if_not(steps, &PipelineStep::is_for_each_row);
       request_.treats_rows_singly = last == steps.end();
       if (last != steps.end())
@@ -350,7 +350,7 @@ class RequestParser {
       return refusal("ERR " + unindexed_field_error(schema_.fields[*field]));
     COTERIE_TRY(query, Query::parse("*", schema_, options_));
     COTERIE_TRY(has_tag,
-                Expression::parse("exists(@tag)", Expression::Language::aggregation, true));
+                Expression::parse("exists(@tag)", Expression::Language::aggregation, false));
     request_.query = std::move(query);
     request_.sources = {{tags, "tag", *field}};
     request_.steps = {{.kind = PipelineStep::Kind::group, .names = {"tag"}},

@@ -57,7 +57,7 @@ struct SearchRequest {
   enum class Kind : uint8_t { search, aggregate, info, tag_values, hybrid };
   // What the cluster has set.
   struct Rules {
-    bool is_strict = true;  // Feature::strict_queries
+    bool is_replay = false;  // as in Query::Options
     uint64_t dialect = 1, timeout_ms = 0;
     bool is_exact = true;  // Feature::exact_search
     bool omits_misfits = false;

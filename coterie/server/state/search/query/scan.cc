@@ -42,7 +42,7 @@ bool Scan::is_waiting() {
 
 uint64_t Scan::estimate() {
   constexpr uint64_t much = UINT32_MAX;
-  int64_t work = request_.query.is_strict ? 1'024 : 256;
+  int64_t work = request_.query.is_replay ? 256 : 1'024;
   if (!matches_.look_up(work)) return much;
   stage_ = Stage::statistics;
   const uint64_t count = matches_.candidates();

@@ -47,7 +47,7 @@ bool StepParser::step() {
   using enum PipelineStep::Kind;
   if (const bool applies = in_.option("APPLY"); applies || in_.option("FILTER")) {
     const std::string_view text = in_.word(applies ? "APPLY" : "FILTER");
-    auto expression = Expression::parse(text, Expression::Language::aggregation, is_strict_);
+    auto expression = Expression::parse(text, Expression::Language::aggregation, is_replay_);
     if (!expression) return in_.refuse(expression.error().message), true;
     steps_.push_back({applies ? apply : filter, *std::move(expression)});
     if (applies) steps_.back().names = {name(in_.option("AS") ? in_.word("AS") : text)};
@@ -98,7 +98,7 @@ Reducer StepParser::reducer() {
   constexpr size_t kinds_below_level_18 = 6, sample_size_max = 1'000;
   const size_t kind = in_.choice(
       "REDUCE",
-      Words(reducer_names).first(is_strict_ ? std::size(reducer_names) : kinds_below_level_18));
+      Words(reducer_names).first(is_replay_ ? kinds_below_level_18 : std::size(reducer_names)));
   const std::string_view keyword = reducer_names[kind];
   const Words words = in_.counted(keyword);
   Reducer own{static_cast<Reducer::Kind>(kind)};
@@ -115,7 +115,7 @@ Reducer StepParser::reducer() {
   if (!inputs.at_end()) inputs.refuse_option();
   in_.check(inputs.outcome());
   if (own.kind == sum) own.of_nothing = Datum::of(0.0);
-  if (is_strict_)
+  if (!is_replay_)
     own.of_nothing = Datum::of(own.kind == min   ? HUGE_VAL
                                : own.kind == max ? -HUGE_VAL
                                                  : std::nan(""));

@@ -57,9 +57,9 @@ struct PipelineStep {
 // Faults go to the Arguments.
 class StepParser {
  public:
-  // The references outlive it. `is_strict`: Feature::strict_queries. `takes_at_signs`: before names.
-  StepParser(Arguments& in, std::vector<PipelineStep>& steps, bool is_strict, bool takes_at_signs)
-      : in_(in), steps_(steps), is_strict_(is_strict), takes_at_signs_(takes_at_signs) {}
+  // The references outlive it. `is_replay`: see query.h. `takes_at_signs`: before names.
+  StepParser(Arguments& in, std::vector<PipelineStep>& steps, bool is_replay, bool takes_at_signs)
+      : in_(in), steps_(steps), is_replay_(is_replay), takes_at_signs_(takes_at_signs) {}
 
   bool step();  // false: none comes next
   // Of a cell. Each is looked up for each row, so their number is limited.
@@ -74,7 +74,7 @@ class StepParser {
 
   Arguments& in_;
   std::vector<PipelineStep>& steps_;
-  const bool is_strict_, takes_at_signs_;
+  const bool is_replay_, takes_at_signs_;
   size_t names_ = 0;
 };
 

@@ -58,7 +58,7 @@ void Tally::choose(const Reducer& reducer, const Datum& value, const Datum& by,
     figures_.chosen = value, figures_.by = by, figures_.order = order;
 }
 
-void Tally::add(const Reducer& reducer, const Row& row, std::string_view order, bool is_strict) {
+void Tally::add(const Reducer& reducer, const Row& row, std::string_view order, bool is_replay) {
   using enum Reducer::Kind;
   const Reducer::Kind kind = reducer.kind;
   const Datum& input = row[reducer.input];
@@ -74,15 +74,15 @@ void Tally::add(const Reducer& reducer, const Row& row, std::string_view order, 
     store_le(item.data(), hash_of(order));
     add_item(reducer, item + input.printed(), 0);
     figures_.bytes_of_largest = std::max(figures_.bytes_of_largest, input.bytes());
-  } else if (reducer.keeps_distinct() && is_strict && input.kind == Datum::Kind::list) {
+  } else if (reducer.keeps_distinct() && !is_replay && input.kind == Datum::Kind::list) {
     for (const std::string& one : input.list)
       add_item(reducer, one, bytes_of_any_item + one.size());
   } else if (reducer.keeps_distinct() && !input.is_null()) {
     const std::string item = input.printed();
-    add_item(reducer, item, is_strict ? bytes_of_any_item + item.size() : input.bytes());
+    add_item(reducer, item, is_replay ? input.bytes() : bytes_of_any_item + item.size());
   } else if (!number) {
     return;
-  } else if (!is_strict) {
+  } else if (is_replay) {
     const double known = figures_.chosen.number().value_or(0);
     figures_.chosen = Datum::of(figures_.count == 0 ? *number
                                 : kind == min       ? std::min(known, *number)
@@ -126,7 +126,7 @@ Datum Tally::take_partial() {
   return partial;
 }
 
-Datum Tally::take_result(const Reducer& reducer, bool is_strict) {
+Datum Tally::take_result(const Reducer& reducer, bool is_replay) {
   using enum Reducer::Kind;
   const Reducer::Kind kind = reducer.kind;
   const auto seen = static_cast<double>(figures_.count);
@@ -142,7 +142,7 @@ Datum Tally::take_result(const Reducer& reducer, bool is_strict) {
   if (kind == first) return std::move(figures_.chosen);
   if (figures_.count == 0) return reducer.of_nothing;
   if (kind == min || kind == max) return figures_.chosen;
-  const double total = is_strict ? figures_.sum.value() : figures_.chosen.number().value_or(0);
+  const double total = is_replay ? figures_.chosen.number().value_or(0) : figures_.sum.value();
   return Datum::of(kind == count ? seen : kind == average ? total / seen : total);
 }
 

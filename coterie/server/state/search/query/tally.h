@@ -1,4 +1,4 @@
-// What one reducer has seen of one group. From level 18 on, its result and its bytes do not depend on the order of the
+// What one reducer has seen of one group. Its result and its bytes do not depend on the order of the
 // rows, and the tallies of several keyspaces can be merged.
 #pragma once
 
@@ -25,13 +25,13 @@ struct TallyFigures {
 
 class Tally {
  public:
-  // `order` is unique, and sorts as the rows do. `is_strict`: Feature::strict_queries.
-  void add(const Reducer& reducer, const Row& row, std::string_view order, bool is_strict);
+  // `order` is unique, and sorts as the rows do. `is_replay`: see query.h.
+  void add(const Reducer& reducer, const Row& row, std::string_view order, bool is_replay);
   void merge(const Reducer& reducer, const Datum& partial);  // any datum will do
   uint64_t bytes(const Reducer& reducer) const;              // beyond those of any tally
 
   Datum take_partial();
-  Datum take_result(const Reducer& reducer, bool is_strict);
+  Datum take_result(const Reducer& reducer, bool is_replay);
 
  private:
   void add_item(const Reducer& reducer, std::string item, uint64_t bytes);
