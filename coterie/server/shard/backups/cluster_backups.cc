@@ -196,15 +196,9 @@ void ClusterBackups::on_rdb_piece(Reader& reader, const node::GroupPiece& piece,
   state::RdbFile& file = *reader.file;
   if (file.has_begun()) return answer(reader, file.add(piece.data.text(), ends_pass));
   if (piece.last) {
-    // A node of an earlier release ignores the target, and sends no manifest.
     const auto manifest = from_wire<state::rdb::Manifest>(piece.data);
-    if (!manifest && state::rdb::Target::of_number(reader.request.rdb_target).is_named()) {
-      return refuse(
-          reader,
-          fmt::format("ERR a node of group {} cannot export for a target: upgrade all nodes",
-                      piece.group));
-    }
-    file.expect(static_cast<uint16_t>(piece.digest), manifest.value_or(state::rdb::Manifest()));
+    if (!manifest) return refuse(reader, "ERR a node has sent a malformed manifest");
+    file.expect(static_cast<uint16_t>(piece.digest), *manifest);
   }
   answer(reader, ends_pass ? file.begin() : "");
 }
