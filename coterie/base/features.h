@@ -30,6 +30,7 @@ enum class Feature : uint16_t {
   redis_8_results = 19,
   erased_names = 19,
   lone_lost_values = 19,
+  converted_remains = 19,  // the memory credit, and resources of FENCE that were kept by name
 };
 
 // The features up to the baseline. Only stored data can lack them, so a branch such as

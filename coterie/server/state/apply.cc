@@ -385,6 +385,17 @@ class Application {
   bool stopped_ = false;
 };
 
+// No group of a sharded cluster knows the credit of all, so there it lasts until the operator ends it.
+void convert_remains(StateData& state) {
+  state.fences.forget_names(UINT64_MAX);  // later entries shrink the table to its share
+  if (state.settings.memory_credit == 0 || state.shard != nullptr) return;
+  int64_t& maxmemory = state.settings.maxmemory;
+  if (maxmemory > 0)
+    maxmemory += std::min(static_cast<int64_t>(credit_bytes(state)), INT64_MAX - maxmemory);
+  raise_quotas_by_credit(state);
+  state.settings.memory_credit = 0;
+}
+
 // Whatever a level brings begins with its first entry. What it keeps of the past begins empty.
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
@@ -403,7 +414,10 @@ void raise_level(StateData& state, uint16_t level) {
   if (!state.predates(Old::json)) state.settings.json_delete_empty = deleted_empty;
   if (!state.has(Feature::stateless_libraries) && level_has(level, Feature::stateless_libraries))
     state.settings.functions_forget_state = state.libraries.size() > 0 ? 1 : 0;
+  const bool converts =
+      !state.has(Feature::converted_remains) && level_has(level, Feature::converted_remains);
   state.feature_level = level;
+  if (converts) convert_remains(state);
   if (!had_charged_indexing && state.has(Feature::charged_indexing)) defer_outgrown_indexes(state);
   if (state.shard != nullptr && !state.predates(Old::memory_by_need)) share_maxmemory(state);
   if (state.shard != nullptr) trim_outboxes(state);

@@ -64,6 +64,17 @@ TEST_F(MemoryCredit, CoversQuotas) {
   EXPECT_EQ(refill(), by_true_estimate);
 }
 
+TEST_F(MemoryCredit, BecomesAPartOfEachLimitAtLevel19) {
+  expect_ok({"#8", "maxmemory", "1000000"});
+  expect_ok({"#15", "setquota", "t", "1000000", "PREFIX", "t:"});
+  upgrade_when_nearly_full();
+  log.feature_level = 19;
+  log.stamp(log.now_ms);
+  reload();
+  EXPECT_EQ(log.state.settings().memory_credit, 0);
+  EXPECT_EQ(refill(), by_old_estimate);
+}
+
 TEST_F(MemoryCredit, CoversTheOldCeilingButNoNewOne) {
   set_ceiling();
   upgrade_when_nearly_full();

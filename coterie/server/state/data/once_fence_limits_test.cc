@@ -161,6 +161,10 @@ TEST_F(ManyNames, ATableThatLevel4FilledTakesNewResourcesAtLevel5) {
   go_through_a_snapshot();
   EXPECT_TRUE(fence("name:7", 7).starts_with("-STALETOKEN"));
   EXPECT_TRUE(fence("one more", 4).starts_with("-STALETOKEN"));
+  log.feature_level = 19;
+  EXPECT_TRUE(fence("name:7", 7).starts_with("-STALETOKEN"));
+  EXPECT_EQ(log.state.data().fences.named().size(), 0u);
+  EXPECT_EQ(fence("name:7", 8), ":0\r\n");
 }
 
 TEST_F(ManyNames, AStaleTokenOfADroppedResourceDoesNotPass) {

@@ -133,6 +133,17 @@ uint64_t used_bytes(const StateData& state, const Quota& quota) {
   return charged_bytes(state, footprint_of(state.keyspace, quota));
 }
 
+void raise_quotas_by_credit(StateData& state) {
+  if (state.quotas == nullptr) return;
+  Quotas raised = *state.quotas;
+  for (Quota& quota : raised.all) {
+    const uint64_t credit =
+        footprint_of(state.keyspace, quota).heap_at(state.feature_level) - used_bytes(state, quota);
+    quota.bytes_max = std::min<uint64_t>(quota.bytes_max + credit, quota_bytes_most);
+  }
+  state.quotas = std::make_shared<const Quotas>(std::move(raised));
+}
+
 bool is_counted(const Keyspace& keyspace, const Quota& quota) {
   return phase_of_quota(keyspace, quota) == PrefixMeter::Phase::counted;
 }

@@ -72,6 +72,7 @@ bool is_counting(const Keyspace& keyspace);
 // has its code, and nothing has changed.
 Result<void> set_quota(StateData& state, std::span<const std::string_view> words);
 bool delete_quota(StateData& state, std::string_view name);  // false: there is none
+void raise_quotas_by_credit(StateData& state);               // each by its own (memory_limits.h)
 
 // For snapshots and digests (docs/formats/state-snapshot.md).
 void write_quotas(const StateData& state,

@@ -11,7 +11,7 @@
 // with their fingerprints, so that a stray huge token does not become the floor.
 //
 // Up to feature level 4 resources are kept by name and never dropped, and a full table refuses new
-// ones. Those stay where they are at later levels.
+// ones. Those stay where they are until level 19, or until tables are merged.
 #pragma once
 
 #include <array>
@@ -90,6 +90,7 @@ class FenceTable {
   // Up to level 4. REQUIRES: !full(), or the resource has seen a token
   void raise_by_name(std::string_view resource, uint64_t token);
   bool full() const;
+  void forget_names(uint64_t table_bytes);  // those resources are kept by fingerprint from now on
 
   // Once for each entry, with its index: see FingerprintTable::shrink.
   void shrink(uint64_t step, uint64_t table_bytes);
@@ -120,7 +121,6 @@ class FenceTable {
   static uint32_t family_of(std::string_view resource);
   Threshold threshold(uint64_t fingerprint, uint32_t id) const;
   FenceFamily& raise_floor(uint32_t id, uint64_t floor);
-  void forget_names(uint64_t table_bytes);
   uint32_t family_in_use(uint32_t id) const;
   void drop(const FingerprintRecord& record);
 
